@@ -79,7 +79,7 @@ fn simulated(args: &Compare, saved: &SavedRuns) -> anyhow::Result<Vec<RunData>> 
 fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -> anyhow::Result<Exit> {
     let comparison = compare(&left.runs, right).context("there is nothing to compare")?;
     if comparison.runs.is_empty() {
-        bail!("the two folders have no write quorum in common: {}", one_sided(&comparison).join("; "));
+        bail!("the two folders have no write quorum in common. {}", one_sided(&comparison).join(" "));
     }
     let names = [&args.left.display().to_string(), right_name];
     Layout::say(args.format, &comparison, |layout| render(layout, names, &comparison))?;

@@ -8,6 +8,7 @@ use anyhow::{anyhow, bail, ensure};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::programs::shell_word;
 use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located};
+use labctl_text::count;
 use tokio_util::sync::CancellationToken;
 
 use super::output::{self, note, say};
@@ -185,9 +186,9 @@ pub(super) fn validate(paths: &Paths) -> anyhow::Result<Exit> {
     let config = Config::read(&paths.config, &KINDS)?;
     let status = match config.warnings.len() {
         0 => "no problems".to_owned(),
-        warnings => counted(warnings, "warning"),
+        warnings => count(warnings as u64, "warning"),
     };
-    say!("{}: {}, {status}", paths.config.display(), counted(config.experiments.len(), "experiment"));
+    say!("{}: {}, {status}", paths.config.display(), count(config.experiments.len() as u64, "experiment"));
     output::warn(paths, &config.warnings);
     describe_all(&config);
     Ok(Exit::Success)
@@ -250,11 +251,6 @@ fn limits(experiment: &Experiment) -> Option<String> {
         String::new()
     };
     Some(format!("limits: {}{needed}", limits.join(", ")))
-}
-
-/// `1 warning`, `2 warnings`.
-fn counted(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 /// Describes the network without per-follower overrides. `order` is omitted for systems with a replicated log, where it

@@ -26,7 +26,6 @@ mod signals;
 mod staleness;
 mod suggestion;
 mod up;
-mod wrap;
 
 use std::env;
 use std::fs;

@@ -11,9 +11,9 @@ use anyhow::Context;
 use comfy_table::{CellAlignment, ContentArrangement, LineStyle, Table, TableStyle, presets};
 use indicatif::{MultiProgress, ProgressStyle};
 use labctl_core::output;
+use labctl_text::wrap;
 use serde::{Serialize, Serializer};
 
-use super::wrap::{WIDTH, wrap};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
 use crate::config::{Secrets, Warning};
 use crate::model::ignore_poison;
@@ -200,14 +200,15 @@ impl Layout {
             CompareFormat::Markdown => Self { heading: "## ", item: "- ", is_markdown: true },
         };
         let text = render(&layout);
-        say!("{}", if layout.is_markdown { text } else { wrap(&text) }.trim_end());
+        say!("{}", if layout.is_markdown { text } else { wrapped(&text) }.trim_end());
         Ok(())
     }
 
     /// Formats a report table, wrapping its headings for a terminal.
     pub(super) fn rendered(&self, table: &document::Table) -> String {
         let names = table.columns.iter().map(|column| &column.name);
-        let names = names.map(|name| if self.is_markdown { name.clone() } else { wrap_heading(name) });
+        let names =
+            names.map(|name| if self.is_markdown { name.clone() } else { wrap(name, HEADING_WIDTH).join("\n") });
         self.table(names, table.rows.iter().cloned())
     }
 
@@ -232,31 +233,10 @@ impl Layout {
     }
 }
 
-/// Maximum width of a column heading.
+/// The maximum width of the output of `compare` and `explore`.
+pub(super) const WIDTH: u16 = 120;
 const HEADING_WIDTH: usize = 10;
 
-fn wrap_heading(name: &str) -> String {
-    let mut lines = String::new();
-    let mut length = 0;
-    for word in name.split(' ') {
-        if length > 0 {
-            let fits = length + 1 + word.len() <= HEADING_WIDTH;
-            lines.push(if fits { ' ' } else { '\n' });
-            length = if fits { length + 1 } else { 0 };
-        }
-        lines += word;
-        length += word.len();
-    }
-    lines
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_headings_are_wrapped() {
-        let wrapped = ["W", "lost in failover", "writes/s, no delay", "mean, predicted"].map(wrap_heading);
-        assert_eq!(wrapped, ["W", "lost in\nfailover", "writes/s,\nno delay", "mean,\npredicted"]);
-    }
+pub(super) fn wrapped(text: &str) -> String {
+    wrap(text, WIDTH.into()).join("\n")
 }

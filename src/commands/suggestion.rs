@@ -38,7 +38,7 @@ pub(super) fn complete_command(mut error: anyhow::Error, paths: &Paths) -> anyho
             *command = completed.to_string();
             what.extend(rerun.and_then(|rerun| rerun.warning()));
         }
-        Some(DataError::Missing { path, what }) if what.ends_with("at this W") => {
+        Some(DataError::Missing { path, what }) if what == DataError::MISSING_FROM_RUN => {
             if let Some((folder, quorum)) = enclosing_run(path)
                 && let Some(rerun) = Rerun::find(folder, paths)
             {

@@ -47,7 +47,7 @@ fn folders_without_a_common_quorum_and_without_runs_are_refused() {
     lab.ok(&["run", "3", "--backend", "sim", "--data", "b", "--no-report"]);
     let ended = lab.run(&["compare", "data", "b"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
-    assert!(ended.stderr.contains("Only A has a run at W = 1.; Only B has a run at W = 3."), "{}", ended.stderr);
+    assert!(ended.stderr.contains("Only A has a run at W = 1. Only B has a run at W = 3."), "{}", ended.stderr);
     assert_eq!(lab.run(&["compare", "data", "nothing"]).code, Some(4));
     assert_eq!(lab.run(&["compare", "data"]).code, Some(2));
 }

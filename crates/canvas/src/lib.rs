@@ -7,6 +7,7 @@ mod png_file;
 
 use std::sync::LazyLock;
 
+use labctl_text::escape_xml;
 use plotters::backend::{BitMapBackend, SVGBackend};
 use plotters::coord::Shift;
 use plotters::drawing::{DrawingArea, DrawingAreaErrorKind, IntoDrawingArea};
@@ -111,7 +112,7 @@ impl Drawing<'_> {
         let (_, body) =
             svg.split_once('>').ok_or_else(|| DrawError("the SVG backend produced no root element".to_owned()))?;
         let (width, height) = size;
-        let label = escaped(label);
+        let label = escape_xml(label);
         Ok(format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
              role=\"img\" aria-label=\"{label}\" stroke-linejoin=\"round\">{}",
@@ -165,11 +166,6 @@ impl Drawing<'_> {
         }
         area.present()
     }
-}
-
-/// Escapes text for a quoted XML attribute.
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 fn place((x, y): &Point) -> (i32, i32) {

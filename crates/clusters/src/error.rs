@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use labctl_core::input::truncated;
 use labctl_core::programs::NoProgram;
+use labctl_text::truncated;
 
 /// A failure to start, inspect or stop a cluster.
 #[derive(Debug, thiserror::Error)]
@@ -56,7 +56,7 @@ pub enum ClusterError {
         log: String,
     },
     /// Containers cannot be used here.
-    #[error("{found}; {advice}")]
+    #[error("{}; {advice}", found.trim_end_matches('.'))]
     Unusable {
         /// The problem.
         found: String,

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 
 use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project};
 use labctl_core::config::Experiment;
-use labctl_core::input::{MIB, read_file, truncated};
+use labctl_core::input::{MIB, read_file};
 use labctl_core::model::Quorum;
 use labctl_run::systems::{SessionError, system_of};
+use labctl_text::truncated;
 
 use crate::candidate::{compose_file, compose_project};
 use crate::finding::{Finding, START_REQUEST};

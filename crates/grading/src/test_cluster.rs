@@ -7,6 +7,7 @@ use futures_util::future::{BoxFuture, try_join_all};
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
 use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
+use labctl_text::truncated;
 use rand::RngExt as _;
 
 use crate::finding::{Checked, Finding};
@@ -184,8 +185,6 @@ pub(crate) fn list(nodes: &[NodeId]) -> String {
 pub(crate) fn abbreviate(value: &str) -> String {
     const MAX_CHARS: usize = 40;
     let escaped = value.escape_debug().to_string();
-    match escaped.char_indices().nth(MAX_CHARS) {
-        Some((end, _)) => format!("{}... ({} bytes)", &escaped[..end], value.len()),
-        None => escaped,
-    }
+    let shown = truncated(&escaped, MAX_CHARS);
+    if shown == escaped { shown } else { format!("{shown} ({} bytes)", value.len()) }
 }

@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 use std::str::FromStr;
 use std::time::Duration;
 
+use labctl_text::truncated;
+
 use crate::clock::MAX_DURATION;
 use crate::delay::Distribution;
 
@@ -26,7 +28,7 @@ impl VariableError {
     /// Reports an invalid delay setting, such as a malformed distribution.
     pub fn delay(name: &str, value: &str, reason: &str) -> Self {
         // Truncate the value, because a quantile table can be very long.
-        let value: String = value.chars().take(60).collect();
+        let value = truncated(value, 60);
         Self(format!("{name}={value:?} is not accepted: {reason}"))
     }
 }

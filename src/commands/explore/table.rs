@@ -1,7 +1,7 @@
 //! The results of `labctl explore` on the terminal: one table of N and W per combination of the other settings.
 
+use crate::commands::output::wrapped;
 use crate::commands::output::{say, table_of_figures};
-use crate::commands::wrap::wrap;
 use crate::explore::{PointConditions, PointRow};
 
 /// A column's heading, and the function that formats its cells.
@@ -34,7 +34,7 @@ failover loss     mean number of acknowledged writes lost if a random follower i
 pub(super) fn print(rows: &[PointRow]) {
     for group in rows.chunk_by(|a, b| heading(&a.conditions) == heading(&b.conditions)) {
         let cells = group.iter().map(|row| COLUMNS.iter().map(|(_, cell)| cell(row)));
-        say!("{}", wrap(&heading(&group[0].conditions)));
+        say!("{}", wrapped(&heading(&group[0].conditions)));
         say!("{}\n", table_of_figures(COLUMNS.map(|(name, _)| name), cells));
     }
     say!("{LEGEND}");

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use labctl_text::truncated;
 use serde_json::json;
 
 use crate::catalog;
@@ -40,7 +41,7 @@ pub(super) fn print(config: &Config, paths: &Paths, format: Format) -> serde_jso
         |name: &ExperimentName| if *name == config.default { format!("{name} (default)") } else { name.to_string() };
     let width = rows.iter().map(|(name, _)| label(name).len()).max().unwrap_or(0);
     for (name, purpose) in &rows {
-        say!("{:<width$}  {}", label(name), truncate(purpose));
+        say!("{:<width$}  {}", label(name), truncated(purpose, MAX_PURPOSE_CHARS));
     }
     Ok(())
 }
@@ -50,11 +51,4 @@ fn purpose(name: &ExperimentName, experiment: &Experiment, sections: &[Section<'
     let comment = sections.iter().find(|section| section.name == *name).and_then(Section::purpose);
     let Experiment { system, followers, workload, .. } = experiment;
     comment.map_or_else(|| format!("{system}, {followers} followers, {} writes", workload.writes), str::to_owned)
-}
-
-fn truncate(text: &str) -> String {
-    match text.char_indices().nth(MAX_PURPOSE_CHARS) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
-    }
 }

@@ -170,7 +170,7 @@ impl From<Unavailable> for ClusterError {
     fn from(reason: Unavailable) -> Self {
         match reason {
             Unavailable::Unasked(error) => error,
-            reason => Self::Setup(format!("{reason}; {}", reason.advice())),
+            reason => Self::Setup(format!("{}; {}", reason.to_string().trim_end_matches('.'), reason.advice())),
         }
     }
 }

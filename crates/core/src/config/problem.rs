@@ -5,8 +5,10 @@ use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 
+use labctl_text::truncated;
+
 use super::saved_text::is_invisible;
-use crate::input::{truncated, without_passwords};
+use crate::input::without_passwords;
 use crate::model::ExperimentName;
 
 /// The maximum number of characters quoted from a source line.

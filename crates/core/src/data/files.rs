@@ -42,7 +42,7 @@ fn open(path: &Path) -> Result<File, DataError> {
                 );
                 return DataError::Missing { path: path.to_owned(), what };
             }
-            DataError::Missing { path: path.to_owned(), what: "missing; repeat the run at this W".to_owned() }
+            DataError::Missing { path: path.to_owned(), what: DataError::MISSING_FROM_RUN.to_owned() }
         }
         _ => io(source),
     })?;

@@ -199,6 +199,10 @@ pub enum DataError {
 }
 
 impl DataError {
+    /// The `what` of [`Self::Missing`] if repeating the run would replace the file.
+    #[doc(hidden)]
+    pub const MISSING_FROM_RUN: &str = "missing; repeat the run at this W";
+
     /// Returns a function that adds the path and the attempted action to an I/O error.
     fn io(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::Io { path: path.to_owned(), action, source }

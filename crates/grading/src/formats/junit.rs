@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use labctl_text::escape_xml;
+
 use super::marked::MarkedNodes;
 use crate::verdict::{CheckReport, CheckVerdict};
 
@@ -46,21 +48,4 @@ pub(super) fn junit(marked: MarkedNodes<'_>) -> String {
         let _ = writeln!(text, "<system-out>{score}</system-out>\n</testsuite>");
     }
     text + "</testsuites>\n"
-}
-
-/// Escapes text for XML 1.0, which cannot represent most control characters.
-fn escape_xml(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            '\n' | '\t' => escaped.push(c),
-            c if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') => escaped.push('\u{fffd}'),
-            c => escaped.push(c),
-        }
-    }
-    escaped
 }

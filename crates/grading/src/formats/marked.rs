@@ -1,6 +1,7 @@
 //! The input of every output format.
 
 use labctl_core::config::Marking;
+use labctl_text::truncated;
 
 use crate::grade::Grade;
 use crate::verdict::{CheckReport, NodeReport};
@@ -43,11 +44,7 @@ impl<'a> MarkedNodes<'a> {
         if check.failure().is_some() && cause != check && self.worth(cause) > 0 && !self.is_hidden(cause) {
             return format!("This probably has the same cause as \"{}\". Fix that first.", cause.title);
         }
-        let text = self.explanation(node, check);
-        match text.char_indices().nth(MAX_OUTPUT_CHARS) {
-            Some((end, _)) => format!("{}...", &text[..end]),
-            None => text,
-        }
+        truncated(&self.explanation(node, check), MAX_OUTPUT_CHARS)
     }
 
     /// Every check, with its node and its maximum points.

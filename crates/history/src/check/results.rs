@@ -1,5 +1,6 @@
 //! The results of a check.
 
+use labctl_text::count;
 use serde::Serialize;
 
 use super::search::Limit;
@@ -65,11 +66,11 @@ impl GuaranteeResult {
         let found = match self.violations {
             0 if self.eligible_reads == 0 => "not tested".to_owned(),
             0 => "no violation found".to_owned(),
-            keys if is_linearizability => format!("violated on {}", counted(keys, "key")),
-            reads => format!("violated by {}", counted(reads, "read")),
+            keys if is_linearizability => format!("violated on {}", count(keys as u64, "key")),
+            reads => format!("violated by {}", count(reads as u64, "read")),
         };
         let undecided = if is_linearizability { "undecided" } else { "partly checked" };
-        let undecided = format!("{undecided} on {}", counted(self.undecided_keys, "key"));
+        let undecided = format!("{undecided} on {}", count(self.undecided_keys as u64, "key"));
         match (self.undecided_keys, self.violations) {
             (0, _) => found,
             (_, 0) if is_linearizability => undecided,
@@ -77,10 +78,6 @@ impl GuaranteeResult {
             _ => format!("{found}; {undecided}"),
         }
     }
-}
-
-fn counted(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 /// The results for one key.

@@ -1,5 +1,7 @@
 //! Renders the lanes of a counterexample as SVG.
 
+use labctl_text::{escape_xml, wrap};
+
 use super::lanes::{Item, Lanes, Role};
 use crate::counterexample::Counterexample;
 use crate::operation::Kind;
@@ -40,7 +42,7 @@ pub(super) fn render(example: &Counterexample, title: &str) -> String {
     let paragraphs = steps.chain([explanation]).map(|paragraph| (paragraph, ""));
     for (paragraph, style) in [(legend(example, &lanes), NOTE_STYLE)].into_iter().chain(paragraphs) {
         for line in wrap(&paragraph, columns) {
-            body += &text(MARGIN, height, style, &line);
+            body += &text(MARGIN, height, style, line);
             height += LINE_HEIGHT;
         }
         height += LINE_HEIGHT / 4;
@@ -52,7 +54,7 @@ pub(super) fn render(example: &Counterexample, title: &str) -> String {
 <rect width="100%" height="100%" fill="white"/>
 {body}</svg>
 "#,
-        escape(title)
+        escape_xml(title)
     )
 }
 
@@ -101,27 +103,12 @@ fn bar(item: &Item, left: usize, top: usize) -> String {
     let ([start, end], (fill, ink)) = (item.span.map(|x| left + x), colours(item.role));
     format!(
         r#"<g><title>{}</title><rect x="{start}" y="{top}" width="{}" height="{BAR_HEIGHT}" rx="3" fill="{fill}"/>{}</g>"#,
-        escape(&item.tooltip),
+        escape_xml(&item.tooltip),
         end - start,
         text(start + 6, top + 16, &format!(r#"font-size="12" fill="{ink}""#), &item.label)
     )
 }
 
 fn text(x: usize, y: usize, attributes: &str, content: &str) -> String {
-    format!("<text x=\"{x}\" y=\"{y}\" {attributes}>{}</text>\n", escape(content))
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_inclusive(' ') {
-        match lines.last_mut() {
-            Some(line) if line.len() + word.len() <= width => line.push_str(word),
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
+    format!("<text x=\"{x}\" y=\"{y}\" {attributes}>{}</text>\n", escape_xml(content))
 }

@@ -3,6 +3,7 @@
 //! The measurements alone prove a bug only if arrival times are precise. Otherwise a failed integration test supplies the
 //! proof, and the measurements identify the bug.
 
+use labctl_text::count;
 use serde::Serialize;
 
 pub use self::evidence::LeaderEvidence;
@@ -211,10 +212,10 @@ fn below_prediction(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
     Some(Diagnosis {
         fault: LeaderDefect::FewerThanW,
         sentence: format!(
-            "Latency is below the prediction ({}) and is close to the time needed for {closest} acknowledgement{}: \
+            "Latency is below the prediction ({}) and is close to the time needed for {}: \
              the leader responds with fewer than W acknowledgements.",
             describe(worst),
-            if closest == 1 { "" } else { "s" },
+            count(closest.into(), "acknowledgement"),
         ),
         readings: readings(&runs),
     })

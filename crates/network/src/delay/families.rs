@@ -1,5 +1,7 @@
 //! The registry of distribution families, and the families that have a closed form.
 
+use labctl_text::truncated;
+
 use super::distribution::{Distribution, Family, Member, Parameters, Values, short};
 use super::parameter::Number;
 use super::{empirical, mixture, normal, uniform};
@@ -17,19 +19,17 @@ impl Family {
         FAMILIES.iter().copied().find(|family| family.name == name).ok_or_else(|| {
             let mut names: Vec<&str> = FAMILIES.iter().map(|family| family.name).collect();
             let last = names.pop().unwrap_or_default();
-            format!("a distribution must be {} or {last}, not `{}`", names.join(", "), truncate(name))
+            format!(
+                "a distribution must be {} or {last}, not `{}`",
+                names.join(", "),
+                truncated(name, MAX_QUOTED_CHARS)
+            )
         })
     }
 }
 
-/// Truncates input for use in an error message.
-pub(super) fn truncate(text: &str) -> String {
-    const MAX_CHARS: usize = 60;
-    match text.char_indices().nth(MAX_CHARS) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
-    }
-}
+/// The most input that an error message quotes.
+pub(super) const MAX_QUOTED_CHARS: usize = 60;
 
 static CONSTANT: Family = Family {
     name: "constant",

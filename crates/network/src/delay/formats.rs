@@ -12,13 +12,14 @@
 use std::fmt;
 use std::str::FromStr;
 
+use labctl_text::truncated;
 use serde::de::Error as _;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::distribution::{Distribution, Family, Parameters, Part, Values};
-use super::families::truncate;
+use super::families::MAX_QUOTED_CHARS;
 use super::parameter::{Millis, Number};
 
 impl fmt::Display for Distribution {
@@ -50,7 +51,10 @@ impl FromStr for Distribution {
             _ => (Millis::ZERO, text),
         };
         let (name, arguments) = rest.strip_suffix(')').and_then(|rest| rest.split_once('(')).ok_or_else(|| {
-            format!("a distribution must be a name and its parameters, as in uniform(0,1000), not `{}`", truncate(rest))
+            format!(
+                "a distribution must be a name and its parameters, as in uniform(0,1000), not `{}`",
+                truncated(rest, MAX_QUOTED_CHARS)
+            )
         })?;
         Ok(parse_member(Family::named(name.trim())?, arguments)?.plus(extra))
     }
@@ -61,7 +65,11 @@ fn parse_member(family: &Family, arguments: &str) -> Result<Distribution, String
         Parameters::Numbers { in_words, numbers, new } => {
             let texts: Vec<&str> = arguments.split(',').collect();
             if texts.len() != numbers.len() {
-                return Err(format!("{} must have {in_words}, not `{}`", family.name, truncate(arguments)));
+                return Err(format!(
+                    "{} must have {in_words}, not `{}`",
+                    family.name,
+                    truncated(arguments, MAX_QUOTED_CHARS)
+                ));
             }
             let values = numbers.iter().zip(texts).map(|(parameter, text)| parameter.check(parse_number(text)?));
             new(&values.collect::<Result<Vec<_>, _>>()?)
@@ -89,7 +97,7 @@ fn parse_parts(family: &Family, text: &str) -> Result<Vec<Part>, String> {
             let (weight, distribution) = part.split_once('*').ok_or_else(|| {
                 format!(
                     "a part of a mixture must be a weight and a distribution joined by `*`, not `{}`",
-                    truncate(part)
+                    truncated(part, MAX_QUOTED_CHARS)
                 )
             })?;
             if distribution.contains(family.name) {
@@ -102,7 +110,9 @@ fn parse_parts(family: &Family, text: &str) -> Result<Vec<Part>, String> {
 }
 
 fn parse_number(text: &str) -> Result<f64, String> {
-    text.trim().parse().map_err(|_| format!("each parameter must be a number, not `{}`", truncate(text)))
+    text.trim()
+        .parse()
+        .map_err(|_| format!("each parameter must be a number, not `{}`", truncated(text, MAX_QUOTED_CHARS)))
 }
 
 /// The offset added to each delay. It is omitted if zero.
@@ -176,7 +186,9 @@ fn json_list<'a>(object: &'a Map<String, Value>, key: &str) -> Result<&'a [Value
 }
 
 fn json_number(parameter: &Number, value: Option<&Value>) -> Result<f64, String> {
-    let invalid = |shown: &str| format!("{} must be {}, not {}", parameter.key, parameter.accepted(), truncate(shown));
+    let invalid = |shown: &str| {
+        format!("{} must be {}, not {}", parameter.key, parameter.accepted(), truncated(shown, MAX_QUOTED_CHARS))
+    };
     let value = value.ok_or_else(|| format!("{} is missing; it must be {}", parameter.key, parameter.accepted()))?;
     parameter.check(value.as_f64().ok_or_else(|| invalid(&value.to_string()))?)
 }

@@ -3,11 +3,15 @@
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
+use labctl_text::escape_xml;
+
 /// Converts prose to HTML. Non-breaking spaces keep numbers with their units, and W with its value.
 pub(crate) fn html(prose: &str) -> String {
-    let escaped = prose.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
-    let text = |text: &str| text.replace("W = ", "W\u{a0}=\u{a0}").replace(" ms", "\u{a0}ms");
-    convert(&escaped, text, |code| format!("<code>{code}</code>"))
+    convert(&escape_xml(prose), with_non_breaking_spaces, |code| format!("<code>{code}</code>"))
+}
+
+fn with_non_breaking_spaces(text: &str) -> String {
+    text.replace("W = ", "W\u{a0}=\u{a0}").replace(" ms", "\u{a0}ms")
 }
 
 /// Converts prose to one line of Markdown.
@@ -72,8 +76,11 @@ const fn is_plain(byte: u8) -> bool {
 
 /// Percent-encodes a relative path.
 pub(crate) fn url(path: &Path) -> String {
-    let encode = |byte: &u8| if is_plain(*byte) { char::from(*byte).to_string() } else { format!("%{byte:02X}") };
-    path.as_os_str().as_bytes().iter().map(encode).collect()
+    let mut encoded = String::new();
+    for &byte in path.as_os_str().as_bytes() {
+        if is_plain(byte) { encoded.push(char::from(byte)) } else { encoded += &format!("%{byte:02X}") }
+    }
+    encoded
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use labctl_metrics::{Bounds, Interval};
+pub use labctl_text::{count, grouped};
 
 /// The placeholder for a missing value.
 pub const NONE: &str = "n/a";
@@ -44,25 +45,6 @@ pub fn interval(interval: Interval, format: impl Fn(f64) -> String) -> String {
         (None, Some(upper)) => format!("up to {}, no lower bound", format(upper)),
         (None, None) => "unavailable from one run".to_owned(),
     }
-}
-
-/// Formats a count with a regular plural: `1 write` or `20,000 writes`.
-pub fn count(number: u64, noun: &str) -> String {
-    let s = if number == 1 { "" } else { "s" };
-    format!("{} {noun}{s}", grouped(number))
-}
-
-/// Formats an integer with thousands separators.
-pub fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
-    for (i, digit) in digits.chars().enumerate() {
-        if i > 0 && (digits.len() - i).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }
 
 /// Formats a fraction as a percentage, with one decimal below 10%.

@@ -1,5 +1,7 @@
 //! Lays out the summary for a terminal.
 
+use labctl_text::wrap;
+
 use super::table::SummaryTable;
 
 const WIDTH: usize = 100;
@@ -7,8 +9,7 @@ const GAP: usize = 3;
 
 /// Returns the headline, the table of reads, the summary table with its notes, and further findings, within 100 columns.
 pub(crate) fn terminal_text(headline: &str, reads: String, table: &SummaryTable, findings: &[String]) -> String {
-    let paragraphs = |texts: &[String]| texts.iter().map(|text| wrap(text)).collect::<Vec<_>>().join("\n");
-    let parts = [wrap(headline), reads, grid(table), paragraphs(&table.notes), paragraphs(findings)];
+    let parts = [paragraph(headline), reads, grid(table), paragraphs(&table.notes), paragraphs(findings)];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
 }
 
@@ -41,27 +42,20 @@ fn column(table: &SummaryTable, index: usize, gap: usize) -> Vec<String> {
     cells.map(|cell| format!("{cell:>width$}")).collect()
 }
 
-/// Wraps a paragraph. A sentence that does not fit on the current line starts a new one.
-fn wrap(paragraph: &str) -> String {
+fn paragraphs(texts: &[String]) -> String {
+    texts.iter().map(|text| paragraph(text)).collect::<Vec<_>>().join("\n")
+}
+
+/// A sentence that does not fit on the current line starts a new one.
+fn paragraph(text: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
-    for sentence in paragraph.split_inclusive(". ").map(str::trim_end) {
-        let pieces = if sentence.len() <= WIDTH { vec![sentence] } else { words(sentence) };
-        for piece in pieces {
-            match lines.last_mut() {
-                Some(line) if line.len() + 1 + piece.len() <= WIDTH => *line += &format!(" {piece}"),
-                _ => lines.push(piece.to_owned()),
-            }
+    for sentence in text.split_inclusive(". ").map(str::trim_end) {
+        match lines.last_mut() {
+            Some(line) if line.len() + 1 + sentence.len() <= WIDTH => *line += &format!(" {sentence}"),
+            _ => lines.extend(wrap(sentence, WIDTH).into_iter().map(str::to_owned)),
         }
     }
     lines.join("\n")
-}
-
-/// Splits text at spaces, except those within an expression such as `W = 1`.
-fn words(text: &str) -> Vec<&str> {
-    let spaces = text.match_indices(' ').map(|(at, _)| at);
-    let breaks = spaces.filter(|at| !text[..*at].ends_with('=') && !text[at + 1..].starts_with('='));
-    let mut start = 0;
-    breaks.chain([text.len()]).map(|end| &text[std::mem::replace(&mut start, end + 1)..end]).collect()
 }
 
 #[cfg(test)]

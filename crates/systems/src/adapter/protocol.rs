@@ -8,8 +8,8 @@ use serde_json::{Map, Value};
 
 use crate::session::{Found, PendingCopies, WriteAnswer};
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::input::truncated;
 use labctl_core::model::{Distribution, NodeId, Version, WriteOutcome};
+use labctl_text::truncated;
 
 /// The version of the protocol.
 pub(super) const PROTOCOL: u64 = 1;

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::start::read_text;
 use labctl_core::config::{Fields, Problems};
-use labctl_core::input::truncated;
+use labctl_text::truncated;
 
 /// Bounds the nesting depth, because filters are compiled and run on a fixed-size stack.
 const MAX_FILTER_BYTES: usize = 4_096;

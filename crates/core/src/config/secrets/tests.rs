@@ -1,12 +1,13 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+use labctl_text::truncated;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 use serde_json::json;
 
 use super::*;
 use crate::config::{Problem, SystemSettings};
-use crate::input::{truncated, without_passwords};
+use crate::input::without_passwords;
 
 fn masked(settings: &Value) -> Value {
     SystemSettings::of(settings).masked().parse().unwrap()

@@ -1,0 +1,88 @@
+//! Counts, truncates, wraps and escapes text. This crate is internal to labctl, and its interface may change in any release.
+
+/// Formats an integer with thousands separators.
+pub fn grouped(number: u64) -> String {
+    let digits = number.to_string();
+    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
+    for (i, digit) in digits.chars().enumerate() {
+        if i > 0 && (digits.len() - i).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// Formats a count with a regular plural: `1 write` or `20,000 writes`.
+pub fn count(number: u64, noun: &str) -> String {
+    let s = if number == 1 { "" } else { "s" };
+    format!("{} {noun}{s}", grouped(number))
+}
+
+/// The first `max_chars` characters of `text`, followed by `...` if the text continues.
+///
+/// The masking of credentials relies on the dots to recognize a credential that was cut short.
+pub fn truncated(text: &str, max_chars: usize) -> String {
+    match text.char_indices().nth(max_chars) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Breaks each line of `text` at spaces, so that it has at most `width` characters. A longer word, such as a path, and an
+/// expression such as `W = 1` stay intact.
+pub fn wrap(text: &str, width: usize) -> Vec<&str> {
+    let mut lines = Vec::new();
+    for mut line in text.lines() {
+        while let Some(space) = line_break(line, width) {
+            lines.push(&line[..space]);
+            line = &line[space + 1..];
+        }
+        lines.push(line);
+    }
+    lines
+}
+
+/// The position of the space at which a line that is too long is broken.
+fn line_break(line: &str, width: usize) -> Option<usize> {
+    let (limit, _) = line.char_indices().nth(width)?;
+    let spaces = line.match_indices(' ').map(|(at, _)| at);
+    let mut breaks = spaces.filter(|&at| !line[..at].ends_with('=') && !line[at + 1..].starts_with('='));
+    let first = breaks.next()?;
+    Some(breaks.take_while(|&at| at <= limit).last().unwrap_or(first))
+}
+
+/// Escapes text for the content or a quoted attribute of an HTML or XML element. XML 1.0 cannot represent most control
+/// characters, so they are replaced.
+pub fn escape_xml(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '&' => escaped.push_str("&amp;"),
+            '<' => escaped.push_str("&lt;"),
+            '>' => escaped.push_str("&gt;"),
+            '"' => escaped.push_str("&quot;"),
+            '\n' | '\t' => escaped.push(c),
+            c if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') => escaped.push('\u{fffd}'),
+            c => escaped.push(c),
+        }
+    }
+    escaped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_are_broken_between_words_and_expressions() {
+        assert_eq!(wrap("lost at W = 12 twice\nshort", 12), ["lost at", "W = 12 twice", "short"]);
+        assert_eq!(wrap("see /a/very/long/path now", 8), ["see", "/a/very/long/path", "now"]);
+        assert_eq!(wrap("ééé ééé", 7), ["ééé ééé"]);
+    }
+
+    #[test]
+    fn text_is_cut_between_characters() {
+        assert_eq!([truncated("ééé", 3), truncated("éééé", 3)], ["ééé", "ééé..."]);
+    }
+}
