@@ -148,10 +148,10 @@ fn started_quorums(lab: &Lab, arguments: &[&str]) -> Vec<u32> {
 #[ignore = "needs docker and python"]
 fn the_cluster_of_discovery_serves_the_checks_that_need_only_the_requests() {
     build_base_image();
-    let only = ["conformance", "--only", "read-after-write,unknown-key"];
+    let only = ["conformance", "--only", "read-after-write"];
     assert_eq!(started_quorums(&repository(""), &only), [1]);
-    // This leader does not replicate at W = 1, so one cluster cannot show how to read a follower.
-    assert_eq!(started_quorums(&repository("counts-itself"), &only), [1, 1, 2, 1]);
+    // No follower returns a value, which may be due to a wrong guess, so the full discovery follows.
+    assert_eq!(started_quorums(&repository("leader-dump"), &only), [1, 1, 2, 1]);
 }
 
 #[test]
