@@ -110,7 +110,7 @@ fn latency(results: &Results, sentence: &str) -> bool {
         let (low, high) = ends(results).unwrap();
         assert_number(step, (high.mean_ms() - low.mean_ms()) / (high.quorum - low.quorum) as f64, sentence);
         assert!(has_even_steps(results), "{sentence}");
-    } else if let Some([smallest, largest]) = fields(sentence, "Latency rose unevenly: by only {}, but by {}") {
+    } else if let Some([smallest, largest]) = fields(sentence, "Latency rose in uneven steps: {}, but {}") {
         assert!(!has_even_steps(results), "{sentence}");
         let rises: Vec<f64> =
             results.comparable().windows(2).map(|pair| pair[1].mean_ms() - pair[0].mean_ms()).collect();
@@ -204,6 +204,9 @@ fn divergence(results: &Results, sentence: &str) -> bool {
         }
     } else if let Some([quorums]) = fields(sentence, "The match at W = {} does not establish a guarantee") {
         assert!(integers(quorums).iter().all(|w| results.at(&w.to_string()).has_matched()), "{sentence}");
+    } else if sentence == "Version checks do not help a follower that misses a write" {
+        let has_lost_messages = results.levels.iter().any(|level| level.has_lost_messages());
+        assert!(has_lost_messages || results.case.fault.is_some(), "{sentence}");
     } else if sentence == "The write quorum did not keep the followers consistent" {
         assert!(!results.causes().is_empty(), "{sentence}");
     } else {
