@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::statistics::{
     BESIDE_PREDICTION, Estimate, Statistics, chart, estimates, intervals, method_sentence, reading, short_reading,
 };
+use super::writes::MAX_CURVES;
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::{Block, Table};
@@ -23,9 +24,6 @@ const MAX_PLOTTED_RANGE_MS: f64 = 0.05;
 
 /// Polling is reported as slow if its interval exceeds the configured one by this factor.
 const SLOWER: f64 = 1.25;
-
-/// Maximum number of quorums plotted.
-const MAX_CURVES: usize = 8;
 
 pub(super) const LAG: Topic = Topic {
     file: Some("lag.png"),
@@ -68,20 +66,11 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 fn lag_finding(runs: &[RunReport]) -> String {
-    let never = |run: &RunReport| {
-        let lag = run.lag()?;
-        let writes = bounds(lag.never_everywhere, grouped);
-        (lag.never_everywhere.upper > 0).then(|| format!("{writes} of {} at W = {}", grouped(lag.n), run.quorum))
-    };
-    let never = listed(runs.iter().filter_map(never));
+    let never = listed(runs.iter().filter_map(never_received));
     if !never.is_empty() {
         return format!("Acknowledged writes that at least one follower never received: {never}");
     }
-    let mean = |run: &RunReport| {
-        let (lower, upper) = run.lag()?.ends(|figures| figures.mean.map(|mean| mean.value_ms));
-        Some(bounds(Bounds { lower: lower?, upper: upper? }, ms))
-    };
-    match first_and_last(runs, mean).as_slice() {
+    match first_and_last(runs, finite_mean).as_slice() {
         [] => "No acknowledged write is known to have reached every follower".to_owned(),
         [(quorum, mean)] => {
             format!("At W = {quorum} the mean lag of the last follower was {mean} ms")
@@ -92,41 +81,43 @@ fn lag_finding(runs: &[RunReport]) -> String {
     }
 }
 
+fn never_received(run: &RunReport) -> Option<String> {
+    let lag = run.lag().filter(|lag| lag.never_everywhere.upper > 0)?;
+    Some(format!("{} of {} at W = {}", bounds(lag.never_everywhere, grouped), grouped(lag.n), run.quorum))
+}
+
+fn finite_mean(run: &RunReport) -> Option<String> {
+    let (lower, upper) = run.lag()?.ends(|figures| figures.mean.map(|mean| mean.value_ms));
+    Some(bounds(Bounds { lower: lower?, upper: upper? }, ms))
+}
+
 /// Selects the values to plot. A range caused by polling, or by clock error of up to `blur_ms`, is plotted at its
 /// midpoint. A range caused by missing traces is omitted.
 fn statistics(lag: &Lag, is_polled: bool, blur_ms: f64) -> Statistics {
-    let measured = |stats: &LagFigures| estimates(stats.mean, [stats.median, stats.p95, stats.p99]);
-    let (earliest, latest) = (measured(&lag.figures), measured(lag.at_latest.as_ref().unwrap_or(&lag.figures)));
-    let drawn = |i: usize| -> Estimate {
-        let ((lower, earliest), (upper, latest)) = (earliest[i]?, latest[i]?);
-        let is_blurred = blur_ms > 0.0 && upper - lower <= blur_ms + MAX_PLOTTED_RANGE_MS;
-        if !is_polled && !is_blurred {
-            return (upper - lower <= MAX_PLOTTED_RANGE_MS).then_some((lower, earliest));
-        }
-        // Without a confidence interval, the error bars show the bounds.
-        let ends = Interval { lower: earliest.lower.or(Some(lower)), upper: latest.upper.or(Some(upper)) };
-        Some((f64::midpoint(lower, upper), ends))
-    };
+    let earliest = lag_estimates(&lag.figures);
+    let latest = lag_estimates(lag.at_latest.as_ref().unwrap_or(&lag.figures));
+    let plotted = [0, 1, 2, 3].map(|i| plotted_estimate(earliest[i], latest[i], is_polled, blur_ms));
     let predicted = lag.predicted.and_then(PredictedLagFigures::whole);
-    Statistics::new(lag.quorum, lag.n, [0, 1, 2, 3].map(drawn), predicted, lag.dependence.is_dependent)
+    Statistics::new(lag.quorum, lag.n, plotted, predicted, lag.dependence.is_dependent)
+}
+
+fn lag_estimates(figures: &LagFigures) -> [Estimate; 4] {
+    estimates(figures.mean, [figures.median, figures.p95, figures.p99])
+}
+
+fn plotted_estimate(earliest: Estimate, latest: Estimate, is_polled: bool, blur_ms: f64) -> Estimate {
+    let (lower, earliest) = earliest?;
+    let (upper, latest) = latest?;
+    let is_blurred = blur_ms > 0.0 && upper - lower <= blur_ms + MAX_PLOTTED_RANGE_MS;
+    if !is_polled && !is_blurred {
+        return if upper - lower <= MAX_PLOTTED_RANGE_MS { Some((lower, earliest)) } else { None };
+    }
+    // Without a confidence interval, the error bars show the bounds.
+    let ends = Interval { lower: earliest.lower.or(Some(lower)), upper: latest.upper.or(Some(upper)) };
+    Some((f64::midpoint(lower, upper), ends))
 }
 
 fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_polled: bool) -> Table {
-    let row = |lag: &&Lag| {
-        vec![
-            lag.quorum.to_string(),
-            grouped(lag.n),
-            bounds(lag.never_everywhere, grouped),
-            mean(lag),
-            predicted_mean(lag),
-            time(lag, "never", |stats| Some(stats.median?.value_ms)),
-            predicted_time(lag, "never", |stats| stats.median_ms),
-            time(lag, "never", |stats| Some(stats.p95?.value_ms)),
-            predicted_time(lag, "never", |stats| stats.p95_ms),
-            time(lag, "never", |stats| Some(stats.p99?.value_ms)),
-            predicted_time(lag, "never", |stats| stats.p99_ms),
-        ]
-    };
     let (from, bounded) = if is_polled {
         ("from polling", "Ranges reflect the polling interval.")
     } else {
@@ -139,7 +130,23 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_polled: bool) -> Table
     ))
     .numbers(&["W", "n", "never"])
     .numbers(&BESIDE_PREDICTION)
-    .rows(lags.iter().map(row))
+    .rows(lags.iter().copied().map(lag_row))
+}
+
+fn lag_row(lag: &Lag) -> Vec<String> {
+    vec![
+        lag.quorum.to_string(),
+        grouped(lag.n),
+        bounds(lag.never_everywhere, grouped),
+        mean(lag),
+        predicted_mean(lag),
+        time(lag, "never", |stats| Some(stats.median?.value_ms)),
+        predicted_time(lag, "never", |stats| stats.median_ms),
+        time(lag, "never", |stats| Some(stats.p95?.value_ms)),
+        predicted_time(lag, "never", |stats| stats.p95_ms),
+        time(lag, "never", |stats| Some(stats.p99?.value_ms)),
+        predicted_time(lag, "never", |stats| stats.p99_ms),
+    ]
 }
 
 /// Formats the bounds of the mean lag.
@@ -194,50 +201,39 @@ fn polling_finding(runs: &[RunReport]) -> Option<String> {
         let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
         return Some(format!("Based on polling: {} returned new values sooner than {which}", listed(early)));
     }
-    let seen = |run: &RunReport| {
-        let polls = run.outside.as_ref().filter(|polls| polls.copies > 0)?;
-        let share = percent(polls.resolved as f64 / polls.copies as f64);
-        let width = polls.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
-        Some(format!("{share} of the arrivals at W = {}{}", run.quorum, width.unwrap_or_default()))
-    };
-    match first_and_last(runs, seen).as_slice() {
+    match first_and_last(runs, observed_arrivals).as_slice() {
         [] => None,
         [(_, only)] => Some(format!("Polling observed {only}")),
         [(_, low), .., (_, high)] => Some(format!("Polling observed {low}, and {high}")),
     }
 }
 
+fn observed_arrivals(run: &RunReport) -> Option<String> {
+    let polls = run.outside.as_ref().filter(|polls| polls.copies > 0)?;
+    let share = percent(polls.resolved as f64 / polls.copies as f64);
+    let width = polls.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
+    Some(format!("{share} of the arrivals at W = {}{}", run.quorum, width.unwrap_or_default()))
+}
+
 /// The distribution of lags at one W.
 fn curve(quorum: u32, polling: &PollingResults) -> ShareCurve {
-    let line = |share: fn(&LagPoint) -> Option<f64>| -> Vec<(f64, f64)> {
-        polling.lag_curve.iter().filter_map(|point| Some((point.ms, share(point)?))).collect()
-    };
     ShareCurve {
         name: format!("W = {quorum}"),
         hue: Hue::of_quorum(quorum),
-        solid: [line(|point| Some(point.bounds.upper)), line(|point| Some(point.bounds.lower))],
-        dashed: line(|point| point.traced.map(|traced| f64::midpoint(traced.lower, traced.upper))),
+        solid: [line(polling, |point| Some(point.bounds.upper)), line(polling, |point| Some(point.bounds.lower))],
+        dashed: line(polling, |point| point.traced.map(|traced| f64::midpoint(traced.lower, traced.upper))),
     }
+}
+
+fn line(polling: &PollingResults, share: fn(&LagPoint) -> Option<f64>) -> Vec<(f64, f64)> {
+    polling.lag_curve.iter().filter_map(|point| Some((point.ms, share(point)?))).collect()
 }
 
 /// Tabulates the polling statistics.
 fn polling_table(runs: &[(&RunReport, &PollingResults)]) -> Table {
-    let row = |(run, polls): &(&RunReport, &PollingResults)| {
-        vec![
-            run.quorum.to_string(),
-            maybe(polls.asked_every_ms, |ms| fixed(ms, 1)),
-            grouped(polls.reads),
-            grouped(polls.failed_reads),
-            percent(polls.share_of_requests),
-            grouped(polls.copies),
-            grouped(polls.resolved),
-            grouped(polls.hidden),
-            maybe(polls.median_width_ms, |width| fixed(width, 1)),
-        ]
-    };
     let planned = runs.first().map_or(0.0, |(_, polls)| polls.probe_ms);
-    let is_slower = |polls: &PollingResults| polls.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
-    let slower = if runs.iter().any(|(_, polls)| is_slower(polls)) {
+    let is_slower = runs.iter().filter_map(|(_, polls)| polls.asked_every_ms).any(|ms| ms > planned * SLOWER);
+    let slower = if is_slower {
         format!(
             " The configured interval was {} ms, but polling is limited to 4,000 requests/s in total and each poller \
              waits for a response before it sends the next request.",
@@ -265,22 +261,25 @@ fn polling_table(runs: &[(&RunReport, &PollingResults)]) -> Table {
         "hidden",
         "resolution (ms)",
     ])
-    .rows(runs.iter().map(row))
+    .rows(runs.iter().map(|(run, polls)| polling_row(run, polls)))
+}
+
+fn polling_row(run: &RunReport, polls: &PollingResults) -> Vec<String> {
+    vec![
+        run.quorum.to_string(),
+        maybe(polls.asked_every_ms, |ms| fixed(ms, 1)),
+        grouped(polls.reads),
+        grouped(polls.failed_reads),
+        percent(polls.share_of_requests),
+        grouped(polls.copies),
+        grouped(polls.resolved),
+        grouped(polls.hidden),
+        maybe(polls.median_width_ms, |width| fixed(width, 1)),
+    ]
 }
 
 /// Tabulates the followers that returned writes implausibly early, if any.
 fn early(runs: &[(&RunReport, &PollingResults)]) -> Option<Table> {
-    let row = |quorum: u32, suspect: &EarlyFollower| {
-        vec![
-            quorum.to_string(),
-            suspect.follower.to_string(),
-            grouped(suspect.writes),
-            fixed(suspect.shown_after_ms, 1),
-            fixed(suspect.link_ms, 1),
-            // These probabilities are far below 0.001.
-            if suspect.chance > 0.0 { format!("{:.0e}", suspect.chance) } else { "0".to_owned() },
-        ]
-    };
     let table = Table::new(
         "Followers that returned new values sooner than their link delay allows. Such a follower may forward reads to the \
          leader, or its replication may bypass the injected delay, so reads from it are excluded from the results. \
@@ -291,25 +290,44 @@ fn early(runs: &[(&RunReport, &PollingResults)]) -> Option<Table> {
     .numbers(&["W"])
     .text(&["follower"])
     .numbers(&["writes", "visible after (ms)", "link (ms)", "p-value"])
-    .rows(runs.iter().flat_map(|(run, suspect)| suspect.early.iter().map(|early| row(run.quorum, early))));
-    (!table.rows.is_empty()).then_some(table)
+    .rows(runs.iter().flat_map(|(run, suspect)| suspect.early.iter().map(|early| early_row(run.quorum, early))));
+    if table.rows.is_empty() {
+        return None;
+    }
+    Some(table)
+}
+
+fn early_row(quorum: u32, suspect: &EarlyFollower) -> Vec<String> {
+    vec![
+        quorum.to_string(),
+        suspect.follower.to_string(),
+        grouped(suspect.writes),
+        fixed(suspect.shown_after_ms, 1),
+        fixed(suspect.link_ms, 1),
+        // These probabilities are far below 0.001.
+        if suspect.chance > 0.0 { format!("{:.0e}", suspect.chance) } else { "0".to_owned() },
+    ]
 }
 
 /// Tabulates the lag percentiles measured by polling.
 fn polled_lags(runs: &[(&RunReport, &PollingResults)]) -> Table {
-    let cell = |polls: &LagEstimate| match (polls.bounds_ms.lower, polls.bounds_ms.upper) {
-        (Some(lower), Some(upper)) => bounds(Bounds { lower, upper }, |ms| fixed(ms, 1)),
-        (Some(lower), None) => format!("at least {}", fixed(lower, 1)),
-        (None, _) => "never".to_owned(),
-    };
-    let row = |(run, polls): &(&RunReport, &PollingResults)| {
-        let lags = (0..3).map(|index| maybe(polls.lag_estimates.get(index), cell));
-        std::iter::once(run.quorum.to_string()).chain(lags).collect()
-    };
     Table::new(
         "Time in ms from the acknowledgement until 50%, 95% and 99% of the writes were on every follower, based on \
          polling.",
     )
     .numbers(&["W", "50%", "95%", "99%"])
-    .rows(runs.iter().map(row))
+    .rows(runs.iter().map(|(run, polls)| polled_lag_row(run, polls)))
+}
+
+fn polled_lag_row(run: &RunReport, polls: &PollingResults) -> Vec<String> {
+    let lags = (0..3).map(|index| maybe(polls.lag_estimates.get(index), polled_lag));
+    std::iter::once(run.quorum.to_string()).chain(lags).collect()
+}
+
+fn polled_lag(polls: &LagEstimate) -> String {
+    match (polls.bounds_ms.lower, polls.bounds_ms.upper) {
+        (Some(lower), Some(upper)) => bounds(Bounds { lower, upper }, |ms| fixed(ms, 1)),
+        (Some(lower), None) => format!("at least {}", fixed(lower, 1)),
+        (None, _) => "never".to_owned(),
+    }
 }

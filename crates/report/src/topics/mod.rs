@@ -17,13 +17,14 @@ mod overview;
 mod reproduce;
 pub mod side_by_side;
 mod staleness;
+mod staleness_tables;
 mod statistics;
 mod survival;
 pub(crate) mod throughput_table;
 pub(crate) mod topic;
 mod writes;
 
-pub use staleness::visible_after;
+pub use staleness_tables::visible_after;
 
 use crate::topics::topic::Topic;
 

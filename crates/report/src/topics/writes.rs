@@ -13,8 +13,8 @@ use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::data::WriteOutcome;
 use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteTimeline};
 
-/// Maximum number of quorums in the distribution plot.
-const MAX_CURVES: usize = 8;
+/// Maximum number of quorums in a plot with one curve per quorum.
+pub(super) const MAX_CURVES: usize = 8;
 
 /// Maximum number of quorums in a multi-panel plot.
 pub(super) const MAX_PANELS: usize = 6;
@@ -45,21 +45,14 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
     let steps = "Solid lines show the cumulative distribution of the measured latencies";
     let statistics: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
     let is_predicted = report.runs.iter().any(|run| !run.distribution.predicted.is_empty());
-    let (reading, subtitle) = match method(&statistics).filter(|_| is_predicted) {
-        Some(method) => (
+    let (reading, subtitle) = match method(&statistics) {
+        Some(method) if is_predicted => (
             format!(
                 "{steps}. Dashed lines show the distribution of the W-th smallest injected delay, computed {method}."
             ),
             format!("Solid: measured. Dashed: predicted from {BASIS}, {method}."),
         ),
-        None => (format!("{steps}."), "Measured.".to_owned()),
-    };
-    let points = |points: &[DistributionPoint]| points.iter().map(|point| (point.ms, point.share)).collect();
-    let curve = |run: &RunReport| ShareCurve {
-        name: format!("W = {}", run.quorum),
-        hue: Hue::of_quorum(run.quorum),
-        solid: [points(&run.distribution.measured), Vec::new()],
-        dashed: points(&run.distribution.predicted),
+        _ => (format!("{steps}."), "Measured.".to_owned()),
     };
     let chart = ShareChart {
         x_title: "Latency (ms)",
@@ -70,54 +63,68 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
         let beyond = percent(1.0 - SHOWN);
         format!(" The axis ends at {} ms, which excludes at most {beyond} of the writes at any W.", ms(cut_ms))
     });
-    let row = |run: &RunReport| {
-        let l = &run.latency;
-        let times = [l.min_ms, l.median.map(|q| q.value_ms), l.max_ms].map(|time| maybe(time, ms));
-        [l.quorum.to_string(), grouped(l.n)].into_iter().chain(times).collect()
-    };
     let table = Table::new("Latency in ms.")
         .numbers(&["W", "n", "fastest", "median", "slowest"])
-        .rows(report.runs.iter().map(row));
+        .rows(report.runs.iter().map(distribution_row));
     Ok(vec![page.figure(reading + &cut, &subtitle, table, |title| chart.steps(title))?])
 }
 
+fn curve(run: &RunReport) -> ShareCurve {
+    ShareCurve {
+        name: format!("W = {}", run.quorum),
+        hue: Hue::of_quorum(run.quorum),
+        solid: [points(&run.distribution.measured), Vec::new()],
+        dashed: points(&run.distribution.predicted),
+    }
+}
+
+fn points(points: &[DistributionPoint]) -> Vec<(f64, f64)> {
+    points.iter().map(|point| (point.ms, point.share)).collect()
+}
+
+fn distribution_row(run: &RunReport) -> Vec<String> {
+    let l = &run.latency;
+    let times = [l.min_ms, l.median.map(|q| q.value_ms), l.max_ms].map(|time| maybe(time, ms));
+    [l.quorum.to_string(), grouped(l.n)].into_iter().chain(times).collect()
+}
+
 fn fastest_and_slowest(runs: &[RunReport]) -> String {
-    let range = |run: &RunReport| Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)));
-    match first_and_last(runs, range).as_slice() {
+    match first_and_last(runs, latency_range).as_slice() {
         [] => "The latency distribution over the whole run is unknown".to_owned(),
         [(quorum, range)] => format!("At W = {quorum} a write took {range}"),
         [(first, low), .., (last, high)] => format!("A write took {low} at W = {first}, and {high} at W = {last}"),
     }
 }
 
+fn latency_range(run: &RunReport) -> Option<String> {
+    Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)))
+}
+
 fn latency_over_time(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let panel = |run: &RunReport| panel(run.quorum, &run.course.plotted, Vec::new());
-    let scatter = scatter(evenly(&report.runs, MAX_PANELS).into_iter().map(panel).collect());
+    let shown = evenly(&report.runs, MAX_PANELS);
+    let scatter = scatter(shown.iter().map(|run| panel(run.quorum, &run.course.plotted, Vec::new())).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
         rejected writes, and rings received no response.";
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response.";
-    let row = |run: &RunReport| {
-        let [(first_n, first), (second_n, second)] = run.course.halves;
-        vec![run.quorum.to_string(), grouped(first_n), maybe(first, ms), grouped(second_n), maybe(second, ms)]
-    };
     let table =
         Table::new("The number of acknowledged writes in each half of the run, and their median latency in ms.")
             .numbers(&["W", "writes, first half", "median, first half", "writes, second half", "median, second half"])
-            .rows(report.runs.iter().map(row));
+            .rows(report.runs.iter().map(halves_row));
     Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
+}
+
+fn halves_row(run: &RunReport) -> Vec<String> {
+    let [(first_n, first), (second_n, second)] = run.course.halves;
+    vec![run.quorum.to_string(), grouped(first_n), maybe(first, ms), grouped(second_n), maybe(second, ms)]
 }
 
 /// Compares the median latency of the two halves of a run. Returns `None` if there were faults, which have a separate
 /// plot.
 fn halves(runs: &[RunReport]) -> Option<String> {
-    let medians = |run: &RunReport| {
-        let [(_, first), (_, second)] = run.course.halves;
-        Some((ms(first?), ms(second?)))
-    };
     if runs.iter().any(|run| run.faults.is_some()) {
         return None;
     }
-    match first_and_last(runs, medians).as_slice() {
+    match first_and_last(runs, medians_of_halves).as_slice() {
         [] => None,
         [(w, (first, second))] => Some(format!(
             "The median latency at W = {w} was {first} ms in the first half of the run, {second} ms in the second"
@@ -129,6 +136,11 @@ fn halves(runs: &[RunReport]) -> Option<String> {
     }
 }
 
+fn medians_of_halves(run: &RunReport) -> Option<(String, String)> {
+    let [(_, first), (_, second)] = run.course.halves;
+    Some((ms(first?), ms(second?)))
+}
+
 /// Plots latency against start time.
 pub(super) const fn scatter(panels: Vec<ScatterPanel>) -> Scatter {
     Scatter { x_title: "Time since the workload started (s)", y_title: "Latency (ms)", panels }
@@ -136,16 +148,17 @@ pub(super) const fn scatter(panels: Vec<ScatterPanel>) -> Scatter {
 
 /// The panel of the writes at one W.
 pub(super) fn panel(quorum: u32, writes: &[PlottedWrite], shaded: Vec<Shade>) -> ScatterPanel {
-    let mark = |write: &PlottedWrite| {
-        let shape = match write.outcome {
-            WriteOutcome::Ok => Shape::Disc,
-            WriteOutcome::Failed => Shape::Cross,
-            WriteOutcome::Unknown => Shape::Ring,
-        };
-        ((write.start_ms / 1000.0, write.latency_ms), shape)
-    };
-    let marks = writes.iter().map(mark).collect();
+    let marks = writes.iter().map(write_mark).collect();
     ScatterPanel { name: format!("W = {quorum}"), hue: Hue::of_quorum(quorum), marks, shaded }
+}
+
+fn write_mark(write: &PlottedWrite) -> ((f64, f64), Shape) {
+    let shape = match write.outcome {
+        WriteOutcome::Ok => Shape::Disc,
+        WriteOutcome::Failed => Shape::Cross,
+        WriteOutcome::Unknown => Shape::Ring,
+    };
+    ((write.start_ms / 1000.0, write.latency_ms), shape)
 }
 
 fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -193,22 +206,27 @@ fn slowest(report: &Report) -> String {
 
 /// A row for each W: the median write at the left, the slowest at the right.
 fn lanes(lives: &[&WriteTimeline]) -> Lanes {
-    let panel = |timeline: &&WriteTimeline| LanePanel {
+    Lanes {
+        x_title: "Time since the request (ms)",
+        columns: ["A typical write", "The slowest write"],
+        rows: lives.chunk_by(|a, b| a.quorum == b.quorum).map(lane_row).collect(),
+    }
+}
+
+/// `group` contains the timelines of one W and must not be empty.
+fn lane_row(group: &[&WriteTimeline]) -> LaneRow {
+    let quorum = group[0].quorum;
+    let panels = [Exemplar::Median, Exemplar::Worst]
+        .map(|exemplar| group.iter().find(|timeline| timeline.exemplar == exemplar).copied().map(lane_panel));
+    LaneRow { name: format!("W = {quorum}"), hue: Hue::of_quorum(quorum), panels }
+}
+
+fn lane_panel(timeline: &WriteTimeline) -> LanePanel {
+    LanePanel {
         name: "leader",
         end: timeline.latency_ms,
         end_label: format!("response {:.1} ms", timeline.latency_ms),
         lanes: timeline.followers.iter().map(|leg| (leg.follower.to_string(), mark(leg))).collect(),
-    };
-    let row = |group: &[&WriteTimeline]| {
-        let quorum = group[0].quorum;
-        let panels = [Exemplar::Median, Exemplar::Worst]
-            .map(|exemplar| group.iter().find(|timeline| timeline.exemplar == exemplar).map(panel));
-        LaneRow { name: format!("W = {quorum}"), hue: Hue::of_quorum(quorum), panels }
-    };
-    Lanes {
-        x_title: "Time since the request (ms)",
-        columns: ["A typical write", "The slowest write"],
-        rows: lives.chunk_by(|a, b| a.quorum == b.quorum).map(row).collect(),
     }
 }
 
@@ -230,21 +248,6 @@ fn mark(leg: &FollowerLeg) -> Option<LaneMark> {
 }
 
 fn timeline_table(lives: &[&WriteTimeline]) -> Table {
-    let row = |timeline: &&WriteTimeline| {
-        let which = match timeline.exemplar {
-            Exemplar::Median => "median",
-            Exemplar::Worst => "slowest",
-        };
-        vec![
-            timeline.quorum.to_string(),
-            which.to_owned(),
-            timeline.write.to_string(),
-            timeline.key.clone(),
-            ms(timeline.latency_ms),
-            maybe(timeline.quorum_ms, ms),
-            acknowledgements(&timeline.followers),
-        ]
-    };
     Table::new("Times are in ms since the client's request. Acknowledgements are timed at the leader.")
         .numbers(&["W"])
         .text(&["example"])
@@ -252,7 +255,23 @@ fn timeline_table(lives: &[&WriteTimeline]) -> Table {
         .text(&["key"])
         .numbers(&["response", "quorum reached"])
         .text(&["acknowledgements in order"])
-        .rows(lives.iter().map(row))
+        .rows(lives.iter().copied().map(timeline_row))
+}
+
+fn timeline_row(timeline: &WriteTimeline) -> Vec<String> {
+    let which = match timeline.exemplar {
+        Exemplar::Median => "median",
+        Exemplar::Worst => "slowest",
+    };
+    vec![
+        timeline.quorum.to_string(),
+        which.to_owned(),
+        timeline.write.to_string(),
+        timeline.key.clone(),
+        ms(timeline.latency_ms),
+        maybe(timeline.quorum_ms, ms),
+        acknowledgements(&timeline.followers),
+    ]
 }
 
 fn acknowledgements(legs: &[FollowerLeg]) -> String {
@@ -261,6 +280,6 @@ fn acknowledgements(legs: &[FollowerLeg]) -> String {
     if acked.is_empty() {
         return NONE.to_owned();
     }
-    let describe = |leg: &FollowerLeg| format!("{} {}", leg.follower, maybe(leg.acked_ms, ms));
-    acked.into_iter().map(describe).collect::<Vec<_>>().join(", ")
+    let times: Vec<String> = acked.iter().map(|leg| format!("{} {}", leg.follower, maybe(leg.acked_ms, ms))).collect();
+    times.join(", ")
 }
