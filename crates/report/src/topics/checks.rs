@@ -20,20 +20,21 @@ pub(super) const GUARANTEE: Topic = Topic {
 };
 
 fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
-    let row = |claim: &Claim| {
-        let is_guarantee = matches!(claim.evidence, Evidence::Divergence { .. });
-        let verdict = match claim.finding {
-            ClaimFinding::Confirmed => "confirmed",
-            ClaimFinding::Refuted if is_guarantee && was_observed(&claim.evidence) => "observed but not guaranteed",
-            ClaimFinding::NotTestable if was_observed(&claim.evidence) => "observed but inconclusive",
-            ClaimFinding::Refuted => "refuted",
-            ClaimFinding::NotTestable => "inconclusive",
-        };
-        vec![claim.statement.to_owned(), verdict.to_owned(), claim.sentence.clone()]
-    };
     Ok(vec![Block::Table(
-        Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(report.claims.iter().map(row)),
+        Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(report.claims.iter().map(claim_row)),
     )])
+}
+
+fn claim_row(claim: &Claim) -> Vec<String> {
+    let is_guarantee = matches!(claim.evidence, Evidence::Divergence { .. });
+    let verdict = match claim.finding {
+        ClaimFinding::Confirmed => "confirmed",
+        ClaimFinding::Refuted if is_guarantee && was_observed(&claim.evidence) => "observed but not guaranteed",
+        ClaimFinding::NotTestable if was_observed(&claim.evidence) => "observed but inconclusive",
+        ClaimFinding::Refuted => "refuted",
+        ClaimFinding::NotTestable => "inconclusive",
+    };
+    vec![claim.statement.to_owned(), verdict.to_owned(), claim.sentence.clone()]
 }
 
 /// Tabulates each experiment's convergence mechanism and latency. Returns `None` if no compared experiment has one.
@@ -41,34 +42,39 @@ fn mechanism_table(experiments: &[ComparedExperiment]) -> Option<Table> {
     if experiments.iter().flat_map(|experiment| &experiment.runs).all(|run| run.mechanism.is_none()) {
         return None;
     }
-    let row = |experiment: &ComparedExperiment| {
-        let runs = &experiment.runs;
-        let protected: Vec<&ComparedRun> = runs.iter().filter(|run| run.mechanism.is_some()).collect();
-        let description = match protected.first().and_then(|run| run.mechanism) {
-            None if runs.iter().any(|run| run.diverged.is_some_and(|copies| copies > 0)) => "none".to_owned(),
-            None => "unknown".to_owned(),
-            Some(mechanism) if protected.len() == runs.len() => mechanism.reason().to_owned(),
-            Some(mechanism) => {
-                format!("at W = {}: {}", listed(protected.iter().map(|run| run.quorum)), mechanism.reason())
-            }
-        };
-        let cells = |cell: fn(&ComparedRun) -> String| {
-            let ends = runs.first().into_iter().chain(runs.last().filter(|_| runs.len() > 1));
-            ends.map(|run| format!("{} at W = {}", cell(run), run.quorum)).collect::<Vec<_>>().join(", ")
-        };
-        vec![
-            experiment.name.to_string(),
-            description,
-            cells(|run| format!("{} of {}", maybe(run.diverged, grouped), grouped(run.pairs))),
-            cells(|run| maybe(run.mean_ms, |mean| format!("{} ms", ms(mean)))),
-        ]
-    };
     let table = Table::new(
         "The mechanism that makes followers converge in each experiment, with the results of one run. Without a \
          mechanism, followers may still match by chance.",
     )
     .text(&["experiment", "mechanism", "divergent values", "mean latency"]);
-    Some(table.rows(experiments.iter().map(row)))
+    Some(table.rows(experiments.iter().map(mechanism_row)))
+}
+
+fn mechanism_row(experiment: &ComparedExperiment) -> Vec<String> {
+    let runs = &experiment.runs;
+    let protected: Vec<&ComparedRun> = runs.iter().filter(|run| run.mechanism.is_some()).collect();
+    let description = match protected.first().and_then(|run| run.mechanism) {
+        None if runs.iter().any(|run| run.diverged.is_some_and(|copies| copies > 0)) => "none".to_owned(),
+        None => "unknown".to_owned(),
+        Some(mechanism) if protected.len() == runs.len() => mechanism.reason().to_owned(),
+        Some(mechanism) => {
+            format!("at W = {}: {}", listed(protected.iter().map(|run| run.quorum)), mechanism.reason())
+        }
+    };
+    vec![
+        experiment.name.to_string(),
+        description,
+        at_first_and_last(runs, |run| format!("{} of {}", maybe(run.diverged, grouped), grouped(run.pairs))),
+        at_first_and_last(runs, |run| maybe(run.mean_ms, |mean| format!("{} ms", ms(mean)))),
+    ]
+}
+
+fn at_first_and_last(runs: &[ComparedRun], cell: fn(&ComparedRun) -> String) -> String {
+    match runs {
+        [] => String::new(),
+        [only] => format!("{} at W = {}", cell(only), only.quorum),
+        [first, .., last] => format!("{} at W = {}, {} at W = {}", cell(first), first.quorum, cell(last), last.quorum),
+    }
 }
 
 /// Returns whether the hypothesis held in all of these runs. A run alone cannot demonstrate a guarantee.
@@ -96,12 +102,13 @@ fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
 /// Reports whether acknowledged writes had reached W followers, and how many were later overwritten.
 fn guarantee(runs: &[RunReport]) -> String {
     // W = 0 guarantees nothing, so its writes would only inflate the number of writes checked.
-    let has_quorum = |run: &&RunReport| run.quorum > 0 || runs.iter().all(|run| run.quorum == 0);
-    let all = || runs.iter().filter(has_quorum).filter_map(|run| run.durability());
-    let sum = |field: fn(&Durability) -> u64| all().map(field).sum::<u64>();
+    let is_only_zero = runs.iter().all(|run| run.quorum == 0);
+    let all: Vec<&Durability> =
+        runs.iter().filter(|run| run.quorum > 0 || is_only_zero).filter_map(RunReport::durability).collect();
     let is_polled = runs.iter().any(|run| run.is_outside);
-    let (checked, unchecked) = (sum(|durability| durability.checked), sum(|durability| durability.unchecked));
-    let breaches = breaches(all());
+    let checked: u64 = all.iter().map(|durability| durability.checked).sum();
+    let unchecked: u64 = all.iter().map(|durability| durability.unchecked).sum();
+    let breaches = breaches(all.iter().copied());
     let mut text = if breaches.is_empty() {
         verified(checked, unchecked, is_polled)
     } else {
@@ -114,9 +121,9 @@ fn guarantee(runs: &[RunReport]) -> String {
         };
         format!("Some writes were acknowledged before they had reached W followers: {breaches}.{unknown} {cause}.")
     };
-    let fewer = Bounds {
-        lower: sum(|durability| durability.held_by_fewer.lower),
-        upper: sum(|durability| durability.held_by_fewer.upper),
+    let fewer: Bounds<u64> = Bounds {
+        lower: all.iter().map(|durability| durability.held_by_fewer.lower).sum(),
+        upper: all.iter().map(|durability| durability.held_by_fewer.upper).sum(),
     };
     // Polling cannot detect a write that a follower had but did not return.
     if !is_polled && fewer.upper > 0 {
@@ -127,7 +134,7 @@ fn guarantee(runs: &[RunReport]) -> String {
             bounds(fewer, grouped)
         );
     }
-    let overwritten = all().filter(|durability| durability.overwritten_writes > 0);
+    let overwritten = all.iter().filter(|durability| durability.overwritten_writes > 0);
     let overwritten = listed(
         overwritten
             .map(|durability| format!("{} at W = {}", grouped(durability.overwritten_writes), durability.quorum)),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use labctl_history::{Counterexample, Guarantee, GuaranteeResult, Kind, Timeline};
+use labctl_history::{Counterexample, Guarantee, Kind, Timeline};
 use labctl_metrics::ClientReads;
 
 use crate::charts::heat_map::{Cell, HeatMap};
@@ -25,28 +25,35 @@ pub(super) const COUNTEREXAMPLE: Topic = Topic {
 };
 
 fn table(caption: &str, (header, rows): (Vec<String>, Vec<Vec<String>>)) -> Vec<Block> {
-    Vec::from_iter((!rows.is_empty()).then(|| Block::Table(Table::new(caption).numbers(&header).rows(rows))))
+    if rows.is_empty() {
+        return Vec::new();
+    }
+    vec![Block::Table(Table::new(caption).numbers(&header).rows(rows))]
 }
 
 fn guarantees(_: &Report, page: &mut Page<'_>) -> Blocks {
-    let cells = |reads: &ClientReads| {
-        let cell = |result: &GuaranteeResult| {
-            observation(result) + if reads.is_documented(result.guarantee) { " (documented)" } else { "" }
-        };
-        [grouped(reads.reads as u64)].into_iter().chain(reads.observed.iter().map(cell)).collect()
-    };
     let headings = [&["Reads"][..], &GUARANTEE_HEADINGS].concat();
-    Ok(table("Observed violations of each guarantee.", read_table(page.inputs.reads, &headings, cells)))
+    Ok(table("Observed violations of each guarantee.", read_table(page.inputs.reads, &headings, guarantee_cells)))
+}
+
+fn guarantee_cells(reads: &ClientReads) -> Vec<String> {
+    let mut cells = vec![grouped(reads.reads as u64)];
+    for result in &reads.observed {
+        let note = if reads.is_documented(result.guarantee) { " (documented)" } else { "" };
+        cells.push(observation(result) + note);
+    }
+    cells
 }
 
 fn latency(_: &Report, page: &mut Page<'_>) -> Blocks {
-    let cells = |reads: &ClientReads| {
-        let latencies = [reads.mean_ms, reads.median_ms, reads.p99_ms].map(|value| maybe(value, ms));
-        let counts = [Some(reads.failed), reads.behind_by_version].map(|count| maybe(count, |n| grouped(n as u64)));
-        latencies.into_iter().chain(counts).collect()
-    };
     let headings = ["Mean (ms)", "Median (ms)", "p99 (ms)", "Failed reads", "Behind by version"];
-    Ok(table("Latency of successful reads.", read_table(page.inputs.reads, &headings, cells)))
+    Ok(table("Latency of successful reads.", read_table(page.inputs.reads, &headings, latency_cells)))
+}
+
+fn latency_cells(reads: &ClientReads) -> Vec<String> {
+    let latencies = [reads.mean_ms, reads.median_ms, reads.p99_ms].map(|value| maybe(value, ms));
+    let counts = [Some(reads.failed), reads.behind_by_version].map(|count| maybe(count, |n| grouped(n as u64)));
+    latencies.into_iter().chain(counts).collect()
 }
 
 fn heat_map(_: &Report, page: &mut Page<'_>) -> Blocks {
@@ -66,16 +73,19 @@ fn heat_map(_: &Report, page: &mut Page<'_>) -> Blocks {
 
 /// Sums the rounds of one combination of R and W.
 fn heat_cell(all: &[&ClientReads], r: u32, w: u32) -> Cell {
-    let rounds = all.iter().filter(|reads| (reads.read_quorum, reads.quorum) == (r, w));
-    let results = |guarantee| rounds.clone().map(move |reads| reads.result(guarantee));
-    let stale: usize = results(Guarantee::NoStaleReads).map(|result| result.violations).sum();
-    let eligible: usize = results(Guarantee::NoStaleReads).map(|result| result.eligible_reads).sum();
-    let fraction = (eligible > 0).then(|| stale as f64 / eligible as f64);
+    let mut stale = 0;
+    let mut eligible = 0;
+    let mut is_linearizable = true;
+    for reads in all.iter().filter(|reads| reads.read_quorum == r && reads.quorum == w) {
+        let result = reads.result(Guarantee::NoStaleReads);
+        stale += result.violations;
+        eligible += result.eligible_reads;
+        is_linearizable &= reads.result(Guarantee::Linearizable).violations == 0;
+    }
+    let fraction = if eligible > 0 { Some(stale as f64 / eligible as f64) } else { None };
     let (note, fill) = match fraction {
         Some(fraction) if stale > 0 => ("stale reads", Some((Hue::Vermillion, 0.2 + 0.5 * fraction))),
-        _ if results(Guarantee::Linearizable).any(|result| result.violations > 0) => {
-            ("not linearizable", Some((Hue::Sky, 0.35)))
-        }
+        _ if !is_linearizable => ("not linearizable", Some((Hue::Sky, 0.35))),
         Some(_) => ("no violation", None),
         None => ("not tested", None),
     };

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::{Block, Noted, Table};
-use crate::layout::number::{NONE, fixed, grouped, listed, maybe, ms};
+use crate::layout::number::{fixed, grouped, listed, maybe, ms};
 use crate::model::{ComparedExperiment, ComparedRun, Report};
 use crate::topics::side_by_side::{HUES, NamedSystems};
-use crate::topics::throughput_table::throughput;
+use crate::topics::throughput_table::{rate, throughput};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ReplicationOrder;
@@ -53,7 +53,9 @@ fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let mut blocks: Vec<Block> = Block::list(named.differences()).into_iter().chain([figure]).collect();
     blocks.extend(Block::list(notes));
     blocks.extend(named.overview().into_blocks());
-    blocks.extend(systems.iter().any(|system| system.system == "postgres").then(|| Block::paragraph(ROW_LOCKS)));
+    if systems.iter().any(|system| system.system == "postgres") {
+        blocks.push(Block::paragraph(ROW_LOCKS));
+    }
     let conditions = named.conditions();
     blocks.extend(conditions.and_then(|table| Block::details("Conditions that differ between the systems", table)));
     Ok(blocks)
@@ -102,17 +104,18 @@ fn each(systems: &[&ComparedSystem], quorum: u32, describe: impl Fn(&SystemRun) 
 
 /// Returns the quorums that were run on every system.
 fn common(systems: &[&ComparedSystem]) -> Vec<u32> {
-    let is_everywhere = |quorum: &u32| systems.iter().all(|system| system.at(*quorum).is_some());
-    let first = systems.first().into_iter().flat_map(|system| system.runs.iter().map(|run| run.quorum));
-    first.filter(is_everywhere).collect()
+    let Some(first) = systems.first() else { return Vec::new() };
+    let quorums = first.runs.iter().map(|run| run.quorum);
+    quorums.filter(|quorum| systems.iter().all(|system| system.at(*quorum).is_some())).collect()
 }
 
 /// Returns the throughput results if the report compares systems or this experiment has several rounds.
 fn throughputs(report: &Report) -> Option<&[Throughput]> {
     let all = &report.side_by_side.throughput;
-    let is_several = |result: &Throughput| result.rounds_per_s.len() > 1;
-    let is_own = all.iter().any(|result| result.experiment == report.experiment && is_several(result));
-    (!report.side_by_side.systems.is_empty() || is_own).then_some(all.as_slice()).filter(|all| !all.is_empty())
+    let has_several_rounds =
+        all.iter().any(|result| result.experiment == report.experiment && result.rounds_per_s.len() > 1);
+    let is_relevant = !report.side_by_side.systems.is_empty() || has_several_rounds;
+    if is_relevant && !all.is_empty() { Some(all) } else { None }
 }
 
 /// Compares median throughput at the highest concurrency and W.
@@ -120,8 +123,7 @@ fn throughput_finding(all: &[Throughput]) -> Option<String> {
     let load = all.first()?.load();
     let quorum = all.iter().filter(|result| result.load() == load).map(|result| result.quorum).max()?;
     let at = all.iter().filter(|result| result.load() == load && result.quorum == quorum);
-    let rates =
-        listed(at.map(|result| format!("{} with {}", grouped(result.median_per_s.round() as u64), result.system)));
+    let rates = listed(at.map(|result| format!("{} with {}", rate(result.median_per_s), result.system)));
     Some(format!("Writes/s without injected delay, at concurrency {} and W = {quorum}: {rates}", load.0))
 }
 
@@ -143,7 +145,8 @@ fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
     let chart = Chart::new("Divergent values (%)", "%", lines.collect());
     let caption = "Divergent values out of all follower values, with the simulated mean in parentheses.";
     let divergent = by_quorum(caption, experiments, |run| {
-        let (divergent, all) = (maybe(run.diverged, grouped), grouped(run.pairs));
+        let divergent = maybe(run.diverged, grouped);
+        let all = grouped(run.pairs);
         format!("{divergent} of {all} ({})", maybe(run.expected_diverged, |mean| fixed(mean, 1)))
     });
     let caption = "Mean write latency in ms, with the number of acknowledged writes in parentheses.";
@@ -155,37 +158,48 @@ fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
 /// Compares the experiments' divergence. Returns `None` if there are no other experiments.
 fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
     let this = experiments.first()?;
-    let divergent = |experiment: &ComparedExperiment, quorum: u32| {
-        let run = experiment.runs.iter().find(|run| run.quorum == quorum)?;
-        Some((run.diverged?, run.pairs))
-    };
     // Choose the W at which the experiments differ most, or the lowest such W.
-    let difference = |quorum: &u32| {
-        let all = || {
-            experiments.iter().filter_map(|experiment| divergent(experiment, *quorum)).map(|(divergent, _)| divergent)
-        };
-        (all().max().unwrap_or(0) - all().min().unwrap_or(0), Reverse(*quorum))
-    };
-    let Some(quorum) = quorums(experiments).into_iter().max_by_key(difference) else {
+    let quorum = quorums(experiments)
+        .into_iter()
+        .max_by_key(|quorum| (divergence_spread(experiments, *quorum), Reverse(*quorum)));
+    let Some(quorum) = quorum else {
         return Some("Other experiments".to_owned());
     };
     let items = experiments.iter().filter_map(|experiment| {
-        let (divergent, pairs) = divergent(experiment, quorum)?;
+        let run = run_at(experiment, quorum)?;
         let difference = differing_settings(this, experiment);
-        Some(format!("{} of {} in {}{difference}", grouped(divergent), grouped(pairs), experiment.name))
+        Some(format!("{} of {} in {}{difference}", grouped(run.diverged?), grouped(run.pairs), experiment.name))
     });
     Some(format!("Divergent values at W = {quorum}, in one run each: {}", listed(items)))
 }
 
+/// Returns the difference between the highest and the lowest number of divergent values at one W.
+fn divergence_spread(experiments: &[ComparedExperiment], quorum: u32) -> u64 {
+    let counts = experiments.iter().filter_map(|experiment| run_at(experiment, quorum)?.diverged);
+    counts.clone().max().unwrap_or(0) - counts.min().unwrap_or(0)
+}
+
+fn run_at(experiment: &ComparedExperiment, quorum: u32) -> Option<&ComparedRun> {
+    experiment.runs.iter().find(|run| run.quorum == quorum)
+}
+
 /// Lists in parentheses the settings in which `other` differs from `this`.
 fn differing_settings(this: &ComparedExperiment, other: &ComparedExperiment) -> String {
-    let order = other.order.filter(|order| this.order != Some(*order)).map(|order| match order {
-        ReplicationOrder::Version => "followers keep the newest version".to_owned(),
-        ReplicationOrder::Arrival => "followers apply writes in arrival order".to_owned(),
-    });
-    let link = (this.link != other.link).then(|| format!("{} links", other.link));
-    let pacing = (this.pacing != other.pacing).then(|| format!("{} pacing", other.pacing));
-    let differences: Vec<String> = [order, link, pacing].into_iter().flatten().collect();
+    let mut differences = Vec::new();
+    if this.order != other.order
+        && let Some(order) = other.order
+    {
+        differences.push(match order {
+            ReplicationOrder::Version => "followers keep the newest version".to_owned(),
+            ReplicationOrder::Arrival => "followers apply writes in arrival order".to_owned(),
+        });
+    }
+    if this.link != other.link {
+        differences.push(format!("{} links", other.link));
+    }
+    if this.pacing != other.pacing {
+        differences.push(format!("{} pacing", other.pacing));
+    }
     if differences.is_empty() { String::new() } else { format!(" ({})", differences.join(", ")) }
 }
 
@@ -194,45 +208,49 @@ fn drawn(experiments: &[ComparedExperiment]) -> Vec<&ComparedExperiment> {
     const MAX_LINES: usize = HUES.len() + 1;
     let mut drawn: Vec<&ComparedExperiment> = experiments.iter().collect();
     if drawn.len() > MAX_LINES {
-        let divergent =
-            |experiment: &ComparedExperiment| experiment.runs.iter().filter_map(|run| run.diverged).sum::<u64>();
-        drawn[1..].sort_by_key(|experiment| Reverse(divergent(experiment)));
+        drawn[1..].sort_by_key(|experiment| Reverse(total_divergent(experiment)));
         drawn.truncate(MAX_LINES);
     }
     drawn
 }
 
+fn total_divergent(experiment: &ComparedExperiment) -> u64 {
+    experiment.runs.iter().filter_map(|run| run.diverged).sum::<u64>()
+}
+
 /// Plots this experiment in the text colour and each other experiment in a distinct hue.
 fn line(index: usize, experiment: &ComparedExperiment) -> Line {
-    let share = |pairs: u64, count: f64| (pairs > 0).then(|| 100.0 * count / pairs as f64);
-    let measured = |run: &ComparedRun| {
-        let value = share(run.pairs, run.diverged? as f64)?;
-        Some(Measured { quorum: run.quorum, value, interval: None })
-    };
-    let predicted = |run: &ComparedRun| Some((run.quorum, share(run.pairs, run.expected_diverged?)?));
-    Line {
-        name: experiment.name.to_string(),
-        hue: index.checked_sub(1).map(|i| HUES[i % HUES.len()]),
-        measured: experiment.runs.iter().filter_map(measured).collect(),
-        predicted: experiment.runs.iter().filter_map(predicted).collect(),
+    let mut measured = Vec::new();
+    let mut predicted = Vec::new();
+    for run in experiment.runs.iter().filter(|run| run.pairs > 0) {
+        let pairs = run.pairs as f64;
+        if let Some(divergent) = run.diverged {
+            measured.push(Measured { quorum: run.quorum, value: 100.0 * divergent as f64 / pairs, interval: None });
+        }
+        if let Some(expected) = run.expected_diverged {
+            predicted.push((run.quorum, 100.0 * expected / pairs));
+        }
     }
+    let hue = index.checked_sub(1).map(|i| HUES[i % HUES.len()]);
+    Line { name: experiment.name.to_string(), hue, measured, predicted }
 }
 
 fn conditions(experiments: &[ComparedExperiment]) -> Table {
-    let row = |e: &ComparedExperiment| {
-        vec![
-            e.name.to_string(),
-            e.pacing.to_string(),
-            e.order.map_or_else(|| "log".to_owned(), |order| order.to_string()),
-            e.link.to_string(),
-            e.delays.clone(),
-            grouped(u64::from(e.writes)),
-        ]
-    };
     Table::new("Experiments in the data directory.")
         .text(&["experiment", "pacing", "order", "links", "delays"])
         .numbers(&["writes per run"])
-        .rows(experiments.iter().map(row))
+        .rows(experiments.iter().map(conditions_row))
+}
+
+fn conditions_row(e: &ComparedExperiment) -> Vec<String> {
+    vec![
+        e.name.to_string(),
+        e.pacing.to_string(),
+        e.order.map_or_else(|| "log".to_owned(), |order| order.to_string()),
+        e.link.to_string(),
+        e.delays.clone(),
+        grouped(u64::from(e.writes)),
+    ]
 }
 
 /// Every W of any experiment.
@@ -243,13 +261,14 @@ fn quorums(experiments: &[ComparedExperiment]) -> BTreeSet<u32> {
 /// Builds a table with one row per experiment and one column per W.
 fn by_quorum(caption: &str, experiments: &[ComparedExperiment], cell: impl Fn(&ComparedRun) -> String) -> Table {
     let quorums = quorums(experiments);
-    let row = |experiment: &ComparedExperiment| {
-        let at = |quorum: &u32| experiment.runs.iter().find(|run| run.quorum == *quorum);
-        let cells = quorums.iter().map(|quorum| at(quorum).map_or_else(|| NONE.to_owned(), &cell));
-        std::iter::once(experiment.name.to_string()).chain(cells).collect()
-    };
+    let mut rows = Vec::new();
+    for experiment in experiments {
+        let mut row = vec![experiment.name.to_string()];
+        row.extend(quorums.iter().map(|quorum| maybe(run_at(experiment, *quorum), &cell)));
+        rows.push(row);
+    }
     Table::new(caption)
         .text(&["experiment"])
         .numbers(&quorums.iter().map(|quorum| format!("W = {quorum}")).collect::<Vec<_>>())
-        .rows(experiments.iter().map(row))
+        .rows(rows)
 }

@@ -61,8 +61,9 @@ fn finding(runs: &[RunReport]) -> String {
 /// Gives the range of divergence over all conclusive runs.
 fn outcome(runs: &[RunReport]) -> Option<String> {
     let conclusive: Vec<&RunReport> = conclusive(runs).collect();
-    let totals = || conclusive.iter().map(|run| run.consistency.settled.total);
-    let (min, max) = (totals().map(Counts::differing).min()?, totals().max_by_key(|total| total.differing())?);
+    let totals = conclusive.iter().map(|run| run.consistency.settled.total);
+    let min = totals.clone().map(Counts::differing).min()?;
+    let max = totals.max_by_key(|total| total.differing())?;
     let quorums = listed(conclusive.iter().map(|run| run.quorum));
     let at = if conclusive.len() == runs.len() { String::new() } else { format!(" at W = {quorums}") };
     if max.differing() == 0 {
@@ -84,28 +85,18 @@ fn is_drained(runs: &[RunReport]) -> bool {
 
 /// Gives the simulated probability of divergence if the highest W ended consistent.
 fn probability(runs: &[RunReport]) -> String {
-    let is_consistent = |run: &&RunReport| run.consistency.verdict == Verdict::Consistent;
-    let expected =
-        runs.last().filter(is_consistent).and_then(|run| Some((run.quorum, run.expected.as_ref()?.chance_of_any)));
-    expected.filter(|(_, probability)| *probability > 0.0).map_or_else(String::new, |(quorum, probability)| {
-        format!("; in simulation, {} of runs diverge at W = {quorum}", percent(probability))
-    })
+    if let Some(run) = runs.last()
+        && run.consistency.verdict == Verdict::Consistent
+        && let Some(expected) = &run.expected
+        && expected.chance_of_any > 0.0
+    {
+        return format!("; in simulation, {} of runs diverge at W = {}", percent(expected.chance_of_any), run.quorum);
+    }
+    String::new()
 }
 
 /// Tabulates the measured and expected mismatches at both moments.
 fn totals(runs: &[RunReport]) -> Table {
-    let row = |run: &RunReport| {
-        let expected = run.expected.as_ref();
-        vec![
-            run.quorum.to_string(),
-            grouped(run.consistency.settled.total.pairs()),
-            maybe(run.summary.behind_at_last_ack, grouped),
-            maybe(expected, |e| fixed(e.behind_at_last_ack.mean, 1)),
-            maybe(run.summary.diverged, grouped),
-            maybe(expected, |e| format!("{} ({} to {})", fixed(e.diverged.mean, 1), e.diverged.low, e.diverged.high)),
-            maybe(expected, |e| percent(e.chance_of_any)),
-        ]
-    };
     let trials = runs.iter().find_map(|run| run.expected.as_ref()).map(|expected| {
         format!(
             " Expected values are means over {}, with the central 95% in parentheses.",
@@ -120,7 +111,20 @@ fn totals(runs: &[RunReport]) -> Table {
     ))
     .numbers(&["W", "values", "behind", "behind, expected"])
     .numbers(&["divergent", "divergent, expected", "runs that diverge, expected"])
-    .rows(runs.iter().map(row))
+    .rows(runs.iter().map(totals_row))
+}
+
+fn totals_row(run: &RunReport) -> Vec<String> {
+    let expected = run.expected.as_ref();
+    vec![
+        run.quorum.to_string(),
+        grouped(run.consistency.settled.total.pairs()),
+        maybe(run.summary.behind_at_last_ack, grouped),
+        maybe(expected, |e| fixed(e.behind_at_last_ack.mean, 1)),
+        maybe(run.summary.diverged, grouped),
+        maybe(expected, |e| format!("{} ({} to {})", fixed(e.diverged.mean, 1), e.diverged.low, e.diverged.high)),
+        maybe(expected, |e| percent(e.chance_of_any)),
+    ]
 }
 
 fn reading(runs: &[RunReport]) -> String {
@@ -136,10 +140,9 @@ fn reading(runs: &[RunReport]) -> String {
 }
 
 fn used_letters(runs: &[RunReport]) -> Vec<(&'static str, &'static str)> {
-    let moments = || runs.iter().flat_map(|run| [&run.consistency.at_last_ack, &run.consistency.settled]);
-    let used =
-        |letter: &str| moments().any(|moment| moment.differing.iter().any(|cell| labels::letter(cell) == letter));
-    labels::LETTERS.into_iter().filter(|(letter, _)| used(letter)).collect()
+    let moments = runs.iter().flat_map(|run| [&run.consistency.at_last_ack, &run.consistency.settled]);
+    let used: Vec<&str> = moments.flat_map(|moment| &moment.differing).map(labels::letter).collect();
+    labels::LETTERS.into_iter().filter(|(letter, _)| used.contains(letter)).collect()
 }
 
 fn quorum_maps(run: &RunReport) -> QuorumMaps {
@@ -155,23 +158,31 @@ fn quorum_maps(run: &RunReport) -> QuorumMaps {
 }
 
 fn map(moment_name: &str, moment: &MomentReport) -> Map {
-    let cell = |follower: &FollowerConsistency, key: &str| match moment.difference(follower.follower, key) {
-        None => MapCell { state: "match", letter: "", title: String::new() },
-        Some(cell) => {
-            MapCell { state: labels::state(cell.state), letter: labels::letter(cell), title: labels::describe(cell) }
-        }
-    };
-    let row = |node: &FollowerConsistency| MapRow {
-        follower: node.follower.to_string(),
-        has_responded: node.counts.is_some(),
-        cells: moment.shown_keys.iter().filter(|_| node.counts.is_some()).map(|key| cell(node, key)).collect(),
-    };
-    let (differing, pairs) = (moment.total.differing(), moment.total.pairs());
+    let differing = moment.total.differing();
+    let pairs = moment.total.pairs();
     Map {
         caption: format!("{moment_name}: {} of {} differ", grouped(differing), grouped(pairs)),
         note: format!("{differing} of {pairs} differ"),
         keys: moment.shown_keys.clone(),
-        rows: moment.followers.iter().map(row).collect(),
+        rows: moment.followers.iter().map(|node| map_row(moment, node)).collect(),
+    }
+}
+
+fn map_row(moment: &MomentReport, node: &FollowerConsistency) -> MapRow {
+    let has_responded = node.counts.is_some();
+    let mut cells = Vec::new();
+    if has_responded {
+        cells.extend(moment.shown_keys.iter().map(|key| map_cell(moment.difference(node.follower, key))));
+    }
+    MapRow { follower: node.follower.to_string(), has_responded, cells }
+}
+
+fn map_cell(difference: Option<&Cell>) -> MapCell {
+    match difference {
+        None => MapCell { state: "match", letter: "", title: String::new() },
+        Some(cell) => {
+            MapCell { state: labels::state(cell.state), letter: labels::letter(cell), title: labels::describe(cell) }
+        }
     }
 }
 
@@ -179,13 +190,12 @@ fn map(moment_name: &str, moment: &MomentReport) -> Map {
 fn causes_sentence(runs: &[RunReport]) -> Option<String> {
     let diverged: Vec<_> = runs.iter().flat_map(|run| &run.consistency.settled.differing).collect();
     let is_unexplained = diverged.iter().all(|cell| cell.cause.is_none_or(|cause| cause == Cause::Unknown));
-    if let Some(reason) = runs.iter().find_map(|run| run.withheld(&[Need::Trace])).filter(|_| is_unexplained) {
-        let sentence =
-            || format!("The cause of {} is unknown: {reason}.", count(diverged.len() as u64, "divergent value"));
-        return (!diverged.is_empty()).then(sentence);
+    if diverged.is_empty() {
+        return None;
     }
-    let with_cause =
-        |name: &str| diverged.iter().filter(|cell| cell.cause.is_some_and(|c| labels::cause(c) == name)).count();
+    if is_unexplained && let Some(reason) = runs.iter().find_map(|run| run.withheld(&[Need::Trace])) {
+        return Some(format!("The cause of {} is unknown: {reason}.", count(diverged.len() as u64, "divergent value")));
+    }
     let parts: Vec<(usize, String)> = [
         ("out of order", format!("an older write arrived after a newer one and overwrote it{}", gaps(&diverged))),
         ("lost", "the replication of the newest write timed out or failed".to_owned()),
@@ -194,7 +204,7 @@ fn causes_sentence(runs: &[RunReport]) -> Option<String> {
         ("unexplained", "the recorded data do not show the cause".to_owned()),
     ]
     .into_iter()
-    .map(|(name, reason)| (with_cause(name), reason))
+    .map(|(name, reason)| (count_with_cause(&diverged, name), reason))
     .filter(|(number, _)| *number > 0)
     .collect();
     let is_polled = diverged.iter().any(|cell| cell.cause.is_some_and(Cause::is_seen_from_outside));
@@ -213,30 +223,23 @@ fn causes_sentence(runs: &[RunReport]) -> Option<String> {
     }
 }
 
+fn count_with_cause(diverged: &[&Cell], name: &str) -> usize {
+    diverged.iter().filter(|cell| cell.cause.is_some_and(|c| labels::cause(c) == name)).count()
+}
+
 /// Gives the range of delays between a newer write and the older write that overwrote it.
 fn gaps(diverged: &[&Cell]) -> String {
     let gaps = diverged.iter().filter_map(|cell| match cell.cause {
         Some(Cause::Overtaken { gap_us, .. }) => Some(gap_us.as_ms()),
         _ => None,
     });
-    let (low, high) = (gaps.clone().reduce(f64::min), gaps.reduce(f64::max));
+    let low = gaps.clone().reduce(f64::min);
+    let high = gaps.reduce(f64::max);
     low.zip(high).map_or_else(String::new, |(low, high)| format!(" ({} to {} ms later)", ms(low), ms(high)))
 }
 
 /// Tabulates the divergent values and their causes.
 fn causes(runs: &[RunReport]) -> Table {
-    let row = |run: &RunReport, cell: &Cell| {
-        let cause = cell.cause.unwrap_or(Cause::Unknown);
-        vec![
-            run.quorum.to_string(),
-            cell.follower.to_string(),
-            cell.key.clone(),
-            labels::state(cell.state).to_owned(),
-            labels::describe_values(cell),
-            labels::cause(cause).to_owned(),
-            labels::explain(cause),
-        ]
-    };
     let all: u64 = runs.iter().map(|run| run.consistency.settled.total.differing()).sum();
     let shown = runs.iter().map(|run| run.consistency.settled.differing.len()).sum::<usize>().min(MAX_CAUSES) as u64;
     let caption = if shown < all {
@@ -244,9 +247,22 @@ fn causes(runs: &[RunReport]) -> Table {
     } else {
         "All divergent values and their causes.".to_owned()
     };
-    let rows = runs.iter().flat_map(|run| run.consistency.settled.differing.iter().map(|cell| row(run, cell)));
+    let rows = runs.iter().flat_map(|run| run.consistency.settled.differing.iter().map(|cell| cause_row(run, cell)));
     Table::new(caption)
         .numbers(&["W"])
         .text(&["follower", "key", "state", "stored value", "cause", "explanation"])
         .rows(rows.take(MAX_CAUSES))
+}
+
+fn cause_row(run: &RunReport, cell: &Cell) -> Vec<String> {
+    let cause = cell.cause.unwrap_or(Cause::Unknown);
+    vec![
+        run.quorum.to_string(),
+        cell.follower.to_string(),
+        cell.key.clone(),
+        labels::state(cell.state).to_owned(),
+        labels::describe_values(cell),
+        labels::cause(cause).to_owned(),
+        labels::explain(cause),
+    ]
 }

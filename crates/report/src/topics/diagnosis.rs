@@ -20,7 +20,9 @@ fn blocks(report: &Report, _: &mut Page<'_>) -> Blocks {
     let mut blocks = Vec::new();
     for diagnosis in &report.diagnoses {
         blocks.push(Block::paragraph(diagnosis.sentence.clone()));
-        blocks.extend((!diagnosis.readings.is_empty()).then(|| Block::Table(readings(diagnosis))));
+        if !diagnosis.readings.is_empty() {
+            blocks.push(Block::Table(readings(diagnosis)));
+        }
     }
     Ok(blocks)
 }

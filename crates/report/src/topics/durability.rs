@@ -1,10 +1,11 @@
 //! Estimates of the writes that a leader failure would lose.
 
+use super::faults::has_leader_loss;
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, Whiskers};
 use crate::charts::rows::{self, StackedBar};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{bounds, count, fixed, grouped, interval, listed, maybe};
+use crate::layout::number::{NONE, bounds, count, fixed, grouped, interval, listed, maybe};
 use crate::model::metrics::{LOST, LOST_RANDOM, Metric, Range, format_loss};
 use crate::model::{Report, RunReport};
 use crate::prose::several_runs::first_and_last;
@@ -44,32 +45,36 @@ fn lost_on_average(runs: &[RunReport]) -> Option<String> {
     let loses_nothing = runs.iter().all(|run| run.loses_nothing);
     let (metric, condition) =
         if loses_nothing { (LOST_RANDOM, " if a random follower is promoted") } else { (LOST, "") };
-    let items = |(quorum, writes): &(u32, String)| format!("{writes} at W = {quorum}");
-    let items: Vec<String> = first_and_last(runs, |run| format_loss(run, &metric)).iter().map(items).collect();
-    (!items.is_empty()).then(|| format!("Estimated mean number of lost writes{condition}: {}", items.join(", ")))
+    let losses = first_and_last(runs, |run| format_loss(run, &metric));
+    let items: Vec<String> = losses.iter().map(|(quorum, writes)| format!("{writes} at W = {quorum}")).collect();
+    if items.is_empty() {
+        return None;
+    }
+    Some(format!("Estimated mean number of lost writes{condition}: {}", items.join(", ")))
 }
 
 fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let line = |(name, hue, metric): &(&str, Hue, Metric)| Line {
-        name: (*name).to_owned(),
-        hue: Some(*hue),
-        measured: report.runs.iter().filter_map(|run| measured(run, metric)).collect(),
-        predicted: Vec::new(),
-    };
-    let series = SUCCESSORS.iter().map(line).filter(|line| !line.measured.is_empty()).collect();
+    let mut series = Vec::new();
+    for (name, hue, metric) in SUCCESSORS {
+        let measured: Vec<Measured> = report.runs.iter().filter_map(|run| measured(run, &metric)).collect();
+        if !measured.is_empty() {
+            series.push(Line { name: name.to_owned(), hue: Some(hue), measured, predicted: Vec::new() });
+        }
+    }
     let chart = Chart::new("Acknowledged writes lost (estimated mean)", "", series);
     let reading = "Acknowledged writes that the promoted follower would lack if the leader failed at a random \
         instant of the workload.";
-    let row = |run: &RunReport| {
-        let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(format_loss(run, metric), |writes| writes));
-        std::iter::once(run.quorum.to_string()).chain(lost).collect()
-    };
     let table = Table::new("Estimated mean number of lost writes for each choice of new leader.")
         .numbers(&["W", "random", "most up-to-date"])
-        .rows(report.runs.iter().map(row));
+        .rows(report.runs.iter().map(successor_row));
     Ok(vec![
         page.figure(reading, "Each line shows one way to choose the new leader.", table, |title| chart.scene(title))?,
     ])
+}
+
+fn successor_row(run: &RunReport) -> Vec<String> {
+    let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(format_loss(run, metric), |writes| writes));
+    std::iter::once(run.quorum.to_string()).chain(lost).collect()
 }
 
 fn measured(run: &RunReport, metric: &Metric) -> Option<Measured> {
@@ -109,28 +114,21 @@ fn durability(report: &Report, page: &mut Page<'_>) -> Blocks {
 fn bar(durability: &Durability) -> StackedBar {
     let partly = &durability.exposure[..durability.exposure.len().saturating_sub(1)];
     let is_imprecise =
-        |exposure: &Exposure| exposure.mean_writes.upper - exposure.mean_writes.lower > MAX_PLOTTED_RANGE;
+        partly.iter().any(|exposure| exposure.mean_writes.upper - exposure.mean_writes.lower > MAX_PLOTTED_RANGE);
     StackedBar {
         name: format!("W = {}", durability.quorum),
         hue: Hue::of_quorum(durability.quorum),
         segments: partly.iter().map(|exposure| (exposure.copies.to_string(), exposure.mean_writes.upper)).collect(),
-        instead: partly.iter().any(is_imprecise).then_some("known only as a range; see the table"),
+        instead: if is_imprecise { Some("known only as a range; see the table") } else { None },
     }
 }
 
 /// Gives the peak number of acknowledged writes that were on no follower.
 fn unprotected(runs: &[RunReport]) -> String {
-    let peak = |run: &RunReport| {
-        Some(run.durability().filter(|estimate| estimate.acknowledged > 0)?.exposure.first()?.max_writes)
-    };
-    if runs.iter().all(|run| peak(run).is_none()) {
+    if runs.iter().all(|run| peak_unprotected(run).is_none()) {
         return "No acknowledged write has known arrival times at the followers".to_owned();
     }
-    let at_risk = |run: &RunReport| {
-        let peak = peak(run).filter(|peak| peak.upper > 0 && !run.loses_nothing)?;
-        Some(format!("{} at W = {}", bounds(peak, grouped), run.quorum))
-    };
-    let at_risk = listed(runs.iter().filter_map(at_risk));
+    let at_risk = listed(runs.iter().filter_map(writes_at_risk));
     if at_risk.is_empty() {
         "Every acknowledged write was on some follower at every moment".to_owned()
     } else {
@@ -138,36 +136,37 @@ fn unprotected(runs: &[RunReport]) -> String {
     }
 }
 
+fn writes_at_risk(run: &RunReport) -> Option<String> {
+    let peak = peak_unprotected(run).filter(|peak| peak.upper > 0 && !run.loses_nothing)?;
+    Some(format!("{} at W = {}", bounds(peak, grouped), run.quorum))
+}
+
+fn peak_unprotected(run: &RunReport) -> Option<Bounds<u64>> {
+    Some(run.durability().filter(|estimate| estimate.acknowledged > 0)?.exposure.first()?.max_writes)
+}
+
 fn main_results(runs: &[RunReport]) -> Option<String> {
     // If the leader did fail, the measured loss is reported instead.
-    let has_died = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
-    if runs.iter().any(|run| has_died(run) || run.failover.is_some()) {
+    if runs.iter().any(|run| has_leader_loss(run) || run.failover.is_some()) {
         return None;
     }
-    let exposed =
-        runs.iter().filter_map(|run| Some((run, run.durability()?))).filter(|(_, estimate)| estimate.acknowledged > 0);
-    let (run, durability) = exposed.reduce(|a, b| {
-        let upper = |estimate: &Durability| estimate.loss.random.mean_writes.upper;
-        if upper(b.1) > upper(a.1) { b } else { a }
-    })?;
+    let (run, durability) = most_exposed(runs)?;
     let loss = &durability.loss;
-    let mean = |estimate: Bounds<f64>| bounds(estimate, |writes| fixed(writes, 1));
     if run.loses_nothing {
         return Some(format!(
             "If the leader had failed at a random instant at W = {}, promoting the most up-to-date follower would \
              have lost no acknowledged write, and promoting a random follower would have lost {} on average.",
             durability.quorum,
-            mean(loss.random.mean_writes)
+            mean_loss(loss.random)
         ));
     }
     let expected = durability.expected_loss.map_or(String::new(), |expected| {
-        let mean = |estimate: LossExpectation| fixed(estimate.mean_writes.mean, 1);
         format!(
             "; the corresponding means over {} are {}, {} and {}",
             count(u64::from(expected.trials), "simulated run"),
-            mean(expected.most_advanced),
-            mean(expected.random),
-            mean(expected.union)
+            fixed(expected.most_advanced.mean_writes.mean, 1),
+            fixed(expected.random.mean_writes.mean, 1),
+            fixed(expected.union.mean_writes.mean, 1)
         )
     });
     Some(format!(
@@ -175,38 +174,31 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
          writes with the most up-to-date follower promoted, {} with a random follower, and {} with all \
          followers' data combined{expected}.",
         durability.quorum,
-        mean(loss.most_advanced.mean_writes),
-        mean(loss.random.mean_writes),
-        mean(loss.union.mean_writes),
+        mean_loss(loss.most_advanced),
+        mean_loss(loss.random),
+        mean_loss(loss.union),
     ))
+}
+
+/// Returns the first run with the highest mean loss if a random follower is promoted.
+fn most_exposed(runs: &[RunReport]) -> Option<(&RunReport, &Durability)> {
+    let mut worst: Option<(&RunReport, &Durability)> = None;
+    for run in runs {
+        let Some(estimate) = run.durability().filter(|estimate| estimate.acknowledged > 0) else { continue };
+        let mean = estimate.loss.random.mean_writes.upper;
+        if worst.is_none_or(|(_, worst)| mean > worst.loss.random.mean_writes.upper) {
+            worst = Some((run, estimate));
+        }
+    }
+    worst
+}
+
+fn mean_loss(loss: Loss) -> String {
+    bounds(loss.mean_writes, |writes| fixed(writes, 1))
 }
 
 /// Tabulates the losses estimated from the trace and from the model.
 fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
-    let cell = |loss: Loss| {
-        // The peak for a random follower is a mean over followers, so it can be fractional.
-        let peak = |writes: f64| fixed(writes, if writes.fract() == 0.0 { 0 } else { 2 });
-        format!("{} (peak {})", bounds(loss.mean_writes, |writes| fixed(writes, 2)), bounds(loss.max_writes, peak))
-    };
-    let model = |estimate: Option<LossExpectation>| {
-        maybe(estimate, |estimate| {
-            let range = Interval { lower: Some(estimate.max_writes.low), upper: Some(estimate.max_writes.high) };
-            format!("{} (peak {})", fixed(estimate.mean_writes.mean, 2), interval(range, |end| fixed(end, 0)))
-        })
-    };
-    let row = |(run, d): &(&RunReport, &Durability)| {
-        let (loss, expected) = (&d.loss, d.expected_loss);
-        let unless_guaranteed = |loss| if run.loses_nothing { "none".to_owned() } else { cell(loss) };
-        vec![
-            d.quorum.to_string(),
-            unless_guaranteed(loss.most_advanced),
-            model(expected.map(|estimate| estimate.most_advanced)),
-            cell(loss.random),
-            model(expected.map(|estimate| estimate.random)),
-            unless_guaranteed(loss.union),
-            model(expected.map(|estimate| estimate.union)),
-        ]
-    };
     Table::new(
         "Estimated number of acknowledged writes lost if the leader fails and is replaced by the follower with the \
          newest write, by a random follower, or by all followers' data combined. Each cell gives the mean over the \
@@ -217,23 +209,38 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
     )
     .numbers(&["W", "most up-to-date", "most up-to-date, model", "random", "random, model"])
     .numbers(&["combined", "combined, model"])
-    .rows(all.iter().map(row))
+    .rows(all.iter().map(|(run, durability)| loss_row(run, durability)))
+}
+
+fn loss_row(run: &RunReport, durability: &Durability) -> Vec<String> {
+    let loss = &durability.loss;
+    let expected = durability.expected_loss;
+    vec![
+        durability.quorum.to_string(),
+        if run.loses_nothing { "none".to_owned() } else { loss_cell(loss.most_advanced) },
+        maybe(expected, |expected| model_cell(expected.most_advanced)),
+        loss_cell(loss.random),
+        maybe(expected, |expected| model_cell(expected.random)),
+        if run.loses_nothing { "none".to_owned() } else { loss_cell(loss.union) },
+        maybe(expected, |expected| model_cell(expected.union)),
+    ]
+}
+
+fn loss_cell(loss: Loss) -> String {
+    // The peak for a random follower is a mean over followers, so it can be fractional.
+    let peak = bounds(loss.max_writes, |writes| fixed(writes, if writes.fract() == 0.0 { 0 } else { 2 }));
+    format!("{} (peak {peak})", bounds(loss.mean_writes, |writes| fixed(writes, 2)))
+}
+
+fn model_cell(estimate: LossExpectation) -> String {
+    let range = Interval { lower: Some(estimate.max_writes.low), upper: Some(estimate.max_writes.high) };
+    format!("{} (peak {})", fixed(estimate.mean_writes.mean, 2), interval(range, |end| fixed(end, 0)))
 }
 
 fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
     let copies = all.iter().map(|(_, d)| d.exposure.len()).max().unwrap_or(0).min(MAX_COPIES);
-    let cell = |e: &Exposure| {
-        format!("{} ({})", bounds(e.mean_writes, |writes| fixed(writes, 2)), bounds(e.max_writes, grouped))
-    };
     // Polling cannot detect a write that a follower had but did not return.
     let is_polled = all.iter().any(|(run, _)| run.is_outside);
-    let row = |(_, d): &(&RunReport, &Durability)| {
-        let mut row = vec![d.quorum.to_string(), grouped(d.acknowledged)];
-        row.extend((0..copies).map(|n| maybe(d.exposure.get(n), cell)));
-        row.push(maybe((!is_polled).then_some(d.held_by_fewer), |estimate| bounds(estimate, grouped)));
-        row.extend([d.overwritten_writes, d.overwritten_copies].map(grouped));
-        row
-    };
     Table::new(
         "Acknowledged writes by the number of followers that had them: the mean over the workload, with the peak in \
          parentheses. Fewer than W: writes that were on fewer than W followers when the client received the response, \
@@ -243,5 +250,17 @@ fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
     .numbers(&["W", "acknowledged"])
     .numbers(&(0..copies).map(|n| format!("on {n}")).collect::<Vec<_>>())
     .numbers(&["fewer than W", "overwritten writes", "overwritten values"])
-    .rows(all.iter().map(row))
+    .rows(all.iter().map(|(_, durability)| copies_row(durability, copies, is_polled)))
+}
+
+fn copies_row(d: &Durability, copies: usize, is_polled: bool) -> Vec<String> {
+    let mut row = vec![d.quorum.to_string(), grouped(d.acknowledged)];
+    row.extend((0..copies).map(|n| maybe(d.exposure.get(n), exposure_cell)));
+    row.push(if is_polled { NONE.to_owned() } else { bounds(d.held_by_fewer, grouped) });
+    row.extend([d.overwritten_writes, d.overwritten_copies].map(grouped));
+    row
+}
+
+fn exposure_cell(e: &Exposure) -> String {
+    format!("{} ({})", bounds(e.mean_writes, |writes| fixed(writes, 2)), bounds(e.max_writes, grouped))
 }

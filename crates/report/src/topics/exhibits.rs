@@ -25,33 +25,32 @@ impl Exhibits {
 
     /// Removes and returns the blocks that a directive selects. A topic that does not apply to the experiment has none.
     pub(crate) fn take(&mut self, directive: &str) -> TeraResult<Vec<Block>> {
-        let invalid =
-            |expected: String| Error::message(format!("invalid directive `:: {directive:.60}`: expected {expected}"));
-        let unknown_topic = || invalid(list_of_choices(TOPICS.iter().map(|topic| topic.id)));
         let (kind, name) = directive.split_once(' ').map_or((directive, ""), |(kind, name)| (kind, name.trim()));
         let (is_selected, limit): (fn(&Block) -> bool, usize) = match kind {
             "figure" => (Block::is_picture, 1),
             "table" => (|block| matches!(block, Block::Table(_)), 1),
             "text" => (|block| matches!(block, Block::Paragraph { .. }), usize::MAX),
             "all" => (|_| true, usize::MAX),
-            "command" => return Ok(take_through_listing(self.blocks_of(name).ok_or_else(unknown_topic)?)),
+            "command" => return Ok(take_through_listing(self.blocks_of(name, directive)?)),
             "rest" => {
-                let chapter = Chapter::NAMED.iter().find(|(known, _)| *known == name);
-                let expected = || invalid(list_of_choices(Chapter::NAMED.map(|(name, _)| name)));
-                return Ok(self.take_chapter(chapter.ok_or_else(expected)?.1));
+                let Some((_, chapter)) = Chapter::NAMED.iter().find(|(known, _)| *known == name) else {
+                    return Err(invalid_directive(directive, &list_of_choices(Chapter::NAMED.map(|(name, _)| name))));
+                };
+                return Ok(self.take_chapter(*chapter));
             }
-            _ => return Err(invalid("figure, table, text, command, all or rest, followed by a name".to_owned())),
+            _ => {
+                let expected = "figure, table, text, command, all or rest, followed by a name";
+                return Err(invalid_directive(directive, expected));
+            }
         };
-        Ok(self
-            .blocks_of(name)
-            .ok_or_else(unknown_topic)?
-            .extract_if(.., |block| is_selected(block))
-            .take(limit)
-            .collect())
+        Ok(self.blocks_of(name, directive)?.extract_if(.., |block| is_selected(block)).take(limit).collect())
     }
 
-    fn blocks_of(&mut self, name: &str) -> Option<&mut Vec<Block>> {
-        self.0.iter_mut().find(|(topic, _)| topic.id == name).map(|(_, blocks)| blocks)
+    fn blocks_of(&mut self, name: &str, directive: &str) -> TeraResult<&mut Vec<Block>> {
+        match self.0.iter_mut().find(|(topic, _)| topic.id == name) {
+            Some((_, blocks)) => Ok(blocks),
+            None => Err(invalid_directive(directive, &list_of_choices(TOPICS.iter().map(|topic| topic.id)))),
+        }
     }
 
     fn take_chapter(&mut self, chapter: Chapter) -> Vec<Block> {
@@ -64,6 +63,10 @@ impl Exhibits {
         }
         taken
     }
+}
+
+fn invalid_directive(directive: &str, expected: &str) -> Error {
+    Error::message(format!("invalid directive `:: {directive:.60}`: expected {expected}"))
 }
 
 /// Removes the first code listing and the blocks that introduce it.

@@ -1,13 +1,13 @@
 //! The injected faults and their effects.
 
 use super::writes::{MAX_PANELS, panel, scatter};
-use crate::charts::rows::Shade;
+use crate::charts::rows::{ScatterPanel, Shade};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, bounds, capitalized, fixed, grouped, listed, maybe, ms};
 use crate::model::{FaultReport, Report, RunReport};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Bounds, FaultPeriod, LostCopies, Need, RecoveredFollower, Spread};
+use labctl_metrics::{Bounds, FaultPeriod, Need, RecoveredFollower, Spread};
 
 /// Maximum number of lost writes listed.
 const MAX_WRITES: usize = 200;
@@ -21,15 +21,7 @@ pub(super) const TOPIC: Topic = Topic {
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let faults: Vec<&FaultReport> = report.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
-    let shade = |period: &FaultPeriod| Shade {
-        name: format!("{} {}", period.node, period.kind),
-        from: period.begun_ms / 1000.0,
-        to: period.ended_ms.map(|ms| ms / 1000.0),
-    };
-    let panel = |fault: &&FaultReport| {
-        panel(fault.figures.quorum, &fault.writes, fault.figures.spells.iter().map(shade).collect())
-    };
-    let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().map(panel).collect());
+    let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().copied().map(fault_panel).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
         rejected writes, and rings received no response. Shading marks the duration of a fault.";
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response. Shading: fault in effect.";
@@ -45,96 +37,121 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
+fn fault_panel(fault: &FaultReport) -> ScatterPanel {
+    panel(fault.figures.quorum, &fault.writes, fault.figures.spells.iter().map(shade).collect())
+}
+
+fn shade(period: &FaultPeriod) -> Shade {
+    Shade {
+        name: format!("{} {}", period.node, period.kind),
+        from: period.begun_ms / 1000.0,
+        to: period.ended_ms.map(|ms| ms / 1000.0),
+    }
+}
+
 /// Counts the writes that failed during faults. Returns `None` if there were no faults.
 fn finding(runs: &[RunReport]) -> Option<String> {
-    let faults = || runs.iter().filter_map(|run| run.faults.as_ref());
-    if faults().next().is_some() && faults().all(|faults| faults.figures.met == 0) {
+    let faults: Vec<&FaultReport> = runs.iter().filter_map(|run| run.faults.as_ref()).collect();
+    if !faults.is_empty() && faults.iter().all(|faults| faults.figures.met == 0) {
         return Some("No write was in flight during a fault".to_owned());
     }
-    let missed = |run: &RunReport| {
-        let figures = &run.faults.as_ref()?.figures;
-        Some(format!("{} of {} at W = {}", grouped(figures.missed), grouped(figures.met), run.quorum))
-    };
-    let missed: Vec<String> = first_and_last(runs, missed).into_iter().map(|(_, missed)| missed).collect();
-    (!missed.is_empty()).then(|| format!("Failed writes among those that overlapped a fault: {}", missed.join(", ")))
+    let missed: Vec<String> = first_and_last(runs, failed_writes).into_iter().map(|(_, missed)| missed).collect();
+    if missed.is_empty() {
+        return None;
+    }
+    Some(format!("Failed writes among those that overlapped a fault: {}", missed.join(", ")))
+}
+
+fn failed_writes(run: &RunReport) -> Option<String> {
+    let figures = &run.faults.as_ref()?.figures;
+    Some(format!("{} of {} at W = {}", grouped(figures.missed), grouped(figures.met), run.quorum))
 }
 
 /// Summarizes failed writes, losses and recovery. Returns `None` if there were no faults.
 fn main_results(runs: &[RunReport]) -> Option<String> {
     let sentences = [finding(runs).map(|finding| format!("{finding}.")), leader_loss(runs), caught_up(runs)];
     let sentences: Vec<String> = sentences.into_iter().flatten().collect();
-    (!sentences.is_empty()).then(|| sentences.join(" "))
+    if sentences.is_empty() {
+        return None;
+    }
+    Some(sentences.join(" "))
 }
 
 fn leader_loss(runs: &[RunReport]) -> Option<String> {
-    let loss = |run: &RunReport| {
-        let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
-        let writes = |range: Bounds<f64>| bounds(range, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned());
-        Some(format!(
-            "at W = {}, {} of {} with the most up-to-date survivor promoted, {} on average with a random survivor, \
-             and {} with all survivors' data combined",
-            run.quorum,
-            writes(loss.most_advanced),
-            grouped(loss.acknowledged),
-            writes(loss.random),
-            bounds(loss.union, grouped)
-        ))
-    };
-    let losses: Vec<String> = first_and_last(runs, loss).into_iter().map(|(_, loss)| loss).collect();
-    (!losses.is_empty()).then(|| format!("Acknowledged writes lost in the leader failure: {}.", losses.join("; ")))
+    let losses: Vec<String> = first_and_last(runs, describe_leader_loss).into_iter().map(|(_, loss)| loss).collect();
+    if losses.is_empty() {
+        return None;
+    }
+    Some(format!("Acknowledged writes lost in the leader failure: {}.", losses.join("; ")))
+}
+
+fn describe_leader_loss(run: &RunReport) -> Option<String> {
+    let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
+    Some(format!(
+        "at W = {}, {} of {} with the most up-to-date survivor promoted, {} on average with a random survivor, \
+         and {} with all survivors' data combined",
+        run.quorum,
+        fractional_writes(loss.most_advanced),
+        grouped(loss.acknowledged),
+        fractional_writes(loss.random),
+        bounds(loss.union, grouped)
+    ))
+}
+
+fn fractional_writes(range: Bounds<f64>) -> String {
+    bounds(range, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned())
+}
+
+pub(super) fn has_leader_loss(run: &RunReport) -> bool {
+    run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some())
 }
 
 /// Reports whether recovered followers caught up. Reordering is ignored, because it also occurs without faults.
 fn caught_up(runs: &[RunReport]) -> Option<String> {
-    let recovered =
-        |run: &RunReport| run.faults.as_ref().map(|faults| faults.figures.returned.clone()).unwrap_or_default();
-    let recovered: Vec<(u32, Vec<RecoveredFollower>)> =
-        runs.iter().map(|run| (run.quorum, recovered(run))).filter(|(_, recovered)| !recovered.is_empty()).collect();
-    let caught_up = |recovered: &[RecoveredFollower]| {
-        let any_has = |outcome| recovered.iter().any(|recovered| recovered.caught_up == outcome);
-        if any_has(Some(false)) { Some(false) } else { (!any_has(None)).then_some(true) }
-    };
+    let recovered: Vec<&RunReport> = runs.iter().filter(|run| !recovered_followers(run).is_empty()).collect();
     let sentences = [
         (Some(true), "the recovered followers caught up on the writes that they had missed"),
         (Some(false), "a recovered follower did not catch up on the writes that it had missed"),
         (None, "it is unknown whether the recovered followers caught up"),
     ];
-    let sentence = |(outcome, text): (Option<bool>, &str)| {
-        let quorums: Vec<u32> = recovered
-            .iter()
-            .filter(|(_, recovered)| caught_up(recovered) == outcome)
-            .map(|(quorum, _)| *quorum)
-            .collect();
+    let mut parts = Vec::new();
+    for (outcome, text) in sentences {
+        let quorums: Vec<u32> =
+            recovered.iter().filter(|run| all_caught_up(run) == outcome).map(|run| run.quorum).collect();
+        if quorums.is_empty() {
+            continue;
+        }
         let at =
             if quorums.len() == recovered.len() { String::new() } else { format!("at W = {}, ", listed(&quorums)) };
-        (!quorums.is_empty()).then(|| capitalized(&format!("{at}{text}.")))
-    };
-    let mut parts: Vec<String> = sentences.into_iter().filter_map(sentence).collect();
-    if recovered.iter().flat_map(|(_, recovered)| recovered).any(|recovered| recovered.overtaken > 0) {
+        parts.push(capitalized(&format!("{at}{text}.")));
+    }
+    if runs.iter().flat_map(recovered_followers).any(|follower| follower.overtaken > 0) {
         parts.push("Differences caused by out-of-order writes are not attributed to the fault.".to_owned());
     }
-    (!parts.is_empty()).then(|| parts.join(" "))
+    if parts.is_empty() {
+        return None;
+    }
+    Some(parts.join(" "))
+}
+
+fn recovered_followers(run: &RunReport) -> &[RecoveredFollower] {
+    run.faults.as_ref().map_or(&[], |faults| &faults.figures.returned)
+}
+
+/// Returns `None` if no follower is known to be behind, but the state of some follower is unknown.
+fn all_caught_up(run: &RunReport) -> Option<bool> {
+    let followers = recovered_followers(run);
+    if followers.iter().any(|follower| follower.caught_up == Some(false)) {
+        Some(false)
+    } else if followers.iter().any(|follower| follower.caught_up.is_none()) {
+        None
+    } else {
+        Some(true)
+    }
 }
 
 /// Tabulates every fault of every run.
 fn spells(all: &[(u32, &FaultPeriod)]) -> Table {
-    let seconds = |ms: f64| fixed(ms / 1000.0, 2);
-    let row = |(quorum, period): &(u32, &FaultPeriod)| {
-        let writes = period.writes;
-        let copies = |field: fn(LostCopies) -> u64| maybe(period.lost_copies, |lost| grouped(field(lost)));
-        vec![
-            quorum.to_string(),
-            format!("{} {}", period.node, period.kind),
-            period.detail.clone().unwrap_or_else(|| NONE.to_owned()),
-            seconds(period.begun_ms),
-            maybe(period.ended_ms, seconds),
-            grouped(writes.ok),
-            grouped(writes.failed),
-            grouped(writes.unknown),
-            copies(|lost| lost.failed),
-            copies(|lost| lost.timeout),
-        ]
-    };
     let copies = if has_copies(all) {
         " The last two columns count replication messages that were refused or timed out."
     } else {
@@ -146,7 +163,27 @@ fn spells(all: &[(u32, &FaultPeriod)]) -> Table {
     .numbers(&["W"])
     .text(&["fault", "detail"])
     .numbers(&["from", "to", "acknowledged", "rejected", "no response", "messages refused", "timed out"])
-    .rows(all.iter().map(row))
+    .rows(all.iter().map(|(quorum, period)| period_row(*quorum, period)))
+}
+
+fn period_row(quorum: u32, period: &FaultPeriod) -> Vec<String> {
+    let writes = period.writes;
+    vec![
+        quorum.to_string(),
+        format!("{} {}", period.node, period.kind),
+        period.detail.clone().unwrap_or_else(|| NONE.to_owned()),
+        seconds(period.begun_ms),
+        maybe(period.ended_ms, seconds),
+        grouped(writes.ok),
+        grouped(writes.failed),
+        grouped(writes.unknown),
+        maybe(period.lost_copies, |lost| grouped(lost.failed)),
+        maybe(period.lost_copies, |lost| grouped(lost.timeout)),
+    ]
+}
+
+fn seconds(ms: f64) -> String {
+    fixed(ms / 1000.0, 2)
 }
 
 fn has_copies(all: &[(u32, &FaultPeriod)]) -> bool {
@@ -155,19 +192,6 @@ fn has_copies(all: &[(u32, &FaultPeriod)]) -> bool {
 
 /// Tabulates how many writes failed during each fault, and how quickly.
 fn missed(all: &[(u32, &FaultPeriod)]) -> Table {
-    let row = |(quorum, period): &(u32, &FaultPeriod)| {
-        let writes = period.writes;
-        vec![
-            quorum.to_string(),
-            format!("{} {}", period.node, period.kind),
-            grouped(writes.ok + writes.failed + writes.unknown),
-            grouped(writes.failed),
-            maybe(writes.failed_after, spread),
-            maybe(writes.failed_after_sent, spread),
-            grouped(writes.unknown),
-            maybe(writes.unknown_after, spread),
-        ]
-    };
     let after_sending = if has_copies(all) {
         ". After sending: the time measured from sending the replication message whose loss made the quorum \
          unreachable. This time is near zero if the message was refused. Otherwise it equals the replication timeout \
@@ -182,7 +206,21 @@ fn missed(all: &[(u32, &FaultPeriod)]) -> Table {
     .numbers(&["W"])
     .text(&["fault"])
     .numbers(&["writes", "rejected", "after", "after sending", "no response", "after"])
-    .rows(all.iter().map(row))
+    .rows(all.iter().map(|(quorum, period)| missed_row(*quorum, period)))
+}
+
+fn missed_row(quorum: u32, period: &FaultPeriod) -> Vec<String> {
+    let writes = period.writes;
+    vec![
+        quorum.to_string(),
+        format!("{} {}", period.node, period.kind),
+        grouped(writes.ok + writes.failed + writes.unknown),
+        grouped(writes.failed),
+        maybe(writes.failed_after, spread),
+        maybe(writes.failed_after_sent, spread),
+        grouped(writes.unknown),
+        maybe(writes.unknown_after, spread),
+    ]
 }
 
 fn spread(spread: Spread) -> String {
@@ -191,27 +229,9 @@ fn spread(spread: Spread) -> String {
 
 /// Tabulates the final state of the recovered followers.
 fn returned(faults: &[&FaultReport]) -> Option<Table> {
-    let row = |quorum: u32, recovered: &RecoveredFollower| {
-        let caught_up = match recovered.caught_up {
-            Some(true) => "yes",
-            Some(false) => "no",
-            None => "unknown",
-        };
-        vec![
-            quorum.to_string(),
-            recovered.follower.to_string(),
-            maybe(recovered.pairs, |pairs| grouped(pairs.pairs())),
-            maybe(recovered.pairs, |pairs| grouped(pairs.stale)),
-            maybe(recovered.pairs, |pairs| grouped(pairs.missing)),
-            maybe(recovered.pairs, |pairs| grouped(pairs.foreign)),
-            maybe(recovered.pairs.filter(|_| recovered.caught_up.is_some()), |_| grouped(recovered.missed)),
-            maybe(recovered.pairs.filter(|_| recovered.caught_up.is_some()), |_| grouped(recovered.overtaken)),
-            caught_up.to_owned(),
-        ]
-    };
-    let rows = faults
-        .iter()
-        .flat_map(|fault| fault.figures.returned.iter().map(|recovered| row(fault.figures.quorum, recovered)));
+    let rows = faults.iter().flat_map(|fault| {
+        fault.figures.returned.iter().map(|recovered| recovered_row(fault.figures.quorum, recovered))
+    });
     let table = Table::new(
         "Final state of the keys on recovered followers. Missed: the newest write was lost or erased and never \
          resent. Out of order: an older write arrived last, which also happens without faults and does not count as a \
@@ -222,17 +242,36 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
     .numbers(&["keys", "older", "missing", "foreign", "missed", "out of order"])
     .text(&["caught up"])
     .rows(rows);
-    (!table.rows.is_empty()).then_some(table)
+    if table.rows.is_empty() {
+        return None;
+    }
+    Some(table)
+}
+
+fn recovered_row(quorum: u32, recovered: &RecoveredFollower) -> Vec<String> {
+    let caught_up = match recovered.caught_up {
+        Some(true) => "yes",
+        Some(false) => "no",
+        None => "unknown",
+    };
+    let is_conclusive = recovered.pairs.is_some() && recovered.caught_up.is_some();
+    vec![
+        quorum.to_string(),
+        recovered.follower.to_string(),
+        maybe(recovered.pairs, |pairs| grouped(pairs.pairs())),
+        maybe(recovered.pairs, |pairs| grouped(pairs.stale)),
+        maybe(recovered.pairs, |pairs| grouped(pairs.missing)),
+        maybe(recovered.pairs, |pairs| grouped(pairs.foreign)),
+        if is_conclusive { grouped(recovered.missed) } else { NONE.to_owned() },
+        if is_conclusive { grouped(recovered.overtaken) } else { NONE.to_owned() },
+        caught_up.to_owned(),
+    ]
 }
 
 /// Explains why the loss at a leader failure is unknown.
 fn unknown_loss(runs: &[RunReport]) -> Option<Block> {
-    let died = |run: &&RunReport| {
-        let periods = run.faults.as_ref().map(|faults| faults.figures.spells.as_slice()).unwrap_or_default();
-        periods.iter().any(|fault| fault.node.is_leader() && fault.kind.ends_the_node())
-    };
-    let has_failover = |run: &&RunReport| run.failover.is_some();
-    let why = runs.iter().filter(|run| died(run) && !has_failover(run)).find_map(|run| run.withheld(&[Need::Trace]))?;
+    let mut without_failover = runs.iter().filter(|run| run.leader_failed() && run.failover.is_none());
+    let why = without_failover.find_map(|run| run.withheld(&[Need::Trace]))?;
     Some(Block::paragraph(format!(
         "The loss at the moment of the leader failure is unknown: {why}. The section on durability counts the \
          acknowledged writes that no node held at the end."

@@ -36,9 +36,9 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     blocks.push(Block::Table(intervals(&statistics, "Write latency")));
     blocks.extend(Block::details("Paired comparison of quorums", pairs(&report.paired)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
-    let not_paired =
-        |reason| Block::paragraph(format!("Individual writes cannot be compared across quorums: {reason}."));
-    blocks.extend(withheld.map(not_paired));
+    if let Some(reason) = withheld {
+        blocks.push(Block::paragraph(format!("Individual writes cannot be compared across quorums: {reason}.")));
+    }
     Ok(blocks)
 }
 
@@ -77,19 +77,25 @@ fn main_results(report: &Report) -> Option<String> {
     let has_slope = report.latency_trend.as_ref().is_some_and(|trend| trend.slope_ms().is_some());
     let is_quotable = has_slope && !runs.iter().any(RunReport::was_machine_busy);
     let cost = if is_quotable { report.cost_per_ack.as_ref().map(per_acknowledgement) } else { None };
-    let bias_note = quorums_where(runs, is_biased);
-    let bias_note = (!bias_note.is_empty())
-        .then(|| format!("At {bias_note} the latency covers only the writes that succeeded despite the faults."));
-    let parts = [means(runs), predicted_range(runs), cost, cut_off(runs), bias_note, failures(runs)];
+    let parts = [means(runs), predicted_range(runs), cost, cut_off(runs), biased_quorums(runs), failures(runs)];
     let sentences: Vec<String> = parts.into_iter().flatten().collect();
-    (!sentences.is_empty()).then(|| sentences.join(" "))
+    if sentences.is_empty() {
+        return None;
+    }
+    Some(sentences.join(" "))
+}
+
+fn biased_quorums(runs: &[RunReport]) -> Option<String> {
+    let quorums = quorums_where(runs, is_biased);
+    if quorums.is_empty() {
+        return None;
+    }
+    Some(format!("At {quorums} the latency covers only the writes that succeeded despite the faults."))
 }
 
 fn means(runs: &[RunReport]) -> Option<String> {
-    // Without injected delays there is nothing to predict.
-    let predicted = |run: &RunReport| MEAN.measure(run).predicted.map(ms).filter(|_| run.has_delays());
-    let mean = |run: &RunReport| Some((waiting(run), ms(MEAN.measure(run).value?), predicted(run)));
-    match first_and_last(runs, mean).as_slice() {
+    match first_and_last(runs, |run| Some((waiting(run), ms(MEAN.measure(run).value?), predicted_mean(run)))).as_slice()
+    {
         [] if runs.iter().any(|run| run.latency.n > 0) => None,
         [] => Some("No write was acknowledged.".to_owned()),
         [(_, (waiting, mean, predicted))] => {
@@ -110,6 +116,11 @@ fn means(runs: &[RunReport]) -> Option<String> {
     }
 }
 
+fn predicted_mean(run: &RunReport) -> Option<String> {
+    // Without injected delays there is nothing to predict.
+    if run.has_delays() { MEAN.measure(run).predicted.map(ms) } else { None }
+}
+
 /// `waiting for 1 of 5 followers (W = 1)`.
 fn waiting(run: &RunReport) -> String {
     let followers = run.followers();
@@ -123,8 +134,9 @@ fn waiting(run: &RunReport) -> String {
 
 /// Returns `100 acknowledged writes`, or a range if the count differs between quorums.
 fn writes_per_quorum(runs: &[RunReport]) -> String {
-    let counts = || runs.iter().map(|run| run.latency.n).filter(|n| *n > 0);
-    let (low, high) = (counts().min().unwrap_or(0), counts().max().unwrap_or(0));
+    let counts = runs.iter().map(|run| run.latency.n).filter(|n| *n > 0);
+    let low = counts.clone().min().unwrap_or(0);
+    let high = counts.max().unwrap_or(0);
     let from = if low == high { String::new() } else { format!("{} to ", grouped(low)) };
     format!("{from}{}", count(high, "acknowledged write"))
 }
@@ -148,15 +160,19 @@ fn per_acknowledgement(cost: &CostPerAck) -> String {
 
 /// Names the runs in which a fault interrupted writes, with a lower bound on their mean latency.
 fn cut_off(runs: &[RunReport]) -> Option<String> {
-    let describe = |run: &RunReport| {
-        let with_them = |mean_ms| format!(" (including them, the mean would be at least {} ms)", ms(mean_ms));
-        let at_least = run.latency.mean_at_least_ms.map(with_them).unwrap_or_default();
-        (run.latency.cut_off > 0)
-            .then(|| format!("{} at W = {}{at_least}", count(run.latency.cut_off, "write"), run.quorum))
-    };
-    let cut = listed(runs.iter().filter_map(describe));
-    (!cut.is_empty())
-        .then(|| format!("Latency over the whole run is unknown where a fault interrupted writes in flight: {cut}."))
+    let cut = listed(runs.iter().filter(|run| run.latency.cut_off > 0).map(interrupted_writes));
+    if cut.is_empty() {
+        return None;
+    }
+    Some(format!("Latency over the whole run is unknown where a fault interrupted writes in flight: {cut}."))
+}
+
+fn interrupted_writes(run: &RunReport) -> String {
+    let mut text = format!("{} at W = {}", count(run.latency.cut_off, "write"), run.quorum);
+    if let Some(mean_ms) = run.latency.mean_at_least_ms {
+        text += &format!(" (including them, the mean would be at least {} ms)", ms(mean_ms));
+    }
+    text
 }
 
 fn failures(runs: &[RunReport]) -> Option<String> {
@@ -182,31 +198,35 @@ fn failures(runs: &[RunReport]) -> Option<String> {
 fn predicted_range(runs: &[RunReport]) -> Option<String> {
     let store = StoreModel::named(runs.first()?.manifest.config.system.kind.as_str())?;
     let trips = Some(store.max_round_trips).filter(|trips| *trips > 1)?;
-    let range = |run: &RunReport| {
-        let low = MEAN.measure(run).predicted.filter(|low| *low > 0.0)?;
-        Some(format!("{} to {} ms at W = {}", ms(low), ms(low * f64::from(trips)), run.quorum))
-    };
-    let ranges: Vec<String> = runs.iter().filter_map(range).collect();
-    (!ranges.is_empty()).then(|| {
-        format!(
-            "This database needs up to {trips} round trips per write, so the network accounts for about {}.",
-            listed(ranges)
-        )
-    })
+    let mut ranges = Vec::new();
+    for run in runs {
+        if let Some(low) = MEAN.measure(run).predicted.filter(|low| *low > 0.0) {
+            ranges.push(format!("{} to {} ms at W = {}", ms(low), ms(low * f64::from(trips)), run.quorum));
+        }
+    }
+    if ranges.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "This database needs up to {trips} round trips per write, so the network accounts for about {}.",
+        listed(ranges)
+    ))
 }
 
 /// Explains why some runs have no prediction.
 fn unpredicted(runs: &[RunReport]) -> String {
-    let because = |reason: NotPredicted| {
-        let applies = |run: &RunReport| run.latency.not_predicted == Some(reason);
-        let quorums = quorums_where(runs, applies);
-        let at = if runs.iter().all(applies) { String::new() } else { format!(" at {quorums}") };
-        (!quorums.is_empty()).then(|| format!(" There is no prediction{at}: {reason}."))
-    };
-    [NotPredicted::Faults, NotPredicted::AnotherLeader, NotPredicted::HeldUp, NotPredicted::HangsTogether]
-        .into_iter()
-        .filter_map(because)
-        .collect()
+    let mut text = String::new();
+    for reason in [NotPredicted::Faults, NotPredicted::AnotherLeader, NotPredicted::HeldUp, NotPredicted::HangsTogether]
+    {
+        let quorums = quorums_where(runs, |run| run.latency.not_predicted == Some(reason));
+        if quorums.is_empty() {
+            continue;
+        }
+        let applies_to_all = runs.iter().all(|run| run.latency.not_predicted == Some(reason));
+        let at = if applies_to_all { String::new() } else { format!(" at {quorums}") };
+        text += &format!(" There is no prediction{at}: {reason}.");
+    }
+    text
 }
 
 /// Returns whether the run's latency excludes writes that failed during a fault.
@@ -226,11 +246,6 @@ fn bias_note(runs: &[RunReport]) -> String {
 
 /// Tabulates the measured and predicted statistics.
 fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
-    let row = |(run, statistics): (&RunReport, &Statistics)| {
-        let l = &run.latency;
-        let counts = [l.n, l.failed, l.unknown, l.cut_off].map(grouped);
-        std::iter::once(l.quorum.to_string()).chain(counts).chain(beside_prediction(statistics)).collect()
-    };
     Table::new(format!(
         "Write latency in ms over the whole run; n is the number of acknowledged writes. Latency is omitted if a \
          fault interrupted writes in flight.{}{}",
@@ -239,22 +254,17 @@ fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
     ))
     .numbers(&["W", "n", "rejected", "no response", "interrupted"])
     .numbers(&BESIDE_PREDICTION)
-    .rows(runs.iter().zip(statistics).map(row))
+    .rows(runs.iter().zip(statistics).map(|(run, statistics)| latency_row(run, statistics)))
+}
+
+fn latency_row(run: &RunReport, statistics: &Statistics) -> Vec<String> {
+    let l = &run.latency;
+    let counts = [l.n, l.failed, l.unknown, l.cut_off].map(grouped);
+    std::iter::once(l.quorum.to_string()).chain(counts).chain(beside_prediction(statistics)).collect()
 }
 
 /// Tabulates the latency that one more acknowledgement added to the same writes.
 fn pairs(paired: &[Paired]) -> Table {
-    let row = |pair: &Paired| {
-        vec![
-            format!("{} to {}", pair.from, pair.to),
-            grouped(pair.n),
-            grouped(pair.same_delays),
-            maybe(pair.mean, |m| format!("{} ({})", ms(m.value_ms), interval(m.interval_ms, ms))),
-            maybe(pair.predicted_mean_ms, ms),
-            maybe(pair.median, |q| ms(q.value_ms)),
-            maybe(pair.mean, |_| grouped(pair.sooner)),
-        ]
-    };
     let reason = if paired.iter().all(Paired::is_paired) {
         "Each write had the same injected delays at every W, so the difference is due to the quorum alone."
     } else {
@@ -266,5 +276,17 @@ fn pairs(paired: &[Paired]) -> Table {
     ))
     .text(&["W"])
     .numbers(&["n", "same delays", "mean difference", "predicted", "median", "faster at the higher W"])
-    .rows(paired.iter().map(row))
+    .rows(paired.iter().map(pair_row))
+}
+
+fn pair_row(pair: &Paired) -> Vec<String> {
+    vec![
+        format!("{} to {}", pair.from, pair.to),
+        grouped(pair.n),
+        grouped(pair.same_delays),
+        maybe(pair.mean, |m| format!("{} ({})", ms(m.value_ms), interval(m.interval_ms, ms))),
+        maybe(pair.predicted_mean_ms, ms),
+        maybe(pair.median, |q| ms(q.value_ms)),
+        maybe(pair.mean, |_| grouped(pair.sooner)),
+    ]
 }

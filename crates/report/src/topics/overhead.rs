@@ -1,9 +1,11 @@
 //! Overhead per write, and the schedule adherence and CPU cost of the load generator.
 
+use super::statistics::format_estimate;
+use super::throughput_table::rate;
 use crate::charts::Hue;
 use crate::charts::rows::{self, Strip};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{capitalized, count, fixed, grouped, interval, listed, maybe, percent, range, short_ms};
+use crate::layout::number::{capitalized, count, fixed, grouped, listed, maybe, percent, range, short_ms};
 use crate::model::metrics::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
 use crate::model::{Report, RunReport};
 use crate::prose::method::queueing;
@@ -91,47 +93,43 @@ fn overhead_finding(runs: &[RunReport]) -> String {
 
 fn main_results(runs: &[RunReport]) -> Option<String> {
     if !runs.iter().any(RunReport::has_delays) {
-        let alone = || "No delay was injected, so all of the latency is overhead.".to_owned();
-        return Some(queueing(runs).unwrap_or_else(alone));
+        let no_delay = "No delay was injected, so all of the latency is overhead.";
+        return Some(queueing(runs).unwrap_or_else(|| no_delay.to_owned()));
     }
     let medians = quantiles(runs, OVERHEAD_MEDIAN);
     // A negative overhead means that the leader did not wait, so it is not a cost.
     let waits = medians.clone().all(|median| median > -ROUNDING_MS);
-    let range = range(medians, short_ms).filter(|_| waits)?;
+    if !waits {
+        return None;
+    }
+    let range = range(medians, short_ms)?;
     Some(format!("Beyond the injected delays, the median overhead was {range} ms per write{}.", fault_qualifier(runs)))
 }
 
 /// Compares the overhead of the first writes with that of the rest.
 fn warm_up(runs: &[RunReport]) -> String {
-    let warm_ups = || runs.iter().filter_map(|run| Some((run.quorum, run.overhead.figures.warm_up?)));
-    let first = warm_ups().filter_map(|(quorum, warm_up)| {
-        let [first, others] = [warm_up.p50_ms, warm_up.rest_p50_ms].map(short_ms);
-        (first != others).then(|| format!("{first} versus {others} ms at W = {quorum}"))
-    });
-    let first = listed(first);
-    match warm_ups().map(|(_, warm_up)| warm_up.n).max().filter(|_| !first.is_empty()) {
-        None => String::new(),
-        Some(n) => {
-            format!(
-                " Median overhead of the first {} (including connection setup) versus that of the later writes: \
-                 {first}.",
-                count(n, "write")
-            )
+    let mut differences = Vec::new();
+    let mut writes = 0;
+    for run in runs {
+        let Some(warm_up) = run.overhead.figures.warm_up else { continue };
+        writes = warm_up.n.max(writes);
+        let first = short_ms(warm_up.p50_ms);
+        let others = short_ms(warm_up.rest_p50_ms);
+        if first != others {
+            differences.push(format!("{first} versus {others} ms at W = {}", run.quorum));
         }
     }
+    if differences.is_empty() {
+        return String::new();
+    }
+    format!(
+        " Median overhead of the first {} (including connection setup) versus that of the later writes: {}.",
+        count(writes, "write"),
+        listed(differences)
+    )
 }
 
 fn overhead_table(runs: &[RunReport]) -> Table {
-    let cell = |(value, ends)| format!("{} ({})", short_ms(value), interval(ends, short_ms));
-    let row = |run: &RunReport| {
-        let o = &run.overhead.figures;
-        let mut row = vec![o.quorum.to_string(), grouped(o.n)];
-        row.extend(
-            [OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99].map(|metric| maybe(metric.measure(run).estimate(), cell)),
-        );
-        row.push(maybe(o.max_ms, short_ms));
-        row
-    };
     let dependent = if runs.iter().any(|run| run.overhead.figures.dependence.is_dependent) {
         " Where latencies are correlated, a confidence interval requires several runs (`--rounds`)."
     } else {
@@ -144,7 +142,17 @@ fn overhead_table(runs: &[RunReport]) -> Table {
          these intervals.{dependent}{fault_qualifier}",
     ))
     .numbers(&["W", "n", "p50", "p95", "p99", "maximum"])
-    .rows(runs.iter().map(row))
+    .rows(runs.iter().map(overhead_row))
+}
+
+fn overhead_row(run: &RunReport) -> Vec<String> {
+    let o = &run.overhead.figures;
+    let mut row = vec![o.quorum.to_string(), grouped(o.n)];
+    for metric in [OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99] {
+        row.push(format_estimate(metric.measure(run).estimate(), short_ms));
+    }
+    row.push(maybe(o.max_ms, short_ms));
+    row
 }
 
 fn drivers(runs: &[RunReport]) -> impl Iterator<Item = DriverCost> + Clone {
@@ -162,27 +170,18 @@ fn load_finding(runs: &[RunReport]) -> Option<String> {
     let cost = range(drivers(runs).map(|driver| driver.cpu_us_per_write), |us| fixed(us, 0))
         .map(|range| format!("the load generator used {range} µs of CPU time per write"));
     let sentence = listed(late.into_iter().chain(cost));
-    (!sentence.is_empty()).then(|| capitalized(&sentence))
+    if sentence.is_empty() {
+        return None;
+    }
+    Some(capitalized(&sentence))
 }
 
 fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
-    let row = |run: &RunReport| {
-        let (load, driver) = (run.load, run.load.and_then(|load| load.driver));
-        vec![
-            run.quorum.to_string(),
-            maybe(load, |load| grouped(load.rate_per_s.round() as u64)),
-            maybe(load, |load| fixed(load.in_flight, 1)),
-            maybe(load, |load| grouped(u64::from(load.concurrency))),
-            maybe(driver, |driver| fixed(driver.cpu_us_per_write, 1)),
-            maybe(driver, |driver| percent(driver.of_a_processor)),
-            maybe(driver.and_then(|driver| driver.machine_busy), percent),
-        ]
-    };
     let rates = Table::new("Throughput, writes in flight and CPU usage.")
         .numbers(&["W", "acknowledged writes/s", "in flight, mean", "in flight, maximum"])
         .numbers(&["labctl CPU (µs/write)", "labctl CPU (one core)", "machine CPU"])
-        .rows(runs.iter().map(row));
+        .rows(runs.iter().map(load_row));
     let mut blocks = vec![Block::Table(rates)];
     if open_loops(runs).next().is_some() {
         let caption = format!(
@@ -202,6 +201,20 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
         ));
     }
     Ok(blocks)
+}
+
+fn load_row(run: &RunReport) -> Vec<String> {
+    let load = run.load;
+    let driver = load.and_then(|load| load.driver);
+    vec![
+        run.quorum.to_string(),
+        maybe(load, |load| rate(load.rate_per_s)),
+        maybe(load, |load| fixed(load.in_flight, 1)),
+        maybe(load, |load| grouped(u64::from(load.concurrency))),
+        maybe(driver, |driver| fixed(driver.cpu_us_per_write, 1)),
+        maybe(driver, |driver| percent(driver.of_a_processor)),
+        maybe(driver.and_then(|driver| driver.machine_busy), percent),
+    ]
 }
 
 fn punctuality(run: &RunReport) -> Option<Vec<String>> {

@@ -33,23 +33,30 @@ fn example(report: &Report) -> Option<(u32, &Overtaking)> {
 
 fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some((_, race)) = example(report) else { return Ok(Vec::new()) };
-    let copy = |name, hue, copy: RacingCopy| CrossingCopy { name, hue, times: [copy.written_ms, copy.arrived_ms] };
     let crossing = Crossing {
         x_title: "Time since the first write was sent (ms)",
         places: ["leader".to_owned(), race.follower.to_string()],
-        copies: [copy("older write", Hue::Vermillion, race.older), copy("newer write", Hue::Blue, race.newer)],
+        copies: [
+            crossing_copy("older write", Hue::Vermillion, race.older),
+            crossing_copy("newer write", Hue::Blue, race.newer),
+        ],
     };
 
-    let row = |name: &str, copy: RacingCopy| {
-        vec![name.to_owned(), copy.write.to_string(), ms(copy.written_ms), ms(copy.arrived_ms)]
-    };
     let table = Table::new(format!("Writes to key {}. Times are in ms from the start of the run.", race.key))
         .text(&["order"])
         .numbers(&["write", "sent by the client", "arrived"])
-        .rows([row("older", race.older), row("newer", race.newer)]);
+        .rows([race_row("older", race.older), race_row("newer", race.newer)]);
     let subtitle = "Thick lines show which write each node holds. Thin lines are replication messages in transit.";
     let figure = page.figure(subtitle, subtitle, table, |title| crossing.scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &crossing.scene(PHONE, None))?])
+}
+
+fn crossing_copy(name: &'static str, hue: Hue, copy: RacingCopy) -> CrossingCopy {
+    CrossingCopy { name, hue, times: [copy.written_ms, copy.arrived_ms] }
+}
+
+fn race_row(name: &str, copy: RacingCopy) -> Vec<String> {
+    vec![name.to_owned(), copy.write.to_string(), ms(copy.written_ms), ms(copy.arrived_ms)]
 }
 
 /// Returns `None` unless followers diverged and there are at least two points to plot.

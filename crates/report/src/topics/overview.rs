@@ -78,18 +78,20 @@ fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
     let data_dir = page.inputs.presentation.data_dir.as_deref();
     let shown = evenly(&runs, MAX_VALUE_TABLES).into_iter();
     let tables: Vec<_> = shown.map(|(run, details)| value_table(run, &details.values, data_dir)).collect();
-    let excerpt = (tables.len() < runs.len())
-        .then(|| Block::paragraph(format!("Only {} of the {} quorums are shown.", tables.len(), runs.len())));
-    Ok((!tables.is_empty()).then_some(Block::Values { tables }).into_iter().chain(excerpt).collect())
+    let table_count = tables.len();
+    let mut blocks = Vec::new();
+    if table_count > 0 {
+        blocks.push(Block::Values { tables });
+    }
+    if table_count < runs.len() {
+        blocks.push(Block::paragraph(format!("Only {table_count} of the {} quorums are shown.", runs.len())));
+    }
+    Ok(blocks)
 }
 
 fn value_table(run: &RunReport, values: &FinalValues, data_dir: Option<&Path>) -> ValueTable {
     // Later rounds are saved in another directory.
     let data_dir = if run.round == 1 { data_dir } else { None };
-    let link = |node: &NodeId| Link {
-        text: node.to_string(),
-        href: data_dir.map(|dir| escape::url(&dir.join(format!("W{}/{node}.json", run.quorum)))),
-    };
     let rows = values.rows.iter().map(|(key, values)| {
         let cells = values.iter().map(|cell| ValueCell {
             text: cell.value.clone().unwrap_or_else(|| "(none)".to_owned()),
@@ -99,9 +101,13 @@ fn value_table(run: &RunReport, values: &FinalValues, data_dir: Option<&Path>) -
     });
     ValueTable {
         caption: value_caption(run, values),
-        nodes: values.nodes.iter().map(link).collect(),
+        nodes: values.nodes.iter().map(|node| dump_link(*node, run.quorum, data_dir)).collect(),
         rows: rows.collect(),
     }
+}
+
+fn dump_link(node: NodeId, quorum: u32, data_dir: Option<&Path>) -> Link {
+    Link { text: node.to_string(), href: data_dir.map(|dir| escape::url(&dir.join(format!("W{quorum}/{node}.json")))) }
 }
 
 fn value_caption(run: &RunReport, values: &FinalValues) -> String {

@@ -10,7 +10,6 @@ use crate::recipe::RECIPE;
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 use labctl_core::config::BackendChoice;
 use labctl_core::data::{HostFacts, Manifest};
-use labctl_core::model::TimeSpan;
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::Need;
@@ -47,13 +46,14 @@ fn command(report: &Report, manifest: &Manifest, report_dir: &Path) -> String {
         if run == planned { "all".to_owned() } else { run.iter().map(u32::to_string).collect::<Vec<_>>().join(",") };
     // Nodes that were already running have no backend that the option could select.
     let backend = serde_json::from_value::<BackendChoice>(manifest.backend.name.as_str().into()).ok();
+    let rounds = if report.rounds.is_empty() { None } else { Some(report.round_count()) };
     Suggestion::new("run")
         .arg(quorums)
         .option("-e", &manifest.experiment)
         .path("--config", &report_dir.join(RECIPE))
         .optional("--backend", backend)
         .option("--seed", manifest.seed)
-        .optional("--rounds", (!report.rounds.is_empty()).then(|| report.round_count()))
+        .optional("--rounds", rounds)
         .option("--data", "rerun/data")
         .option("--report", "rerun/report")
         .to_string()
@@ -90,11 +90,7 @@ fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
         );
         return items;
     }
-    let overhead_at = |run: &RunReport| {
-        let median = run.overhead.figures.p50.filter(|_| run.withheld(&[Need::Delays]).is_none())?;
-        Some(format!("{} ms at W = {}", fixed(median.value_ms, 2), run.quorum))
-    };
-    let overheads = listed(report.runs.iter().filter_map(overhead_at));
+    let overheads = listed(report.runs.iter().filter_map(median_overhead));
     if !overheads.is_empty() {
         items.push(format!(
             "The overhead is reproducible within the machine's timing noise. The median overhead was {overheads}."
@@ -106,6 +102,14 @@ fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
             .to_owned(),
     );
     items
+}
+
+fn median_overhead(run: &RunReport) -> Option<String> {
+    if run.withheld(&[Need::Delays]).is_some() {
+        return None;
+    }
+    let median = run.overhead.figures.p50?;
+    Some(format!("{} ms at W = {}", fixed(median.value_ms, 2), run.quorum))
 }
 
 /// Whether all runs drew the same delays.
@@ -158,9 +162,9 @@ fn command_line(argv: &[String]) -> String {
     for word in argv {
         let value = word.split_once('=').map_or(word.as_str(), |(_, value)| value);
         let option = &word[..word.len() - value.len()];
-        words.push(match Path::new(value).file_name().filter(|_| value.starts_with('/')) {
-            Some(name) => shell_word(&format!("{option}.../{}", name.display())),
-            None => shell_word(word),
+        words.push(match Path::new(value).file_name() {
+            Some(name) if value.starts_with('/') => shell_word(&format!("{option}.../{}", name.display())),
+            _ => shell_word(word),
         });
     }
     words.join(" ")
@@ -173,18 +177,6 @@ fn host(host: &HostFacts) -> String {
 }
 
 fn runs(runs: &[RunReport]) -> Table {
-    let seconds = |time: TimeSpan| fixed(time.as_secs(), 2);
-    let row = |run: &RunReport| {
-        let manifest = &run.manifest;
-        vec![
-            run.quorum.to_string(),
-            manifest.started.as_deref().map_or_else(|| "-".to_owned(), to_the_second),
-            seconds(manifest.load_us),
-            seconds(manifest.settle_us),
-            seconds(manifest.wall_us),
-            maybe(run.expected.as_ref(), |e| fixed(e.load_ms.mean / 1000.0, 2)),
-        ]
-    };
     Table::new(
         "Duration of each run in seconds: the workload, the wait for replication to finish, and the total including \
          cluster startup and shutdown.",
@@ -192,7 +184,19 @@ fn runs(runs: &[RunReport]) -> Table {
     .numbers(&["W"])
     .text(&["started"])
     .numbers(&["workload", "wait", "total", "workload, expected"])
-    .rows(runs.iter().map(row))
+    .rows(runs.iter().map(duration_row))
+}
+
+fn duration_row(run: &RunReport) -> Vec<String> {
+    let manifest = &run.manifest;
+    vec![
+        run.quorum.to_string(),
+        manifest.started.as_deref().map_or_else(|| "-".to_owned(), to_the_second),
+        fixed(manifest.load_us.as_secs(), 2),
+        fixed(manifest.settle_us.as_secs(), 2),
+        fixed(manifest.wall_us.as_secs(), 2),
+        maybe(run.expected.as_ref(), |e| fixed(e.load_ms.mean / 1000.0, 2)),
+    ]
 }
 
 /// A time in RFC 3339 without its fraction of a second.

@@ -10,7 +10,7 @@ use crate::layout::document::Table;
 use crate::layout::figures::whiskers;
 use crate::layout::number::{NONE, bounds, fixed, grouped, interval, listed, ms, share, short_ms};
 use crate::prose::labels;
-use crate::topics::throughput_table::throughput;
+use crate::topics::throughput_table::{rate, throughput};
 use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::{
     Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, PredictedFigures, SideBySide, SystemLatency,
@@ -44,9 +44,11 @@ impl<'a> NamedSystems<'a> {
 
     /// Labels each system with its name and version.
     pub(crate) fn by_version(comparison: &'a SideBySide) -> Self {
-        let name =
-            |system: &ComparedSystem| labels::system(&system.system, system.version.as_deref().unwrap_or_default());
-        Self::new(comparison, comparison.systems.iter().map(name).collect())
+        let mut names = Vec::new();
+        for system in &comparison.systems {
+            names.push(labels::system(&system.system, system.version.as_deref().unwrap_or_default()));
+        }
+        Self::new(comparison, names)
     }
 
     pub fn names(&self) -> &[String] {
@@ -74,56 +76,44 @@ impl<'a> NamedSystems<'a> {
     /// Returns one warning per kind of condition that differs between the systems.
     pub fn differences(&self) -> Vec<String> {
         let Some(first) = self.names.first() else { return Vec::new() };
-        let sentence = |(concern, text): &(Concern, &str)| {
+        let mut warnings = Vec::new();
+        for (concern, text) in &DIFFERENCES {
             let differ = self.each().filter(|(system, _)| system.differs_in.contains(concern));
             let these = listed(differ.map(|(_, name)| name));
-            (!these.is_empty()).then(|| text.replace("{these}", &these).replace("{first}", first))
-        };
-        DIFFERENCES.iter().filter_map(sentence).collect()
+            if !these.is_empty() {
+                warnings.push(text.replace("{these}", &these).replace("{first}", first));
+            }
+        }
+        warnings
     }
 
     /// Tabulates the conditions that differ, with one column per system.
     pub fn conditions(&self) -> Option<Table> {
-        let is_relevant =
-            |path: &str| !["experiment", "system.name", "config.system.kind", "config.system.name"].contains(&path);
-        let rows =
-            self.comparison.conditions.iter().filter(|condition| is_relevant(&condition.path)).map(|condition| {
-                let values = condition.values.iter().map(|value| labels::condition(value.as_deref()));
-                std::iter::once(condition.path.clone()).chain(values).collect()
-            });
+        const NAME_PATHS: [&str; 4] = ["experiment", "system.name", "config.system.kind", "config.system.name"];
+        let mut rows = Vec::new();
+        for condition in &self.comparison.conditions {
+            if !NAME_PATHS.contains(&condition.path.as_str()) {
+                let mut row = vec![condition.path.clone()];
+                row.extend(condition.values.iter().map(|value| labels::condition(value.as_deref())));
+                rows.push(row);
+            }
+        }
         let caption = "Conditions that differ between the systems, each named by its path in a run's manifest.json.";
         let table = Table::new(caption).text(&["condition"]).text(&self.names);
         let table = table.rows(rows);
-        (!table.rows.is_empty()).then_some(table)
+        if table.rows.is_empty() {
+            return None;
+        }
+        Some(table)
     }
 
     /// Tabulates latency, consistency and durability, with one row per system and W.
     pub fn overview(&self) -> Noted {
         let mut reasons = Reasons::default();
         let mut bases = BTreeSet::new();
-        let rows = self.rows(|entry, run| {
-            let copies = |count: u64| format!("{} of {}", grouped(count), grouped(run.pairs));
-            let writes = |entry: Bounds<u64>| bounds(entry, grouped);
+        let rows = self.rows(|system, run| {
             bases.extend(run.own_cost.value().map(|cost| cost.basis));
-            let unsettled = "replication had not finished, or the leader could not be read";
-            let cells = [
-                (reasons.cell(&run.latency, |entry| ms(entry.median.value_ms)), LATENCY),
-                (reasons.cell(&run.latency, |entry| ms(entry.p99.value_ms)), LATENCY),
-                (reasons.cell(&run.own_cost, |cost| bounds(cost.ms, short_ms)), OVERHEAD),
-                (reasons.cell(&run.throughput_per_s, |rate| grouped(rate.round() as u64)), &[Concern::Machine][..]),
-                (reasons.cell(&run.stale_at_ack, |chance| bounds(*chance, share)), LATENCY),
-                (reasons.cell(&run.behind_at_last_ack, |count| copies(*count)), LATENCY),
-                (reasons.optional(run.diverged, copies, unsettled), OUTCOME),
-                (reasons.optional(run.lost, writes, "no node could be read at the end"), OUTCOME),
-                (reasons.cell(&run.would_be_lost, |most| bounds(*most, |writes| fixed(writes, 0))), LATENCY),
-                (
-                    reasons.cell(&run.lost_with_leader, |loss| {
-                        format!("{} of {}", writes(loss.lost), grouped(loss.acknowledged))
-                    }),
-                    OUTCOME,
-                ),
-            ];
-            cells.into_iter().map(|(cell, concerns)| marked(cell, entry, concerns)).collect()
+            overview_cells(system, run, &mut reasons)
         });
         let added: Vec<&str> = bases.into_iter().map(describe_basis).collect();
         let added = if added.is_empty() { String::new() } else { format!(" Overhead: {}.", added.join("; ")) };
@@ -156,28 +146,7 @@ impl<'a> NamedSystems<'a> {
     /// Tabulates latency with confidence intervals.
     pub fn latency(&self) -> Noted {
         let mut reasons = Reasons::default();
-        let rows = self.rows(|entry, run| {
-            let reason = run.no_interval.as_deref();
-            let mut figure = |pick: fn(&SystemLatency) -> (f64, Interval)| {
-                let Known::Value(latency) = &run.latency else { return reasons.cell(&run.latency, |_| String::new()) };
-                let (value, ends) = pick(latency);
-                match (ends, reason) {
-                    (Interval { lower: None, upper: None }, Some(reason)) => {
-                        let reference = reasons.refer(reason);
-                        format!("{}{}", ms(value), reference.trim_start_matches(NONE))
-                    }
-                    _ => format!("{} ({})", ms(value), interval(ends, ms)),
-                }
-            };
-            let cells = STATISTICS.each_ref().map(|statistic| marked(figure(statistic.measured), entry, LATENCY));
-            let predicted = reasons.optional(
-                run.predicted.map(|entry| entry.mean_ms),
-                ms,
-                "no prediction is available for this run",
-            );
-            let counts = [grouped(u64::from(run.followers)), grouped(run.n)];
-            counts.into_iter().chain(cells).chain([predicted]).collect()
-        });
+        let rows = self.rows(|system, run| latency_cells(system, run, &mut reasons));
         let table = Table::new(
             "Write latency in ms with 95% confidence intervals, and the mean predicted from each system's network \
              delays. The intervals cover sampling error within a run, not variation between runs.",
@@ -190,11 +159,13 @@ impl<'a> NamedSystems<'a> {
     }
 
     fn notes(&self, reasons: Reasons) -> Vec<String> {
-        let is_marked = |system: &ComparedSystem| LATENCY.iter().any(|concern| system.differs_in.contains(concern));
-        let first = self.names.first().filter(|_| self.comparison.systems.iter().any(is_marked));
-        let star = first.map(|first| format!("[*] not comparable with {first}, because the conditions differ."));
-        let reasons = (1..).zip(reasons.0).map(|(number, reason)| format!("[{number}] {reason}."));
-        reasons.chain(star).collect()
+        let mut notes: Vec<String> =
+            (1..).zip(reasons.0).map(|(number, reason)| format!("[{number}] {reason}.")).collect();
+        let is_marked = self.comparison.systems.iter().any(|system| differs_in_any(system, LATENCY));
+        if is_marked && let Some(first) = self.names.first() {
+            notes.push(format!("[*] not comparable with {first}, because the conditions differ."));
+        }
+        notes
     }
 
     /// Tabulates the throughput of each round without injected delay, if any was measured.
@@ -204,33 +175,75 @@ impl<'a> NamedSystems<'a> {
 
     /// Mean, median, p95 and p99 against W.
     pub fn figure(&self, title: Option<(&str, &str)>) -> Scene {
-        let panel = |statistic: &Statistic| {
-            let point = |run: &SystemRun| {
-                let (value, ends) = (statistic.measured)(run.latency.value()?);
-                Some(Measured { quorum: run.quorum, value, interval: whiskers(ends) })
-            };
-            let mut lines: Vec<Line> = Vec::new();
-            for (index, (system, name)) in self.each().enumerate() {
-                let has_unique_name =
-                    self.comparison.systems.iter().filter(|other| other.system == system.system).count() == 1;
-                let predictions: Vec<(u32, f64)> = system
-                    .runs
-                    .iter()
-                    .filter_map(|run| Some((run.quorum, (statistic.predicted)(&run.predicted?))))
-                    .collect();
-                // Systems on the same network share one prediction, so draw it once.
-                let is_drawn = lines.iter().any(|line| line.predicted == predictions);
-                lines.push(Line {
-                    name: if has_unique_name { system.system.clone() } else { name.to_owned() },
-                    hue: Some(HUES[index % HUES.len()]),
-                    measured: system.runs.iter().filter_map(point).collect(),
-                    predicted: if is_drawn { Vec::new() } else { predictions },
-                });
-            }
-            Panel { title: format!("{} (ms)", statistic.name), series: lines }
-        };
-        let panels = STATISTICS.iter().map(panel).collect();
+        let panels = STATISTICS.iter().map(|statistic| self.panel(statistic)).collect();
         Multiples { axis: "Write latency (ms)", one_scale: true, panels }.scene(title)
+    }
+
+    fn panel(&self, statistic: &Statistic) -> Panel {
+        let mut lines: Vec<Line> = Vec::new();
+        for (index, (system, name)) in self.each().enumerate() {
+            let has_unique_name =
+                self.comparison.systems.iter().filter(|other| other.system == system.system).count() == 1;
+            let predictions: Vec<(u32, f64)> = system
+                .runs
+                .iter()
+                .filter_map(|run| Some((run.quorum, (statistic.predicted)(&run.predicted?))))
+                .collect();
+            // Systems on the same network share one prediction, so draw it once.
+            let is_drawn = lines.iter().any(|line| line.predicted == predictions);
+            lines.push(Line {
+                name: if has_unique_name { system.system.clone() } else { name.to_owned() },
+                hue: Some(HUES[index % HUES.len()]),
+                measured: system.runs.iter().filter_map(|run| statistic.point(run)).collect(),
+                predicted: if is_drawn { Vec::new() } else { predictions },
+            });
+        }
+        Panel { title: format!("{} (ms)", statistic.name), series: lines }
+    }
+}
+
+fn overview_cells(system: &ComparedSystem, run: &SystemRun, reasons: &mut Reasons) -> Vec<String> {
+    let unsettled = "replication had not finished, or the leader could not be read";
+    let cells = [
+        (reasons.cell(&run.latency, |entry| ms(entry.median.value_ms)), LATENCY),
+        (reasons.cell(&run.latency, |entry| ms(entry.p99.value_ms)), LATENCY),
+        (reasons.cell(&run.own_cost, |cost| bounds(cost.ms, short_ms)), OVERHEAD),
+        (reasons.cell(&run.throughput_per_s, |per_s| rate(*per_s)), &[Concern::Machine][..]),
+        (reasons.cell(&run.stale_at_ack, |chance| bounds(*chance, share)), LATENCY),
+        (reasons.cell(&run.behind_at_last_ack, |count| out_of(Bounds::exactly(*count), run.pairs)), LATENCY),
+        (reasons.optional(run.diverged, |count| out_of(Bounds::exactly(count), run.pairs), unsettled), OUTCOME),
+        (reasons.optional(run.lost, |lost| bounds(lost, grouped), "no node could be read at the end"), OUTCOME),
+        (reasons.cell(&run.would_be_lost, |most| bounds(*most, |writes| fixed(writes, 0))), LATENCY),
+        (reasons.cell(&run.lost_with_leader, |loss| out_of(loss.lost, loss.acknowledged)), OUTCOME),
+    ];
+    cells.into_iter().map(|(cell, concerns)| marked(cell, system, concerns)).collect()
+}
+
+fn out_of(part: Bounds<u64>, total: u64) -> String {
+    format!("{} of {}", bounds(part, grouped), grouped(total))
+}
+
+fn latency_cells(system: &ComparedSystem, run: &SystemRun, reasons: &mut Reasons) -> Vec<String> {
+    let mut cells = vec![grouped(u64::from(run.followers)), grouped(run.n)];
+    for statistic in &STATISTICS {
+        cells.push(marked(latency_cell(run, statistic, reasons), system, LATENCY));
+    }
+    let predicted = run.predicted.map(|predicted| predicted.mean_ms);
+    cells.push(reasons.optional(predicted, ms, "no prediction is available for this run"));
+    cells
+}
+
+fn latency_cell(run: &SystemRun, statistic: &Statistic, reasons: &mut Reasons) -> String {
+    let (value, ends) = match &run.latency {
+        Known::Value(latency) => (statistic.measured)(latency),
+        Known::Withheld { withheld } => return reasons.refer(withheld),
+    };
+    match (ends, run.no_interval.as_deref()) {
+        (Interval { lower: None, upper: None }, Some(reason)) => {
+            let reference = reasons.refer(reason);
+            format!("{}{}", ms(value), reference.trim_start_matches(NONE))
+        }
+        _ => format!("{} ({})", ms(value), interval(ends, ms)),
     }
 }
 
@@ -239,6 +252,13 @@ struct Statistic {
     name: &'static str,
     measured: fn(&SystemLatency) -> (f64, Interval),
     predicted: fn(&PredictedFigures) -> f64,
+}
+
+impl Statistic {
+    fn point(&self, run: &SystemRun) -> Option<Measured> {
+        let (value, ends) = (self.measured)(run.latency.value()?);
+        Some(Measured { quorum: run.quorum, value, interval: whiskers(ends) })
+    }
 }
 
 const STATISTICS: [Statistic; 4] = [
@@ -302,8 +322,12 @@ const fn describe_basis(basis: OverheadBasis) -> &'static str {
 }
 
 fn marked(cell: String, system: &ComparedSystem, concerns: &[Concern]) -> String {
-    let is_marked = !cell.starts_with(NONE) && concerns.iter().any(|concern| system.differs_in.contains(concern));
+    let is_marked = !cell.starts_with(NONE) && differs_in_any(system, concerns);
     if is_marked { cell + NOT_COMPARABLE } else { cell }
+}
+
+fn differs_in_any(system: &ComparedSystem, concerns: &[Concern]) -> bool {
+    concerns.iter().any(|concern| system.differs_in.contains(concern))
 }
 
 /// Numbered footnotes that explain missing values.

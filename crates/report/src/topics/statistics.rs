@@ -44,8 +44,8 @@ impl Statistics {
         predicted: Option<PredictedFigures>,
         is_dependent: bool,
     ) -> Self {
-        let spread = predicted.filter(|_| is_dependent).and_then(|predicted| predicted.run_spread);
-        if let Some(RunSpread { mean_ms, median_ms, p95_ms, p99_ms, .. }) = spread {
+        let spread = predicted.and_then(|predicted| predicted.run_spread);
+        if is_dependent && let Some(RunSpread { mean_ms, median_ms, p95_ms, p99_ms, .. }) = spread {
             for (estimate, ends) in measured.iter_mut().zip([mean_ms, median_ms, p95_ms, p99_ms]) {
                 *estimate = estimate.map(|(value, _)| (value, ends));
             }
@@ -59,8 +59,13 @@ impl Statistics {
     }
 
     pub(super) fn from_latency(run: &RunReport) -> Self {
-        let (latency, measured) = (&run.latency, [MEAN, MEDIAN, P95, P99].map(|metric| metric.measure(run).estimate()));
+        let latency = &run.latency;
+        let measured = [MEAN, MEDIAN, P95, P99].map(|metric| metric.measure(run).estimate());
         Self::new(latency.quorum, latency.n, measured, latency.predicted, latency.dependence.is_dependent)
+    }
+
+    fn lacks_upper_bound(&self, statistic: usize) -> bool {
+        !self.is_dependent && self.measured[statistic].is_some_and(|(_, ends)| ends.upper.is_none())
     }
 }
 
@@ -98,17 +103,15 @@ fn has_intervals(all: &[Statistics]) -> bool {
 
 /// Returns the number of simulated runs whose spread replaces the confidence intervals, if any.
 fn simulated_runs(all: &[Statistics]) -> Option<u32> {
-    all.iter().filter_map(|s| Some(s.predicted.filter(|_| s.is_dependent)?.run_spread?.runs)).max()
+    all.iter().filter(|s| s.is_dependent).filter_map(|s| Some(s.predicted?.run_spread?.runs)).max()
 }
 
 /// Explains the arrows on intervals that have no upper bound.
 fn unbounded(all: &[Statistics]) -> String {
     let quantiles = [(1, "the median"), (2, "p95"), (3, "p99")];
-    let is_open =
-        |s: &Statistics, i: usize| !s.is_dependent && s.measured[i].is_some_and(|(_, ends)| ends.upper.is_none());
-    let open = quantiles.iter().filter(|(i, _)| all.iter().any(|s| is_open(s, *i)));
+    let open = quantiles.iter().filter(|(i, _)| all.iter().any(|s| s.lacks_upper_bound(*i)));
     let names = listed(open.map(|(_, name)| name));
-    let largest = all.iter().filter(|s| quantiles.iter().any(|(i, _)| is_open(s, *i))).map(|s| s.n).max();
+    let largest = all.iter().filter(|s| quantiles.iter().any(|(i, _)| s.lacks_upper_bound(*i))).map(|s| s.n).max();
     largest.map_or_else(String::new, |n| {
         let verb = if n == 1 { "is" } else { "are" };
         format!(" Arrows mark intervals with no upper bound: {} {verb} too few to bound {names}.", count(n, "write"))
@@ -144,9 +147,11 @@ pub(super) fn method(all: &[Statistics]) -> Option<String> {
     let runs = predictions(all).filter_map(|predicted| Some(predicted.run_spread?.runs)).max();
     let in_runs =
         runs.map_or_else(String::new, |runs| format!(" in {} over ordered links", count(u64::from(runs), "run")));
-    draws
-        .map(|draws| format!("by simulation of {}{in_runs}", count(u64::from(draws), "write")))
-        .or_else(|| (!simulated.is_empty()).then(|| "in closed form".to_owned()))
+    match draws {
+        Some(draws) => Some(format!("by simulation of {}{in_runs}", count(u64::from(draws), "write"))),
+        None if simulated.is_empty() => None,
+        None => Some("in closed form".to_owned()),
+    }
 }
 
 /// Describes the method of prediction and its standard error, for a table caption.
@@ -183,33 +188,41 @@ pub(super) fn chart(all: &[Statistics], y_title: &'static str) -> Chart {
     let is_predicted = predictions(all).next().is_some();
     let lines =
         [("mean", None), ("median", Some(Hue::Blue)), ("p95", Some(Hue::Green)), ("p99", Some(Hue::Vermillion))];
-    let line = |(i, (name, hue)): (usize, (&str, Option<Hue>))| {
-        let measured = |s: &Statistics| {
-            let (value, ends) = s.measured[i]?;
-            Some(Measured { quorum: s.quorum, value, interval: whiskers(ends) })
-        };
-        let predicted =
-            |s: &Statistics| Some((s.quorum, predicted_values(s.predicted.as_ref().filter(|_| is_predicted)?)[i]));
-        Line {
-            name: name.to_owned(),
-            hue,
-            measured: all.iter().filter_map(measured).collect(),
-            predicted: all.iter().filter_map(predicted).collect(),
+    let mut series = Vec::new();
+    for (i, (name, hue)) in lines.into_iter().enumerate() {
+        let mut line = Line { name: name.to_owned(), hue, measured: Vec::new(), predicted: Vec::new() };
+        for s in all {
+            if let Some((value, ends)) = s.measured[i] {
+                line.measured.push(Measured { quorum: s.quorum, value, interval: whiskers(ends) });
+            }
+            if is_predicted && let Some(predicted) = &s.predicted {
+                line.predicted.push((s.quorum, predicted_values(predicted)[i]));
+            }
         }
-    };
-    Chart::new(y_title, "ms", lines.into_iter().enumerate().map(line).collect())
+        series.push(line);
+    }
+    Chart::new(y_title, "ms", series)
 }
 
 /// Tabulates each statistic with its confidence interval.
 pub(super) fn intervals(all: &[Statistics], quantity: &str) -> Table {
-    let cell = |values: Estimate| maybe(values, |(value, ends)| format!("{} ({})", ms(value), interval(ends, ms)));
-    let row = |s: &Statistics| [s.quorum.to_string(), grouped(s.n)].into_iter().chain(s.measured.map(cell)).collect();
     Table::new(format!(
         "{quantity} in ms with 95% confidence intervals (Student's t for the mean, distribution-free for percentiles).{}",
         correlation_note(all)
     ))
     .numbers(&["W", "n", "mean", "median", "p95", "p99"])
-    .rows(all.iter().map(row))
+    .rows(all.iter().map(interval_row))
+}
+
+fn interval_row(statistics: &Statistics) -> Vec<String> {
+    let mut row = vec![statistics.quorum.to_string(), grouped(statistics.n)];
+    row.extend(statistics.measured.map(|estimate| format_estimate(estimate, ms)));
+    row
+}
+
+/// Formats a value with its interval in parentheses.
+pub(super) fn format_estimate(estimate: Estimate, format: fn(f64) -> String) -> String {
+    maybe(estimate, |(value, ends)| format!("{} ({})", format(value), interval(ends, format)))
 }
 
 /// Returns the measured and the predicted value of each statistic, alternately.

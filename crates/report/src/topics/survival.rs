@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::faults::has_leader_loss;
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, ms};
 use crate::model::{Report, RunReport};
@@ -28,7 +29,9 @@ pub(super) const FAILOVER: Topic = Topic {
 
 pub(super) const SURVIVAL: Topic = Topic {
     needs: &[Need::Stores],
-    finding: Finding::IfAny(|report| is_relevant(&report.runs).then(|| survival_finding(&report.runs))),
+    finding: Finding::IfAny(
+        |report| if is_relevant(&report.runs) { Some(survival_finding(&report.runs)) } else { None },
+    ),
     main_results: |report| survival_results(&report.runs),
     ..Topic::new("survival", "Acknowledged writes that were lost", Chapter::Durability, survival_blocks)
 };
@@ -61,16 +64,17 @@ fn lost_writes<'a>(
     caption: impl Into<String>,
     lost: impl Iterator<Item = (u32, WriteId, &'a String, f64, bool)>,
 ) -> Table {
-    let row = |(quorum, write, key, acknowledged_ms, is_certain): (u32, WriteId, &String, f64, bool)| {
+    let mut rows = Vec::new();
+    for (quorum, write, key, acknowledged_ms, is_certain) in lost.take(MAX_WRITES) {
         let is_lost = if is_certain { "yes" } else { "possibly" };
-        vec![quorum.to_string(), write.to_string(), key.clone(), ms(acknowledged_ms), is_lost.to_owned()]
-    };
+        rows.push(vec![quorum.to_string(), write.to_string(), key.clone(), ms(acknowledged_ms), is_lost.to_owned()]);
+    }
     Table::new(caption)
         .numbers(&["W", "write"])
         .text(&["key"])
         .numbers(&["acknowledged at (ms)"])
         .text(&["lost"])
-        .rows(lost.take(MAX_WRITES).map(row))
+        .rows(rows)
 }
 
 /// Counts the lost writes at each W. Returns `None` if there was no failover.
@@ -81,22 +85,25 @@ fn failover_finding(all: &[&FailoverFigures]) -> Option<String> {
         FailoverKind::Election => "the elected leader",
         FailoverKind::AnyNode => "every survivor",
     };
-    let lost = |failover: &&FailoverFigures| {
-        let lost = failover.lost.map_or_else(|| "an unknown number".to_owned(), |lost| bounds(lost, grouped));
-        format!("{lost} of {} at W = {}", grouped(failover.acknowledged), failover.quorum)
-    };
-    // The guarantee is contradicted only if a write was definitely lost.
-    let is_broken = |failover: &&&FailoverFigures| {
-        failover.promises_none_lost() && failover.lost.is_some_and(|lost| lost.lower > 0)
-    };
-    let broken = listed(all.iter().filter(is_broken).map(|failover| format!("W = {}", failover.quorum)));
+    let violations = all.iter().filter(|failover| violates_guarantee(failover));
+    let broken = listed(violations.map(|failover| format!("W = {}", failover.quorum)));
     let broken = if broken.is_empty() {
         String::new()
     } else {
         format!("; the system is documented to lose none at {broken} if only the leader fails")
     };
-    let lost = listed(all.iter().map(lost));
+    let lost = listed(all.iter().copied().map(lost_in_failover));
     Some(format!("Acknowledged writes missing from {nodes} after the leader failure: {lost}{broken}"))
+}
+
+fn lost_in_failover(failover: &FailoverFigures) -> String {
+    let lost = failover.lost.map_or_else(|| "an unknown number".to_owned(), |lost| bounds(lost, grouped));
+    format!("{lost} of {} at W = {}", grouped(failover.acknowledged), failover.quorum)
+}
+
+/// The guarantee is contradicted only if a write was definitely lost.
+fn violates_guarantee(failover: &FailoverFigures) -> bool {
+    failover.promises_none_lost() && failover.lost.is_some_and(|lost| lost.lower > 0)
 }
 
 /// Describes the system's guarantee and how the failover was timed.
@@ -127,31 +134,6 @@ fn documented(failover: &FailoverFigures) -> String {
 }
 
 fn failover_table(all: &[&FailoverFigures]) -> Table {
-    let numbers = |failover: &FailoverFigures| {
-        if failover.lost_writes.is_empty() {
-            return "none".to_owned();
-        }
-        let numbers = failover.lost_writes.iter().take(MAX_NUMBERS).map(|lost| lost.write.to_string());
-        let more = failover.lost_writes.len().saturating_sub(MAX_NUMBERS) as u64;
-        let more = (more > 0).then(|| format!("and {} more", grouped(more)));
-        numbers.chain(more).collect::<Vec<_>>().join(", ")
-    };
-    let row = |failover: &&FailoverFigures| {
-        let may_be_lost = if failover.promises_none_lost() { "none" } else { "some" };
-        vec![
-            failover.quorum.to_string(),
-            maybe(failover.chosen, |node| node.to_string()),
-            listed(&failover.survivors),
-            grouped(failover.acknowledged),
-            grouped(failover.waiting),
-            maybe(failover.lost, |lost| bounds(lost, grouped)),
-            may_be_lost.to_owned(),
-            maybe(failover.lost, |_| numbers(failover)),
-            maybe(failover.turned_up, grouped),
-            maybe(failover.promoted_after_ms, ms),
-            maybe(failover.leaderless_ms, ms),
-        ]
-    };
     let elects = all.first().is_some_and(|failover| failover.facts.kind == FailoverKind::Election);
     let successor = if elects {
         "the elected node. Its data were read just after its first write, and writes are counted up to that moment"
@@ -168,7 +150,38 @@ fn failover_table(all: &[&FailoverFigures]) -> Table {
     .numbers(&["acknowledged", "in flight", "lost"])
     .text(&["loss permitted", "lost write numbers"])
     .numbers(&["stored without response", "promoted after", "writable after"])
-    .rows(all.iter().map(row))
+    .rows(all.iter().copied().map(failover_row))
+}
+
+fn failover_row(failover: &FailoverFigures) -> Vec<String> {
+    let may_be_lost = if failover.promises_none_lost() { "none" } else { "some" };
+    vec![
+        failover.quorum.to_string(),
+        maybe(failover.chosen, |node| node.to_string()),
+        listed(&failover.survivors),
+        grouped(failover.acknowledged),
+        grouped(failover.waiting),
+        format_count(failover.lost),
+        may_be_lost.to_owned(),
+        maybe(failover.lost, |_| lost_write_numbers(failover)),
+        maybe(failover.turned_up, grouped),
+        maybe(failover.promoted_after_ms, ms),
+        maybe(failover.leaderless_ms, ms),
+    ]
+}
+
+fn lost_write_numbers(failover: &FailoverFigures) -> String {
+    if failover.lost_writes.is_empty() {
+        return "none".to_owned();
+    }
+    let numbers: Vec<String> =
+        failover.lost_writes.iter().take(MAX_NUMBERS).map(|lost| lost.write.to_string()).collect();
+    let mut text = numbers.join(", ");
+    let more = failover.lost_writes.len().saturating_sub(MAX_NUMBERS) as u64;
+    if more > 0 {
+        text += &format!(", and {} more", grouped(more));
+    }
+    text
 }
 
 /// Tabulates the writes that reads miss in a leaderless system. Returns `None` for other systems.
@@ -184,7 +197,10 @@ fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
     let caption = "Acknowledged writes that a read would miss after the failure, if the read queries a random \
         survivor (mean), the least up-to-date survivor, or the worst-case majority of all nodes.";
     let columns = ["W", "one survivor", "worst survivor", "a quorum"];
-    (!rows.is_empty()).then(|| Table::new(caption).numbers(&columns).rows(rows))
+    if rows.is_empty() {
+        return None;
+    }
+    Some(Table::new(caption).numbers(&columns).rows(rows))
 }
 
 /// Returns whether the topic adds information: writes were lost, or the dumps are the only evidence.
@@ -206,12 +222,7 @@ fn survival_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 fn survival_finding(runs: &[RunReport]) -> String {
-    // `37 of 100 at W = 1`.
-    let counted = |run: &RunReport| {
-        let lost = maybe(run.survival.lost, |lost| bounds(lost, grouped));
-        format!("{lost} of {} at W = {}", grouped(run.survival.acknowledged), run.quorum)
-    };
-    let gone = listed(runs.iter().filter(|run| has_loss(&run.survival)).map(counted));
+    let gone = listed(runs.iter().filter(|run| has_loss(&run.survival)).map(lost_at_end));
     if !gone.is_empty() {
         return format!("Acknowledged writes that no node held at the end: {gone}");
     }
@@ -226,10 +237,15 @@ fn survival_finding(runs: &[RunReport]) -> String {
     }
 }
 
+/// Formats a loss, as in `37 of 100 at W = 1`.
+fn lost_at_end(run: &RunReport) -> String {
+    let lost = format_count(run.survival.lost);
+    format!("{lost} of {} at W = {}", grouped(run.survival.acknowledged), run.quorum)
+}
+
 /// Reports the losses, unless the topic on faults already does.
 fn survival_results(runs: &[RunReport]) -> Option<String> {
-    let is_reported = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
-    if !runs.iter().any(|run| has_loss(&run.survival)) || runs.iter().any(is_reported) {
+    if !runs.iter().any(|run| has_loss(&run.survival)) || runs.iter().any(has_leader_loss) {
         return None;
     }
     Some(format!("{}.{}", survival_finding(runs), emptied(runs)))
@@ -248,12 +264,6 @@ fn survival_table(runs: &[RunReport]) -> Table {
     let nodes: BTreeSet<NodeId> =
         runs.iter().flat_map(|run| run.survival.nodes.iter().map(|entry| entry.node)).collect_btree();
     let nodes: Vec<NodeId> = nodes.into_iter().take(MAX_NODES).collect();
-    let cell = |lost: Option<Bounds<u64>>| maybe(lost, |lost| bounds(lost, grouped));
-    let row = |run: &RunReport| {
-        let Survival { quorum, acknowledged, lost, nodes: all, .. } = &run.survival;
-        let on = |node: &NodeId| cell(all.iter().find(|entry| entry.node == *node).map(|entry| entry.lacking));
-        [quorum.to_string(), grouped(*acknowledged), cell(*lost)].into_iter().chain(nodes.iter().map(on)).collect()
-    };
     let order = if runs.iter().all(|run| run.manifest.capabilities().versions) {
         ""
     } else {
@@ -266,5 +276,18 @@ fn survival_table(runs: &[RunReport]) -> Table {
     ))
     .numbers(&["W", "acknowledged", "on no node"])
     .numbers(&nodes.iter().map(|node| format!("not on {node}")).collect::<Vec<_>>())
-    .rows(runs.iter().map(row))
+    .rows(runs.iter().map(|run| survival_row(&run.survival, &nodes)))
+}
+
+fn survival_row(survival: &Survival, nodes: &[NodeId]) -> Vec<String> {
+    let mut row = vec![survival.quorum.to_string(), grouped(survival.acknowledged), format_count(survival.lost)];
+    for node in nodes {
+        let entry = survival.nodes.iter().find(|entry| entry.node == *node);
+        row.push(format_count(entry.map(|entry| entry.lacking)));
+    }
+    row
+}
+
+fn format_count(writes: Option<Bounds<u64>>) -> String {
+    maybe(writes, |writes| bounds(writes, grouped))
 }

@@ -173,8 +173,11 @@ fn missing_evidence(need: Need, runs: &[RunReport]) -> Option<Block> {
         Need::Received | Need::IndependentWrites | Need::OwnDelays => return None,
     };
     let quorums = quorums_where(runs, |run| !is_present(run));
+    if quorums.is_empty() {
+        return None;
+    }
     let text = format!("There is no {evidence} at {quorums}, so the results that depend on it are omitted.");
-    (!quorums.is_empty()).then_some(Block::Paragraph { text })
+    Some(Block::Paragraph { text })
 }
 
 /// The context in which a topic builds its blocks.
