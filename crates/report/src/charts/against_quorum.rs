@@ -52,6 +52,12 @@ pub struct Whiskers {
     pub(crate) upper: Option<f64>,
 }
 
+impl Measured {
+    fn highest(&self) -> f64 {
+        self.interval.and_then(|ends| ends.upper).unwrap_or_default().max(self.value)
+    }
+}
+
 impl Line {
     pub(super) fn colour(&self) -> Colour {
         self.hue.map_or(Colour::Ink, Colour::Hue)
@@ -63,16 +69,21 @@ impl Line {
 
     /// Returns the largest value or upper bound, or 0 for an empty series.
     pub(super) fn highest(&self) -> f64 {
-        let end = |point: &Measured| point.interval.and_then(|ends| ends.upper).unwrap_or_default().max(point.value);
-        self.measured.iter().map(end).chain(self.predicted.iter().map(|(_, value)| *value)).fold(0.0, f64::max)
+        let predicted = self.predicted.iter().map(|(_, value)| *value);
+        self.measured.iter().map(Measured::highest).chain(predicted).fold(0.0, f64::max)
+    }
+
+    /// Returns the last measurement, or the last prediction if nothing was measured.
+    fn last_point(&self) -> Option<(u32, f64)> {
+        self.measured.last().map(|point| (point.quorum, point.value)).or(self.predicted.last().copied())
     }
 
     /// Draws the measurements, shifted horizontally by `offset`, with the given line width and dot radius.
     pub(super) fn draw(&self, scene: &mut Scene, offset: f64, (width, disc): (f64, f64), (x, y): (Scale, Scale)) {
-        let place = |point: &Measured| (x.at(f64::from(point.quorum)) + offset, y.at(point.value));
-        scene.path(self.measured.iter().map(place).collect(), Stroke::solid(self.colour(), width));
-        for point in &self.measured {
-            let (left, top) = place(point);
+        let points: Vec<Point> =
+            self.measured.iter().map(|point| (x.at(f64::from(point.quorum)) + offset, y.at(point.value))).collect();
+        scene.path(points.clone(), Stroke::solid(self.colour(), width));
+        for (point, (left, top)) in self.measured.iter().zip(points) {
             if let Some(Whiskers { lower, upper }) = point.interval {
                 let ends = (lower.map(|end| y.at(end)), upper.map(|end| y.at(end)));
                 scene.interval(left, top, ends, self.colour());
@@ -81,12 +92,15 @@ impl Line {
         }
     }
 
+    pub(super) fn predicted_points(&self, (x, y): (Scale, Scale)) -> Vec<Point> {
+        self.predicted.iter().map(|(quorum, value)| (x.at(f64::from(*quorum)), y.at(*value))).collect()
+    }
+
     fn draw_predicted(&self, scene: &mut Scene, (x, y): (Scale, Scale)) {
-        let place = |quorum: f64, value: f64| (x.at(quorum), y.at(value));
-        let points: Vec<Point> = match self.predicted.as_slice() {
+        let points = match self.predicted[..] {
             // Draw a single value as a short line.
-            [(quorum, value)] => [-0.25, 0.25].map(|offset| place(f64::from(*quorum) + offset, *value)).into(),
-            points => points.iter().map(|(quorum, value)| place(f64::from(*quorum), *value)).collect(),
+            [(quorum, value)] => [-0.25, 0.25].map(|offset| (x.at(f64::from(quorum) + offset), y.at(value))).into(),
+            _ => self.predicted_points((x, y)),
         };
         scene.path(points, Stroke::dashed(self.colour(), 1.75));
     }
@@ -155,10 +169,7 @@ impl Chart {
             high if high < 100.0 => 1,
             _ => 0,
         };
-        let end = |series: &Line| {
-            series.measured.last().map(|point| (point.quorum, point.value)).or(series.predicted.last().copied())
-        };
-        let ends: Vec<_> = self.series.iter().filter_map(|series| Some((series, end(series)?))).collect();
+        let ends: Vec<_> = self.series.iter().filter_map(|series| Some((series, series.last_point()?))).collect();
         let wanted: Vec<f64> = ends.iter().map(|(_, (_, value))| y.at(*value)).collect();
         let places = spread(&wanted, LABEL_SIZE * 1.35, frame.top, frame.bottom);
         for ((series, (quorum, value)), (wanted, place)) in ends.iter().zip(wanted.iter().zip(places)) {

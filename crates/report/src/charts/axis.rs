@@ -13,10 +13,9 @@ const TITLE_SIZE: f64 = 19.0;
 /// The title and subtitle of a figure.
 pub(super) fn draw_title(scene: &mut Scene, title: Option<(&str, &str)>) {
     if let Some((title, subtitle)) = title {
-        let size = |text, size| fitting(text, size, f64::from(scene.width) - 24.0);
-        let (title_size, subtitle_size) = (size(title, TITLE_SIZE), size(subtitle, TICK_SIZE));
-        scene.text((12.0, 26.0), title, title_size, Colour::Ink, Anchor::Start);
-        scene.text((12.0, 52.0), subtitle, subtitle_size, Colour::Muted, Anchor::Start);
+        let width = f64::from(scene.width) - 24.0;
+        scene.text((12.0, 26.0), title, fitting(title, TITLE_SIZE, width), Colour::Ink, Anchor::Start);
+        scene.text((12.0, 52.0), subtitle, fitting(subtitle, TICK_SIZE, width), Colour::Muted, Anchor::Start);
     }
 }
 
@@ -110,6 +109,10 @@ pub(super) struct Frame {
 }
 
 impl Frame {
+    pub(super) fn clamp_x(&self, x: f64) -> f64 {
+        x.clamp(self.left, self.right)
+    }
+
     /// Draws the vertical axis with grid lines. The returned scale ends at `high` or the last tick, whichever is
     /// larger.
     pub(super) fn y_axis(&self, scene: &mut Scene, ticks: &[f64], high: f64, title: &str) -> Scale {

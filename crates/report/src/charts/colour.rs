@@ -127,10 +127,11 @@ pub(super) fn themed(svg: &str) -> String {
 
 /// Returns the CSS variable declarations for the light and the dark theme.
 pub fn variables() -> (String, String) {
-    let declared = |value: fn(Colour) -> (u8, u8, u8)| {
-        Colour::all().map(|colour| format!("{}:{};", colour.variable(), hex(value(colour)))).collect()
-    };
-    (declared(Colour::light), declared(Colour::dark))
+    (declarations(Colour::light), declarations(Colour::dark))
+}
+
+fn declarations(theme: fn(Colour) -> (u8, u8, u8)) -> String {
+    Colour::all().map(|colour| format!("{}:{};", colour.variable(), hex(theme(colour)))).collect()
 }
 
 #[cfg(test)]

@@ -21,6 +21,12 @@ pub struct QuorumMaps {
     pub(crate) maps: [Map; 2],
 }
 
+impl QuorumMaps {
+    fn height(&self) -> f64 {
+        self.maps.iter().map(|map| map.rows.len()).max().unwrap_or(0) as f64 * ROW + 56.0
+    }
+}
+
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Map {
     pub(crate) caption: String,
@@ -53,9 +59,7 @@ pub(crate) struct MapCell {
 
 /// Draws one row of maps per quorum, below two column headings.
 pub(crate) fn scene(quorums: &[QuorumMaps], headings: [&str; 2], title: &str, subtitle: &str) -> Scene {
-    let height =
-        |entry: &QuorumMaps| entry.maps.iter().map(|map| map.rows.len()).max().unwrap_or(0) as f64 * ROW + 56.0;
-    let heights: f64 = quorums.iter().map(height).sum();
+    let heights: f64 = quorums.iter().map(QuorumMaps::height).sum();
     let mut scene = Scene::new(WIDTH, (116.0 + heights).ceil() as u32);
     draw_title(&mut scene, Some((title, subtitle)));
     let width = (f64::from(WIDTH) - LEFT - GAP - 20.0) / 2.0;
@@ -70,7 +74,7 @@ pub(crate) fn scene(quorums: &[QuorumMaps], headings: [&str; 2], title: &str, su
         for (left, map) in lefts.into_iter().zip(&entry.maps) {
             draw(&mut scene, map, (left, top), width);
         }
-        top += height(entry);
+        top += entry.height();
     }
     scene
 }

@@ -24,6 +24,12 @@ pub(crate) struct StackedBar {
     pub(crate) instead: Option<&'static str>,
 }
 
+impl StackedBar {
+    fn length(&self) -> f64 {
+        self.segments.iter().map(|(_, length)| length).sum()
+    }
+}
+
 /// Horizontal bars. `axis` is the title of the horizontal axis.
 pub(crate) fn bars(bars: &[StackedBar], axis: &str, title: Option<(&str, &str)>) -> Scene {
     const ROW: f64 = 46.0;
@@ -31,8 +37,7 @@ pub(crate) fn bars(bars: &[StackedBar], axis: &str, title: Option<(&str, &str)>)
         return placeholder(title);
     }
     let (mut scene, frame) = framed(bars.len(), ROW, title);
-    let length = |bar: &StackedBar| bar.segments.iter().map(|(_, length)| length).sum();
-    let longest = bars.iter().map(length).fold(1.0, f64::max);
+    let longest = bars.iter().map(StackedBar::length).fold(1.0, f64::max);
     let x = Scale::new((0.0, longest * 1.02), (frame.left, frame.right));
     frame.x_axis_with_grid(&mut scene, x, (0.0, longest), 8, axis);
     for (row, bar) in bars.iter().enumerate() {
@@ -83,8 +88,9 @@ pub(crate) fn strips(strips: &[Strip<'_>], axis: &str, title: Option<(&str, &str
         return placeholder(title);
     }
     let (mut scene, frame) = framed(strips.len(), ROW, title);
-    let values = || strips.iter().flat_map(|strip| strip.values.iter().copied());
-    let (low, high) = (values().fold(0.0, f64::min), values().fold(1.0, f64::max));
+    let values = strips.iter().flat_map(|strip| strip.values.iter().copied());
+    let low = values.clone().fold(0.0, f64::min);
+    let high = values.fold(1.0, f64::max);
     let first = ticks(low, high, 8).first().copied().unwrap_or(low);
     let x = Scale::new((first, high * 1.02), (frame.left, frame.right));
     frame.x_axis_with_grid(&mut scene, x, (low, high), 8, axis);
@@ -108,10 +114,9 @@ fn draw_strip(scene: &mut Scene, strip: &Strip<'_>, y: f64, x: Scale) {
         scene.disc((x.at(disc), y), 5.5, Colour::Ink);
     }
     if let (Some((disc, disc_label)), Some((ring, ring_label))) = (strip.disc, strip.ring) {
-        let mut label = |value, text| scene.text((x.at(value), y - 16.0), text, 12.0, Colour::Muted, Anchor::Middle);
-        label(disc, disc_label);
+        scene.text((x.at(disc), y - 16.0), disc_label, 12.0, Colour::Muted, Anchor::Middle);
         if x.at(ring) - x.at(disc) > 30.0 {
-            label(ring, ring_label);
+            scene.text((x.at(ring), y - 16.0), ring_label, 12.0, Colour::Muted, Anchor::Middle);
         }
     }
 }
@@ -152,9 +157,9 @@ impl Scatter {
         draw_title(&mut scene, title);
         let frame = Frame { left: 110.0, right: 880.0, top, bottom: bottom - PANEL_GAP };
         scene.text((frame.left, top - 32.0), self.y_title, TICK_SIZE, Colour::Muted, Anchor::Start);
-        let marks = || self.panels.iter().flat_map(|panel| &panel.marks);
-        let last = marks().map(|((x, _), _)| *x).fold(0.0, f64::max).max(0.001);
-        let highest = marks().map(|((_, y), _)| *y).fold(1.0, f64::max);
+        let marks = self.panels.iter().flat_map(|panel| &panel.marks);
+        let last = marks.clone().map(|((x, _), _)| *x).fold(0.0, f64::max).max(0.001);
+        let highest = marks.map(|((_, y), _)| *y).fold(1.0, f64::max);
         let x = Scale::new((0.0, last * 1.02), (frame.left, frame.right));
         for (row, panel) in self.panels.iter().enumerate() {
             let top = top + row as f64 * (PANEL + PANEL_GAP);
@@ -167,9 +172,9 @@ impl Scatter {
 
 fn draw_marks(scene: &mut Scene, panel: &ScatterPanel, frame: Frame, x: Scale, highest: f64) {
     scene.text((12.0, frame.top + 8.0), &panel.name, 14.0, Colour::Text(panel.hue), Anchor::Start);
-    let within = |value: f64| x.at(value).clamp(frame.left, frame.right);
     for shade in &panel.shaded {
-        let (from, to) = (within(shade.from), shade.to.map_or(frame.right, within));
+        let from = frame.clamp_x(x.at(shade.from));
+        let to = shade.to.map_or(frame.right, |to| frame.clamp_x(x.at(to)));
         scene.rect((from, frame.top), (to.max(from + 1.0), frame.bottom), Colour::Surface);
         scene.line((from, frame.top), (from, frame.bottom), Stroke::solid(Colour::Muted, 1.0));
     }
@@ -181,7 +186,8 @@ fn draw_marks(scene: &mut Scene, panel: &ScatterPanel, frame: Frame, x: Scale, h
         scene.text((frame.left - 8.0, y.at(tick)), tick_label(tick, step), 12.0, Colour::Muted, Anchor::End);
     }
     for ((at, height), shape) in &panel.marks {
-        let (place, stroke) = ((x.at(*at), y.at(*height)), Stroke::solid(Colour::Ink, 1.25));
+        let place = (x.at(*at), y.at(*height));
+        let stroke = Stroke::solid(Colour::Ink, 1.25);
         match shape {
             Shape::Disc => scene.disc(place, 2.5, Colour::Hue(panel.hue)),
             Shape::Cross => scene.cross(place, 3.5, stroke),
@@ -191,7 +197,7 @@ fn draw_marks(scene: &mut Scene, panel: &ScatterPanel, frame: Frame, x: Scale, h
     // Label only the first shaded range, to avoid overlapping text.
     if let Some((first, others)) = panel.shaded.split_first() {
         let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-        let at = within(first.from);
+        let at = frame.clamp_x(x.at(first.from));
         let anchor = if at > frame.right - 150.0 { Anchor::End } else { Anchor::Start };
         scene.text((at, frame.top - 9.0), format!("{}{more}", first.name), 12.0, Colour::Muted, anchor);
     }

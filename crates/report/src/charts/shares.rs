@@ -41,6 +41,18 @@ impl ShareCurve {
         let points = if self.solid[0].is_empty() { &self.dashed } else { &self.solid[0] };
         points.iter().find(|(_, at)| *at >= share).map(|(value, _)| *value)
     }
+
+    fn draw_steps(&self, scene: &mut Scene, cut: Option<f64>, scales: (Scale, Scale)) {
+        let expected = up_to(&self.dashed, cut).map(|point| position(point, scales)).collect();
+        scene.path(expected, Stroke::dashed(Colour::Hue(self.hue), 1.5));
+        let mut steps: Vec<Point> = Vec::new();
+        let mut below = 0.0;
+        for (value, share) in up_to(&self.solid[0], cut) {
+            steps.extend([position((value, below), scales), position((value, share), scales)]);
+            below = share;
+        }
+        scene.path(steps, Stroke::solid(Colour::Hue(self.hue), 2.0));
+    }
 }
 
 impl ShareChart {
@@ -66,17 +78,11 @@ impl ShareChart {
         let x = Scale::new((0.0, high * 1.02), (left, frame.right));
         scene.line((left, frame.bottom), (left, frame.top), Stroke::solid(Colour::Grid, 1.0));
         Frame { left, ..frame }.round_x_axis(&mut scene, x, (0.0, high), 8, self.x_title);
-        // Extend each curve horizontally after its last point.
-        let path = |points: &[(f64, f64)]| {
-            let mut path: Vec<Point> = points.iter().map(|(at, share)| (x.at(*at), y.at(share * 100.0))).collect();
-            path.extend(path.last().map(|(_, end)| (frame.right, *end)));
-            path
-        };
         for curve in &self.curves {
             for line in &curve.solid {
-                scene.path(path(line), Stroke::solid(Colour::Hue(curve.hue), 2.0));
+                scene.path(extended_path(line, frame, (x, y)), Stroke::solid(Colour::Hue(curve.hue), 2.0));
             }
-            scene.path(path(&curve.dashed), Stroke::dashed(Colour::Hue(curve.hue), 1.5));
+            scene.path(extended_path(&curve.dashed, frame, (x, y)), Stroke::dashed(Colour::Hue(curve.hue), 1.5));
         }
         let wanted: Vec<f64> = begins.iter().map(|(_, share)| y.at(share * 100.0)).collect();
         let places = spread(&wanted, LABEL_SIZE * 1.35, frame.top, frame.bottom);
@@ -103,18 +109,8 @@ impl ShareChart {
         let high = cut.unwrap_or(high);
         let x = Scale::new((low, high * 1.02), (frame.left, frame.right));
         frame.round_x_axis(&mut scene, x, (low, high), 8, self.x_title);
-        let place = |value: f64, share: f64| (x.at(value), y.at(share * 100.0));
-        let is_shown = |point: &&(f64, f64)| cut.is_none_or(|end| point.0 <= end);
         for curve in &self.curves {
-            let expected = curve.dashed.iter().filter(is_shown).map(|(value, share)| place(*value, *share)).collect();
-            scene.path(expected, Stroke::dashed(Colour::Hue(curve.hue), 1.5));
-            let mut steps: Vec<Point> = Vec::new();
-            let mut below = 0.0;
-            for (value, share) in curve.solid[0].iter().filter(is_shown) {
-                steps.extend([place(*value, below), place(*value, *share)]);
-                below = *share;
-            }
-            scene.path(steps, Stroke::solid(Colour::Hue(curve.hue), 2.0));
+            curve.draw_steps(&mut scene, cut, (x, y));
         }
         self.label_steps(&mut scene, frame, (x, y));
         scene
@@ -124,7 +120,7 @@ impl ShareChart {
     pub(crate) fn cut(&self) -> Option<f64> {
         let whole = self.curves.iter().flat_map(ShareCurve::points).map(|point| point.0).fold(0.0, f64::max);
         let shown = self.curves.iter().filter_map(|curve| curve.at_share(SHOWN)).fold(0.0, f64::max);
-        (shown > 0.0 && whole > 2.0 * shown).then_some(shown * 1.1)
+        if shown > 0.0 && whole > 2.0 * shown { Some(shown * 1.1) } else { None }
     }
 
     /// Labels each curve at its median, or at staggered heights if the medians are too close together.
@@ -132,15 +128,14 @@ impl ShareChart {
         let labelled: Vec<&ShareCurve> = self.curves.iter().filter(|curve| curve.at_share(0.5).is_some()).collect();
         let widest = labelled.iter().map(|curve| text_width(&curve.name, LABEL_SIZE)).fold(0.0, f64::max);
         let width = widest * 1.15 + 10.0;
-        let place = |curve: &ShareCurve, share| x.at(curve.at_share(share).unwrap_or(0.0));
-        let medians: Vec<f64> = labelled.iter().map(|curve| place(curve, 0.5)).collect();
+        let medians: Vec<f64> = labelled.iter().map(|curve| x.at(curve.at_share(0.5).unwrap_or(0.0))).collect();
         let places = spread(&medians, width, frame.left + width / 2.0, frame.right - width / 2.0);
         let is_crowded = places.iter().zip(&medians).any(|(place, median)| (place - median).abs() > width / 2.0);
         let last = labelled.len().saturating_sub(1).max(1) as f64;
         for (rank, (curve, at_median)) in labelled.iter().zip(places).enumerate() {
             let (at, row) = if is_crowded {
                 let share = 0.85 - 0.7 * rank as f64 / last;
-                let beside = place(curve, share) + width / 2.0 + 4.0;
+                let beside = x.at(curve.at_share(share).unwrap_or(0.0)) + width / 2.0 + 4.0;
                 (beside.min(frame.right - width / 2.0), y.at(share * 100.0))
             } else {
                 (at_median, y.at(50.0))
@@ -149,6 +144,21 @@ impl ShareChart {
             scene.text((at, row), &curve.name, LABEL_SIZE, Colour::Text(curve.hue), Anchor::Middle);
         }
     }
+}
+
+fn position((value, share): (f64, f64), (x, y): (Scale, Scale)) -> Point {
+    (x.at(value), y.at(share * 100.0))
+}
+
+/// Extends a curve horizontally from its last point to the right edge of the frame.
+fn extended_path(points: &[(f64, f64)], frame: Frame, scales: (Scale, Scale)) -> Vec<Point> {
+    let mut path: Vec<Point> = points.iter().map(|point| position(*point, scales)).collect();
+    path.extend(path.last().map(|(_, end)| (frame.right, *end)));
+    path
+}
+
+fn up_to(points: &[(f64, f64)], cut: Option<f64>) -> impl Iterator<Item = (f64, f64)> {
+    points.iter().copied().filter(move |(value, _)| cut.is_none_or(|end| *value <= end))
 }
 
 #[cfg(test)]

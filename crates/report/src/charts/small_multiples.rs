@@ -88,8 +88,7 @@ impl Multiples {
         let y = frame.y_axis(scene, &ticks(0.0, high, 5), high, title);
         draw_labels(scene, panel, frame, (x, y));
         for series in &panel.series {
-            let place = |(quorum, value): &(u32, f64)| (x.at(f64::from(*quorum)), y.at(*value));
-            scene.path(series.predicted.iter().map(place).collect(), Stroke::dashed(series.colour(), 1.5));
+            scene.path(series.predicted_points((x, y)), Stroke::dashed(series.colour(), 1.5));
         }
         for series in &panel.series {
             series.draw(scene, 0.0, (1.75, 3.0), (x, y));
