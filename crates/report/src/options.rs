@@ -24,7 +24,7 @@ pub struct Presentation {
 impl Presentation {
     /// Sets both directories from the locations of the report and its data. The report never contains an absolute path.
     pub fn locate(&mut self, report: &Path, data: &Path) {
-        self.report_dir = report.is_relative().then(|| report.to_owned());
+        self.report_dir = if report.is_relative() { Some(report.to_owned()) } else { None };
         self.data_dir = normalize(report).zip(normalize(data)).map(|(report, data)| relative_path(&report, &data));
         self.location = Some(report.to_owned());
     }

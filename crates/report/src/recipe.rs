@@ -53,9 +53,9 @@ pub(crate) fn recipe(
     let mut system = manifest.config.masked().system;
     system.settings.take_fingerprints();
     let folder = current.map_or(Path::new(""), |current| current.system.settings.folder());
-    let relative_to = presentation.relative_to_report(folder).filter(|_| system.settings.has_paths());
+    let relative_to = if system.settings.has_paths() { presentation.relative_to_report(folder) } else { None };
     let relative_to = relative_to.map(|path| path.display().to_string()).filter(|path| !path.is_empty());
-    let table = (system != SystemConfig::default()).then_some(&system);
+    let table = if system == SystemConfig::default() { None } else { Some(&system) };
     let Experiment { followers, followers_by_quorum, .. } = manifest.config;
     let config = Experiment {
         system: SystemConfig::default(),
@@ -111,8 +111,8 @@ fn limits(expect: &Expect) -> String {
         median_ms.map(|limit| format!("median_ms = {limit}\n")),
         p99_ms.map(|limit| format!("p99_ms = {limit}\n")),
         survive.map(|failures| format!("survive = {failures}\n")),
-        writes_may_pause.then(|| "writes_may_pause = true\n".to_owned()),
-        (*successor != Successor::default()).then(|| format!("successor = \"{successor}\"\n")),
+        if *writes_may_pause { Some("writes_may_pause = true\n".to_owned()) } else { None },
+        if *successor == Successor::default() { None } else { Some(format!("successor = \"{successor}\"\n")) },
         leader_checks.map(|result| format!("leader_checks = \"{result}\"\n")),
     ];
     lines.into_iter().flatten().collect()

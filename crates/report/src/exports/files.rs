@@ -107,7 +107,9 @@ impl PreviousFiles {
             let is_unchanged = recorded.matches(folder, Path::new(name))
                 || read_file(&path, MAX_FILE_BYTES).is_ok_and(|content| new_content == Some(&content));
             previous.names.push(name.into());
-            previous.edited.extend((!is_unchanged).then(|| name.into()));
+            if !is_unchanged {
+                previous.edited.push(name.into());
+            }
         }
         previous
     }

@@ -3,6 +3,8 @@
 use crate::model::metrics::{METRICS, Metric, MetricValue, Range};
 use crate::model::{Report, RunReport};
 
+const DECIMALS: usize = 5;
+
 pub(crate) fn field(value: Option<f64>, decimals: usize) -> String {
     value.map(|value| format!("{value:.decimals$}")).unwrap_or_default()
 }
@@ -23,7 +25,6 @@ pub(crate) fn metrics_csv(report: &Report) -> String {
 }
 
 fn row(report: &Report, run: &RunReport, metric: &Metric, part: String, result: MetricValue) -> String {
-    let number = |value| field(value, 5);
     let (low, high, kind) = match result.range {
         Some(Range::Interval(ends)) => (ends.lower, ends.upper, "interval"),
         Some(Range::Bounds(ends)) => (Some(ends.lower), Some(ends.upper), "bounds"),
@@ -36,11 +37,11 @@ fn row(report: &Report, run: &RunReport, metric: &Metric, part: String, result: 
         part,
         metric.name.to_owned(),
         metric.unit.to_owned(),
-        number(result.value),
-        number(low),
-        number(high),
+        field(result.value, DECIMALS),
+        field(low, DECIMALS),
+        field(high, DECIMALS),
         kind.to_owned(),
-        number(result.predicted),
+        field(result.predicted, DECIMALS),
         result.samples.map(|samples| samples.to_string()).unwrap_or_default(),
         result.why_not.map(|why| format!("\"{}\"", why.replace('"', "\"\""))).unwrap_or_default(),
     ];

@@ -93,7 +93,7 @@ impl Checks {
 fn outcomes(report: &Report, check: fn(&RunReport) -> Outcome) -> Vec<(u32, Outcome)> {
     let mut outcomes = Vec::new();
     for first in &report.runs {
-        let worst = report.all_rounds().filter(|run| run.quorum == first.quorum).map(check).max();
+        let worst = report.rounds_at(first.quorum).map(check).max();
         outcomes.extend(worst.map(|outcome| (first.quorum, outcome)));
     }
     outcomes
@@ -136,7 +136,10 @@ fn drained(run: &RunReport) -> Outcome {
 }
 
 fn retained(run: &RunReport) -> Outcome {
-    match Outcome::from_violations(run.survival.lost.filter(|_| run.latency.n > 0)) {
+    if run.latency.n == 0 {
+        return Outcome::NotChecked;
+    }
+    match Outcome::from_violations(run.survival.lost) {
         Outcome::Failed if !run.lost_acknowledged_writes() => Outcome::Inconclusive,
         outcome => outcome,
     }

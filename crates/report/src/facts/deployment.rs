@@ -57,6 +57,7 @@ impl Deployment {
     pub(super) fn new(report: &Report, manifest: &Manifest, details: &RunDetails) -> Self {
         let settings: Value = manifest.config.system.settings.parse().unwrap_or_default();
         let is_http = manifest.config.system.kind.as_str() == "http";
+        let is_compose = manifest.backend.name == "compose";
         let variables = if manifest.system_name() == SystemName::LABNODE {
             of_labnode(report, manifest)
         } else if settings["start"]["urls"].is_null() {
@@ -67,7 +68,7 @@ impl Deployment {
         Self {
             endpoints: if is_http { endpoints(&settings) } else { Vec::new() },
             variables,
-            compose: compose(&settings["start"]["compose"], manifest).filter(|_| manifest.backend.name == "compose"),
+            compose: if is_compose { compose(&settings["start"]["compose"], manifest) } else { None },
             sources: sources(&manifest.sources),
             has_compose_listing: details.listings.compose.is_some(),
             has_request_listing: details.listings.request.is_some(),
@@ -112,7 +113,9 @@ fn service(pattern: &str, index: u32) -> String {
 }
 
 fn sources(files: &[String]) -> String {
-    let more = files.len().saturating_sub(MAX_SOURCES);
-    let named = files.iter().take(MAX_SOURCES).map(|file| code_in_paragraph(file));
-    listed(named.chain((more > 0).then(|| format!("{more} more"))))
+    let mut named: Vec<String> = files.iter().take(MAX_SOURCES).map(|file| code_in_paragraph(file)).collect();
+    if files.len() > MAX_SOURCES {
+        named.push(format!("{} more", files.len() - MAX_SOURCES));
+    }
+    listed(named)
 }

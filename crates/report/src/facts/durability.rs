@@ -53,35 +53,23 @@ struct DurabilityRow {
 
 impl Durability {
     pub(super) fn new(rows: &[SummaryRow]) -> Self {
-        let measured = |is_selected: fn(&LostWrites) -> bool| {
-            listed(per_quorum(rows, |row| {
-                let lost = row.lost_writes.measured().filter(|lost| is_selected(lost))?;
-                Some(format!("{} of {}", lost.count(), grouped(lost.acknowledged)))
-            }))
-        };
-        let lost_none = |row: &SummaryRow| row.lost_writes.measured().is_some_and(|lost| lost.writes.upper == 0.0);
         let estimates: Vec<Bounds<f64>> = rows.iter().filter_map(comparable_estimate).collect();
-        let estimate = |row: &SummaryRow| Some(bounds(comparable_estimate(row)?, |mean| fixed(mean, 1)));
-        let reasons = rows.iter().flat_map(|row| {
-            let too_wide = has_wide_estimate(row).then_some(TOO_WIDE);
-            [row.lost_writes.reason(), row.lost_with_random_successor.reason(), row.stale_reads.reason(), too_wide]
-        });
         let table: Vec<DurabilityRow> = rows.iter().map(DurabilityRow::new).collect();
         Self {
             leader_failed: rows.iter().any(|row| row.leader_failed),
-            lost: measured(|lost| lost.writes.lower > 0.0),
-            possibly_lost: measured(|lost| lost.writes.lower == 0.0 && lost.writes.upper > 0.0),
-            none_lost_at: quorums(rows, lost_none),
+            lost: measured_losses(rows, |lost| lost.writes.lower > 0.0),
+            possibly_lost: measured_losses(rows, |lost| lost.writes.lower == 0.0 && lost.writes.upper > 0.0),
+            none_lost_at: quorums(rows, lost_nothing),
             unknown_at: quorums(rows, |row| row.leader_failed && row.lost_writes.measured().is_none()),
             contradicted_at: quorums(rows, |row| row.has_durability_guarantee && row.has_measured_loss()),
             one_was_enough: rows.iter().any(|row| row.quorum == 1 && row.failed_writes < row.writes)
-                && rows.iter().filter(|row| row.quorum > 0).all(lost_none),
-            estimated: extremes(&per_quorum(rows, estimate), "and"),
+                && rows.iter().filter(|row| row.quorum > 0).all(lost_nothing),
+            estimated: extremes(&per_quorum(rows, estimated_loss), "and"),
             estimate_falls: matches!(estimates.as_slice(), [first, .., last] if first.lower > last.upper + 0.1),
             is_at_risk_at_n: rows.iter().any(is_at_risk_at_n),
             documented_at: quorums(rows, |row| matches!(row.lost_writes, Sourced::Documented(_))),
             stale: extremes(&per_quorum(rows, stale_reads), "and"),
-            reasons: reasons.flatten().map(str::to_owned).collect(),
+            reasons: rows.iter().flat_map(reasons).flatten().map(str::to_owned).collect(),
             has_results: table.iter().any(|row| [&row.lost, &row.lost_at_random, &row.stale] != [NONE; 3]),
             table,
         }
@@ -101,6 +89,26 @@ impl DurabilityRow {
             stale: maybe(stale_reads(row), |stale| stale),
         }
     }
+}
+
+fn measured_losses(rows: &[SummaryRow], is_selected: fn(&LostWrites) -> bool) -> String {
+    listed(per_quorum(rows, |row| {
+        let lost = row.lost_writes.measured().filter(|lost| is_selected(lost))?;
+        Some(format!("{} of {}", lost.count(), grouped(lost.acknowledged)))
+    }))
+}
+
+fn lost_nothing(row: &SummaryRow) -> bool {
+    row.lost_writes.measured().is_some_and(|lost| lost.writes.upper == 0.0)
+}
+
+fn estimated_loss(row: &SummaryRow) -> Option<String> {
+    Some(bounds(comparable_estimate(row)?, |mean| fixed(mean, 1)))
+}
+
+fn reasons(row: &SummaryRow) -> [Option<&str>; 4] {
+    let too_wide = if has_wide_estimate(row) { Some(TOO_WIDE) } else { None };
+    [row.lost_writes.reason(), row.lost_with_random_successor.reason(), row.stale_reads.reason(), too_wide]
 }
 
 /// Returns whether the upper bound of an estimate is more than twice the lower bound, and more than half a write above it.

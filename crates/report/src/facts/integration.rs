@@ -26,7 +26,10 @@ impl Tests {
     /// Returns `None` if the tests were not run.
     pub(super) fn new(report: &Report) -> Option<Self> {
         let results = &Manifest::newest_tests(report.runs.iter().map(|run| &run.manifest))?.0;
-        (!results.is_empty()).then(|| Self {
+        if results.is_empty() {
+            return None;
+        }
+        Some(Self {
             rows: results.iter().map(row).collect(),
             all_passed: results.iter().all(|result| result.outcome == TestOutcome::Passed),
             details: results.iter().filter_map(detail).collect(),

@@ -37,49 +37,66 @@ pub(super) struct Reads {
 
 impl Reads {
     pub(super) fn new(report: &Report, all: &[&ClientReads]) -> Option<Self> {
-        let run = report.runs.last().filter(|_| !all.is_empty())?;
-        let violating = |guarantee| all.iter().filter(move |reads| reads.result(guarantee).violations > 0);
-        let despite_overlap =
-            |guarantee| violating(guarantee).any(|reads| reads.read_quorum + reads.quorum > run.followers());
-        let contradiction = |guarantee| {
-            let quorums: BTreeSet<u32> = violating(guarantee)
-                .filter(|reads| reads.is_documented(guarantee))
-                .map(|reads| reads.quorum)
-                .collect_btree();
-            (!quorums.is_empty()).then(|| format!("{} (W = {})", guarantee.noun(), listed(quorums)))
-        };
-        let total = |number: fn(&&ClientReads) -> usize| match all.iter().map(number).sum::<usize>() {
-            0 => String::new(),
-            reads => count(reads as u64, "read"),
-        };
-        let violated = Guarantee::ALL.into_iter().filter(|guarantee| violating(*guarantee).next().is_some());
-        let is_tested = |guarantee| all.iter().any(|reads| reads.result(guarantee).eligible_reads > 0);
-        let upheld = Guarantee::ALL.into_iter().filter(|kept| is_tested(*kept) && violating(*kept).next().is_none());
+        if all.is_empty() {
+            return None;
+        }
+        let run = report.runs.last()?;
+        let mut violated = Vec::new();
+        let mut upheld = Vec::new();
+        for guarantee in Guarantee::ALL {
+            if violating(all, guarantee).next().is_some() {
+                violated.push(guarantee.noun());
+            } else if all.iter().any(|reads| reads.result(guarantee).eligible_reads > 0) {
+                upheld.push(guarantee.noun());
+            }
+        }
         let has_several_quorums = all.iter().map(|reads| reads.read_quorum).collect_btree::<BTreeSet<_>>().len() > 1;
         Some(Self {
-            upheld: list_of_choices(upheld.map(Guarantee::noun)),
-            clean_combinations: clean_combinations(all).filter(|_| has_several_quorums).unwrap_or_default(),
+            upheld: list_of_choices(upheld),
+            clean_combinations: if has_several_quorums { clean_combinations(all) } else { String::new() },
             has_several_quorums,
             description: run.manifest.config.clients.to_string(),
-            successful: total(|reads| reads.reads),
-            failed: total(|reads| reads.failed),
-            violated: listed(violated.map(Guarantee::noun)),
-            contradicted: listed(Guarantee::ALL.into_iter().filter_map(contradiction)),
+            successful: read_count(all.iter().map(|reads| reads.reads).sum()),
+            failed: read_count(all.iter().map(|reads| reads.failed).sum()),
+            violated: listed(violated),
+            contradicted: listed(Guarantee::ALL.into_iter().filter_map(|guarantee| contradiction(all, guarantee))),
             has_documentation: all.iter().any(|reads| reads.documented.is_some()),
             overlap_is_insufficient: all.iter().any(|reads| reads.is_documented(Guarantee::NoStaleReads))
-                && despite_overlap(Guarantee::Linearizable)
-                && !despite_overlap(Guarantee::NoStaleReads),
+                && is_violated_despite_overlap(all, Guarantee::Linearizable, run.followers())
+                && !is_violated_despite_overlap(all, Guarantee::NoStaleReads, run.followers()),
         })
     }
 }
 
+fn violating<'a>(all: &[&'a ClientReads], guarantee: Guarantee) -> impl Iterator<Item = &'a ClientReads> {
+    all.iter().copied().filter(move |reads| reads.result(guarantee).violations > 0)
+}
+
+fn is_violated_despite_overlap(all: &[&ClientReads], guarantee: Guarantee, followers: u32) -> bool {
+    violating(all, guarantee).any(|reads| reads.read_quorum + reads.quorum > followers)
+}
+
+/// Names a guarantee and the values of W at which it is documented but was violated.
+fn contradiction(all: &[&ClientReads], guarantee: Guarantee) -> Option<String> {
+    let documented = violating(all, guarantee).filter(|reads| reads.is_documented(guarantee));
+    let quorums: BTreeSet<u32> = documented.map(|reads| reads.quorum).collect_btree();
+    if quorums.is_empty() {
+        return None;
+    }
+    Some(format!("{} (W = {})", guarantee.noun(), listed(quorums)))
+}
+
+fn read_count(reads: usize) -> String {
+    if reads == 0 { String::new() } else { count(reads as u64, "read") }
+}
+
 /// Counts the combinations of W and R that had no violation in any round, out of those with a successful read.
-fn clean_combinations(all: &[&ClientReads]) -> Option<String> {
+fn clean_combinations(all: &[&ClientReads]) -> String {
     let mut is_clean = BTreeMap::new();
     for reads in all.iter().filter(|reads| reads.reads > 0) {
         let has_no_violation = reads.observed.iter().all(|result| result.violations == 0);
         *is_clean.entry((reads.quorum, reads.read_quorum)).or_insert(true) &= has_no_violation;
     }
     let clean = is_clean.values().filter(|is_clean| **is_clean).count();
-    (1..is_clean.len()).contains(&clean).then(|| format!("{clean} of {}", is_clean.len()))
+    if (1..is_clean.len()).contains(&clean) { format!("{clean} of {}", is_clean.len()) } else { String::new() }
 }

@@ -59,12 +59,12 @@ pub(super) struct Setup {
 
 impl Setup {
     pub(super) fn new(report: &Report, run: &RunReport) -> Self {
-        let (manifest, config) = (&run.manifest, &run.manifest.config);
+        let manifest = &run.manifest;
+        let config = &manifest.config;
         let version = manifest.system.as_ref().map_or("", |system| &system.version);
         let kind = config.system.kind.as_str();
         let kind = if kind == SystemName::LABNODE { manifest.system_name() } else { kind };
-        let periods =
-            || report.all_rounds().filter_map(|run| run.faults.as_ref()).flat_map(|faults| &faults.figures.spells);
+        let periods: Vec<_> = report.all_rounds().flat_map(RunReport::fault_periods).collect();
         Self {
             system: labels::system(manifest.system_name(), version),
             kind: kind.to_owned(),
@@ -83,7 +83,7 @@ impl Setup {
             concurrency: config.workload.concurrency.get(),
             pacing: config.workload.pacing,
             arrivals: labels::arrivals(&config.workload),
-            delay: run.has_delays().then(|| config.network.delays_in_words(config.followers)),
+            delay: if run.has_delays() { Some(config.network.delays_in_words(config.followers)) } else { None },
             delay_is_random: !config.network.has_constant_delays(run.followers()),
             delay_is_uniform: config.network.has_common_delays(config.followers)
                 && config.network.delay.as_uniform_ms().is_some_and(|(min, max)| min < max),
@@ -92,8 +92,8 @@ impl Setup {
             ordered_links: config.link_order() == LinkOrder::Ordered,
             checks_versions: config.network.order == ReplicationOrder::Version,
             is_polled: report.runs.iter().any(|run| run.is_outside),
-            faults: if periods().next().is_some() { listed(&config.faults) } else { String::new() },
-            has_follower_faults: periods().any(|period| !period.node.is_leader()),
+            faults: if periods.is_empty() { String::new() } else { listed(&config.faults) },
+            has_follower_faults: periods.iter().any(|period| !period.node.is_leader()),
             conditions: method::conditions(report),
             system_notes: method::system(&report.runs).unwrap_or_default(),
         }
@@ -107,7 +107,8 @@ fn rotation(workload: &Workload) -> Option<String> {
 }
 
 fn uniform_step_ms(run: &RunReport) -> Option<f64> {
-    let (config, followers) = (&run.manifest.config, run.followers());
+    let config = &run.manifest.config;
+    let followers = run.followers();
     let (min, max) = as_uniform_ms(&config.network.delay)?;
     let timeout_s = config.network.replication_timeout_s.secs().min(config.network.global_request_timeout_s.secs());
     let applies = min < max
@@ -116,5 +117,5 @@ fn uniform_step_ms(run: &RunReport) -> Option<f64> {
         && config.link_order() != LinkOrder::Ordered
         && config.network.has_instant_acks(followers)
         && config.network.links(followers).iter().all(|link| as_uniform_ms(&link.write) == Some((min, max)));
-    applies.then(|| f64::from(max - min) / f64::from(followers + 1))
+    if applies { Some(f64::from(max - min) / f64::from(followers + 1)) } else { None }
 }

@@ -208,10 +208,18 @@ impl Table {
 
     /// Removes the columns that have no value in any row.
     fn drop_empty_columns(&mut self) {
-        let is_filled = |column: usize| self.rows.iter().any(|row| row.get(column).is_some_and(|cell| cell != NONE));
-        let kept: Vec<bool> = (0..self.columns.len()).map(|column| self.rows.is_empty() || is_filled(column)).collect();
+        if self.rows.is_empty() {
+            return;
+        }
+        let kept: Vec<bool> = (0..self.columns.len()).map(|column| self.has_value_in(column)).collect();
         keep(&mut self.columns, &kept);
-        self.rows.iter_mut().for_each(|row| keep(row, &kept));
+        for row in &mut self.rows {
+            keep(row, &kept);
+        }
+    }
+
+    fn has_value_in(&self, column: usize) -> bool {
+        self.rows.iter().any(|row| row.get(column).is_some_and(|cell| cell != NONE))
     }
 }
 
@@ -222,12 +230,12 @@ impl Block {
 
     /// Creates a list, or returns `None` if there are no items.
     pub fn list(items: Vec<String>) -> Option<Self> {
-        (!items.is_empty()).then_some(Self::List { items })
+        if items.is_empty() { None } else { Some(Self::List { items }) }
     }
 
     /// Creates a supplementary table, or returns `None` if it has no rows.
     pub fn details(summary: &str, table: Table) -> Option<Self> {
-        (!table.rows.is_empty()).then(|| Self::Details { summary: summary.to_owned(), table })
+        if table.rows.is_empty() { None } else { Some(Self::Details { summary: summary.to_owned(), table }) }
     }
 
     pub const fn is_picture(&self) -> bool {

@@ -26,7 +26,7 @@ pub struct Legend {
 
 /// Converts an interval to error bars. Returns `None` if it has neither bound.
 pub fn whiskers(Interval { lower, upper }: Interval) -> Option<Whiskers> {
-    (lower.is_some() || upper.is_some()).then_some(Whiskers { lower, upper })
+    if lower.is_none() && upper.is_none() { None } else { Some(Whiskers { lower, upper }) }
 }
 
 /// Adds a version for phone screens to a figure.

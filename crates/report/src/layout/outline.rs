@@ -71,14 +71,14 @@ fn add_line(blocks: &mut Vec<Block>, line: &str, is_open: bool) -> TeraResult<()
         }
     } else if line.starts_with('|') {
         let cells = split_row(line);
-        match blocks.last_mut().filter(|_| is_open) {
-            Some(Block::Table(table)) => add_row(table, cells)?,
+        match blocks.last_mut() {
+            Some(Block::Table(table)) if is_open => add_row(table, cells)?,
             _ => blocks.push(Block::Table(Table::new("").text(&cells))),
         }
     } else {
-        let open_text = match blocks.last_mut().filter(|_| is_open) {
-            Some(Block::Paragraph { text }) => Some(text),
-            Some(Block::List { items }) => items.last_mut(),
+        let open_text = match blocks.last_mut() {
+            Some(Block::Paragraph { text }) if is_open => Some(text),
+            Some(Block::List { items }) if is_open => items.last_mut(),
             _ => None,
         };
         match open_text {

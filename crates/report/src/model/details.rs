@@ -100,17 +100,18 @@ impl FinalValues {
         keys.sort_by_key(|key| (key.len(), *key));
         let divergent = settled.differing().map(|cell| (cell.follower, cell.key.as_str()));
         let divergent: BTreeSet<_> = divergent.filter(|(_, key)| keys.contains(key)).collect_btree();
-        let dumps = || run.settled.iter().take(MAX_NODES);
-        let row = |key: &str| {
-            let values = dumps().map(|(node, dump)| FinalValue {
+        let dumps = run.settled.iter().take(MAX_NODES);
+        let mut rows = Vec::new();
+        for key in keys {
+            let values = dumps.clone().map(|(node, dump)| FinalValue {
                 value: dump.store.get(key).map(|value| abbreviate(value, MAX_CHARACTERS)),
                 is_divergent: divergent.contains(&(*node, key)),
             });
-            (abbreviate(key, MAX_CHARACTERS), values.collect())
-        };
+            rows.push((abbreviate(key, MAX_CHARACTERS), values.collect()));
+        }
         Self {
-            nodes: dumps().map(|(node, _)| *node).collect(),
-            rows: keys.iter().copied().map(row).collect(),
+            nodes: dumps.map(|(node, _)| *node).collect(),
+            rows,
             total_keys: all_keys.len(),
             total_nodes: run.settled.len(),
         }

@@ -51,28 +51,30 @@ pub struct PlottedWrite {
     pub outcome: WriteOutcome,
 }
 
+impl PlottedWrite {
+    fn from_row(row: &WriteRow) -> Self {
+        Self { start_ms: row.start_us.as_ms(), latency_ms: row.latency_us.as_ms(), outcome: row.outcome }
+    }
+}
+
 impl WriteSeries {
     pub(super) fn from_run(run: &RunData) -> Self {
         let stride = run.writes.len().div_ceil(MAX_WRITES).max(1);
-        let point = |row: &WriteRow| PlottedWrite {
-            start_ms: row.start_us.as_ms(),
-            latency_ms: row.latency_us.as_ms(),
-            outcome: row.outcome,
-        };
         let mut in_order: Vec<&WriteRow> = run.writes.iter().collect();
         in_order.sort_by_key(|row| row.write);
         let (first, second) = in_order.split_at(in_order.len() / 2);
-        let half = |rows: &[&WriteRow]| {
-            let acknowledged = rows.iter().filter(|row| row.outcome == WriteOutcome::Ok);
-            let sample: Sample = acknowledged.map(|row| row.latency_us).collect();
-            (sample.len() as u64, sample.quantile_ms(0.5))
-        };
         Self {
             writes: run.writes.len() as u64,
-            plotted: in_order.iter().copied().step_by(stride).map(point).collect(),
-            halves: [first, second].map(half),
+            plotted: in_order.iter().copied().step_by(stride).map(PlottedWrite::from_row).collect(),
+            halves: [first, second].map(acknowledged_count_and_median),
         }
     }
+}
+
+fn acknowledged_count_and_median(rows: &[&WriteRow]) -> (u64, Option<f64>) {
+    let acknowledged = rows.iter().filter(|row| row.outcome == WriteOutcome::Ok);
+    let sample: Sample = acknowledged.map(|row| row.latency_us).collect();
+    (sample.len() as u64, sample.quantile_ms(0.5))
 }
 
 /// The measured and predicted cumulative distributions of latency.
@@ -100,11 +102,11 @@ pub struct DistributionPoint {
 
 impl DistributionCurves {
     pub(super) fn from_latency(latency: &Latency, measured: Vec<DistributionPoint>) -> Self {
-        let share = |i: u32| f64::from(i) / f64::from(CURVE_POINTS);
         let predicted = match latency.prediction.as_ref().ok() {
             Some(Prediction::Constant(_)) | None => Vec::new(),
             Some(prediction) => (0..=CURVE_POINTS)
-                .map(|i| if prediction.is_bounded() { share(i) } else { share(i).min(MAX_SHARE) })
+                .map(|i| f64::from(i) / f64::from(CURVE_POINTS))
+                .map(|share| if prediction.is_bounded() { share } else { share.min(MAX_SHARE) })
                 .map(|share| DistributionPoint { ms: prediction.quantile_ms(share), share })
                 .collect(),
         };

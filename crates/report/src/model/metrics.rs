@@ -4,8 +4,8 @@ use crate::layout::number::fixed;
 use crate::model::RunReport;
 use labctl_core::model::TimeSpan;
 use labctl_metrics::{
-    Bounds, Counts, Durability, Interval, LagFigures, Loss, LossAtDeath, Need, NodeSurvival, Overhead,
-    PredictedFigures, PredictedLagFigures, Quantile, StaleAtAck, Verdict,
+    Bounds, Interval, LagFigures, Loss, LossAtDeath, Need, Overhead, PredictedFigures, PredictedLagFigures, Quantile,
+    Survival, Verdict,
 };
 
 /// A named quantity and the function that extracts it from a run.
@@ -91,24 +91,12 @@ pub(crate) const METRICS: &[Metric] = &[
         )
     }),
     Metric::new("stale_reads_at_ack", "%", |_| MetricValue::default()).by(stale_reads),
-    Metric::new("gone_in_the_end", "writes", |run| counted(run.survival.lost, run.survival.acknowledged)).by(|run| {
-        let result = |node: &NodeSurvival| counted(Some(node.lacking), run.survival.acknowledged);
-        run.survival.nodes.iter().map(|node| (node.node.to_string(), result(node))).collect()
-    }),
+    Metric::new("gone_in_the_end", "writes", |run| counted(run.survival.lost, run.survival.acknowledged))
+        .by(missing_per_node),
     Metric::new("lost_at_failover", "writes", |run| {
         run.failover.as_ref().map(|result| counted(result.lost, result.acknowledged)).unwrap_or_default()
     }),
-    Metric::new("missed_after_death", "writes", |_| MetricValue::default()).by(|run| {
-        let missed = run.failover.as_ref().and_then(|failover| failover.missed);
-        let by = |source: &str, writes| (format!("reader of {source}"), plain(writes));
-        missed.map_or_else(Vec::new, |missed| {
-            vec![
-                by("one", Some(missed.one)),
-                by("the worst", Some(missed.worst as f64)),
-                by("a majority", missed.quorum.map(|writes| writes as f64)),
-            ]
-        })
-    }),
+    Metric::new("missed_after_death", "writes", |_| MetricValue::default()).by(missed_per_reader),
     Metric::new("without_leader", "ms", |run| plain(run.failover.as_ref().and_then(|result| result.leaderless_ms))),
     WALL,
     IN_GAPS,
@@ -161,12 +149,7 @@ pub(crate) const LOST_RANDOM: Metric = Metric::new("lost_any_successor", "writes
 pub(crate) const DIVERGENT: Metric = Metric::new("wrong", "copies", |run| {
     follower_values(run, run.summary.diverged, run.expected.as_ref().map(|model| model.diverged.mean))
 })
-.by(|run| {
-    let compared =
-        run.consistency.settled.followers.iter().filter_map(|result| Some((result.follower, result.counts?)));
-    let divergent = |counts: Counts| MetricValue { samples: Some(counts.pairs()), ..count(counts.differing()) };
-    compared.map(|(follower, counts)| (follower.to_string(), divergent(counts))).collect()
-});
+.by(divergent_per_follower);
 
 impl Metric {
     const fn new(name: &'static str, unit: &'static str, value_of: fn(&RunReport) -> MetricValue) -> Self {
@@ -223,7 +206,7 @@ pub(crate) fn format_loss(run: &RunReport, metric: &Metric) -> Option<String> {
 
 /// Returns the midpoint of bounds that are at most 25% or 0.5 apart.
 pub(crate) fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option<f64> {
-    (upper - lower <= f64::max(0.25 * upper, 0.5)).then(|| f64::midpoint(lower, upper))
+    if upper - lower <= f64::max(0.25 * upper, 0.5) { Some(f64::midpoint(lower, upper)) } else { None }
 }
 
 /// Wraps a value that has no range. `None` means that the metric does not apply.
@@ -245,13 +228,14 @@ fn counted(number: Option<Bounds<u64>>, all: u64) -> MetricValue {
 
 /// Returns an exact value if the bounds are equal, and a range otherwise.
 fn between(range: Bounds<f64>, samples: u64) -> MetricValue {
-    let value = range.exact();
+    if let Some(value) = range.exact() {
+        return MetricValue { samples: Some(samples), ..plain(Some(value)) };
+    }
     MetricValue {
-        value,
-        range: value.is_none().then_some(Range::Bounds(range)),
+        range: Some(Range::Bounds(range)),
         samples: Some(samples),
-        why_not: value.is_none().then(|| "the recorded data give only a lower and an upper bound".to_owned()),
-        predicted: None,
+        why_not: Some("the recorded data give only a lower and an upper bound".to_owned()),
+        ..MetricValue::default()
     }
 }
 
@@ -299,12 +283,40 @@ fn lag(
 /// Returns the percentage of reads that miss a just-acknowledged write, for each read quorum R.
 fn stale_reads(run: &RunReport) -> Vec<(String, MetricValue)> {
     let Some(staleness) = run.staleness() else { return vec![(String::new(), without(run, &[Need::Arrivals]))] };
-    let value = |at: &StaleAtAck| {
-        let measured = at.misses_write.map(|share| between(share.map(|share| 100.0 * share), staleness.n));
+    let mut parts = Vec::new();
+    for at in &staleness.at_ack {
+        let measured = match at.misses_write {
+            Some(share) => between(share.map(|share| 100.0 * share), staleness.n),
+            None => without(run, &[Need::Arrivals]),
+        };
         let predicted = at.predicted.map(|chance| 100.0 * chance.value);
-        MetricValue { predicted, ..measured.unwrap_or_else(|| without(run, &[Need::Arrivals])) }
-    };
-    staleness.at_ack.iter().map(|at| (format!("R={}", at.replicas), value(at))).collect()
+        parts.push((format!("R={}", at.replicas), MetricValue { predicted, ..measured }));
+    }
+    parts
+}
+
+fn missing_per_node(run: &RunReport) -> Vec<(String, MetricValue)> {
+    let Survival { nodes, acknowledged, .. } = &run.survival;
+    nodes.iter().map(|node| (node.node.to_string(), counted(Some(node.lacking), *acknowledged))).collect()
+}
+
+fn missed_per_reader(run: &RunReport) -> Vec<(String, MetricValue)> {
+    let Some(missed) = run.failover.as_ref().and_then(|failover| failover.missed) else { return Vec::new() };
+    vec![
+        ("reader of one".to_owned(), plain(Some(missed.one))),
+        ("reader of the worst".to_owned(), plain(Some(missed.worst as f64))),
+        ("reader of a majority".to_owned(), plain(missed.quorum.map(|writes| writes as f64))),
+    ]
+}
+
+fn divergent_per_follower(run: &RunReport) -> Vec<(String, MetricValue)> {
+    let mut parts = Vec::new();
+    for result in &run.consistency.settled.followers {
+        let Some(counts) = result.counts else { continue };
+        let divergent = MetricValue { samples: Some(counts.pairs()), ..count(counts.differing()) };
+        parts.push((result.follower.to_string(), divergent));
+    }
+    parts
 }
 
 fn quantile(run: &RunReport, result: Option<Quantile>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
@@ -321,14 +333,14 @@ fn latency(run: &RunReport, value: Option<(f64, Interval)>, prediction: fn(&Pred
         range: value.map(|(_, interval)| Range::Interval(interval)),
         predicted: run.latency.predicted.as_ref().map(prediction),
         samples: Some(run.latency.n),
-        why_not: value.is_none().then_some(why),
+        why_not: if value.is_none() { Some(why) } else { None },
     }
 }
 
 /// Returns the mean loss from a leader failure. A guarantee applies only if the data are consistent with zero loss.
 fn lost(run: &RunReport, is_guaranteed: bool, successor: fn(&LossAtDeath) -> Loss) -> MetricValue {
-    let shows_no_loss = |durability: &Durability| successor(&durability.loss).mean_writes.lower == 0.0;
-    if is_guaranteed && run.durability().is_none_or(shows_no_loss) {
+    let shows_no_loss = run.durability().is_none_or(|result| successor(&result.loss).mean_writes.lower == 0.0);
+    if is_guaranteed && shows_no_loss {
         return MetricValue { value: Some(0.0), samples: Some(run.latency.n), ..MetricValue::default() };
     }
     let Some(durability) = run.durability().filter(|result| result.acknowledged > 0) else {
@@ -337,24 +349,27 @@ fn lost(run: &RunReport, is_guaranteed: bool, successor: fn(&LossAtDeath) -> Los
     let bounds = successor(&durability.loss).mean_writes;
     let source = if run.is_outside { "the polls" } else { "the traces" };
     // Polling is not accurate to more than one decimal.
-    let is_known = format!("{:.1}", bounds.lower) == format!("{:.1}", bounds.upper);
+    let (value, why_not) = if format!("{:.1}", bounds.lower) == format!("{:.1}", bounds.upper) {
+        (Some(bounds.upper), None)
+    } else {
+        (None, Some(format!("{source} give only a range of {:.1} to {:.1}", bounds.lower, bounds.upper)))
+    };
     MetricValue {
-        value: is_known.then_some(bounds.upper),
+        value,
         range: Some(Range::Bounds(bounds)),
         predicted: None,
         samples: Some(durability.acknowledged),
-        why_not: (!is_known)
-            .then(|| format!("{source} give only a range of {:.1} to {:.1}", bounds.lower, bounds.upper)),
+        why_not,
     }
 }
 
 fn follower_values(run: &RunReport, number: Option<u64>, predicted: Option<f64>) -> MetricValue {
-    let is_unknown = run.consistency.verdict == Verdict::Unknown;
+    let is_unknown = number.is_none() || run.consistency.verdict == Verdict::Unknown;
     MetricValue {
         value: number.map(|number| number as f64),
         range: None,
         predicted,
         samples: Some(run.consistency.settled.total.pairs()),
-        why_not: (number.is_none() || is_unknown).then(|| "not every follower value could be compared".to_owned()),
+        why_not: if is_unknown { Some("not every follower value could be compared".to_owned()) } else { None },
     }
 }

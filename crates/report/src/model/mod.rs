@@ -41,11 +41,13 @@ impl ReportedRuns {
     #[must_use]
     pub fn new(runs: &[RunData], others: &[(ExperimentName, Vec<RunData>)]) -> Self {
         let runs: Vec<AnalysedRun> = runs.iter().map(AnalysedRun::of).collect();
-        let figures = |(_, theirs): &(_, Vec<RunData>)| {
-            let own = runs.first()?;
-            ExperimentFigures::from_runs(theirs.iter().map(|run| own.beside(run)).collect())
-        };
-        Self { others: others.iter().filter_map(figures).collect(), runs, ..Self::default() }
+        let mut compared = Vec::new();
+        if let Some(own) = runs.first() {
+            for (_, theirs) in others {
+                compared.extend(ExperimentFigures::from_runs(theirs.iter().map(|run| own.beside(run)).collect()));
+            }
+        }
+        Self { runs, others: compared, ..Self::default() }
     }
 }
 
@@ -224,6 +226,10 @@ impl Report {
         self.runs.iter().chain(&self.rounds)
     }
 
+    pub(crate) fn rounds_at(&self, quorum: u32) -> impl Iterator<Item = &RunReport> {
+        self.all_rounds().filter(move |run| run.quorum == quorum)
+    }
+
     /// Returns the latency at one W over all rounds.
     pub(crate) fn latency_at(&self, quorum: u32) -> Option<&PooledLatency> {
         self.latencies.iter().find(|latency| latency.quorum == quorum)
@@ -231,15 +237,16 @@ impl Report {
 
     /// Returns the largest number of rounds at any W.
     pub(crate) fn round_count(&self) -> usize {
-        let rounds = |first: &RunReport| self.all_rounds().filter(|run| run.quorum == first.quorum).count();
-        self.runs.iter().map(rounds).max().unwrap_or(0)
+        self.runs.iter().map(|first| self.rounds_at(first.quorum).count()).max().unwrap_or(0)
     }
 
     /// Returns the smallest W at which failover is guaranteed to lose nothing. The guarantee requires ordered
     /// replication, so that the follower with the newest write also has all earlier ones.
     pub(crate) fn none_lost_from(&self, run: &RunReport) -> Option<u32> {
-        let is_lab = run.manifest.system_name() == SystemName::LABNODE;
-        if is_lab { run.keeps_order.then_some(1) } else { self.none_lost_from }
+        if run.manifest.system_name() != SystemName::LABNODE {
+            return self.none_lost_from;
+        }
+        if run.keeps_order { Some(1) } else { None }
     }
 
     /// Records the system's durability guarantee, and applies it to each fault-free run that does not contradict it.
@@ -296,7 +303,7 @@ impl ComparedExperiment {
         Self {
             name: figures.name.clone(),
             pacing: config.workload.pacing,
-            order: (!has_log).then(|| ordering::declared_order(figures.system_name(), config)).flatten(),
+            order: if has_log { None } else { ordering::declared_order(figures.system_name(), config) },
             link: config.link_order(),
             delays: config.network.delays_in_words(config.followers),
             max_delay_ms: as_uniform_ms(&config.network.delay).map(|(_, max)| max),
@@ -318,7 +325,7 @@ impl ComparedRun {
             diverged: figures.summary.diverged,
             expected_diverged: expected.map(|expected| expected.diverged.mean),
             chance_of_any: expected.map(|expected| expected.chance_of_any),
-            mechanism: figures.mechanism.filter(|_| figures.consistency.verdict != Verdict::Inconsistent),
+            mechanism: if figures.consistency.verdict == Verdict::Inconsistent { None } else { figures.mechanism },
         }
     }
 }

@@ -7,9 +7,10 @@ use super::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, Write
 use labctl_core::data::OneKey;
 use labctl_core::data::{Contradiction, Manifest, RunData};
 use labctl_metrics::{
-    ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LatencySamples, LeaderEvidence,
-    Load, Need, NothingWritten, OpenLoop, Overhead, Overtaking, PollingResults, ReplicationHistory, RunFigures, Sample,
-    Staleness, Summary, Survival, Withheld, WriteTimeline, keeps_order, ok_latencies, write_lives, write_overheads,
+    ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, FaultPeriod, Lag, Latency, LatencySamples,
+    LeaderEvidence, Load, Need, NothingWritten, OpenLoop, Overhead, Overtaking, PollingResults, ReplicationHistory,
+    RunFigures, Sample, Staleness, Summary, Survival, Withheld, WriteTimeline, keeps_order, ok_latencies, write_lives,
+    write_overheads,
 };
 
 /// Maximum number of simulations for an experiment that appears only in comparisons.
@@ -122,6 +123,10 @@ fn has_follower_traces(run: &RunData) -> bool {
     !run.arrivals.is_empty() || (dumps.peek().is_some() && dumps.all(|(_, dump)| dump.store.is_empty()))
 }
 
+fn has_unprotected_writes(durability: &Durability) -> bool {
+    durability.breach.is_some() || durability.loss.most_advanced.mean_writes.lower > 0.0
+}
+
 impl RunReport {
     fn from_run(run: &RunData, account: &ReplicationHistory<'_>, figures: &RunFigures) -> Self {
         let withheld = figures.withheld.clone();
@@ -130,9 +135,11 @@ impl RunReport {
         let mut polling = PollingResults::of(run);
         let arrivals = if keeps_trace {
             Some(ArrivalFigures::by_account(account).with_model(run))
-        } else {
+        } else if keeps_arrivals {
             // Move these metrics out of the polling results, so that they are not serialized twice.
-            polling.as_mut().filter(|_| keeps_arrivals).and_then(|seen| seen.figures.take())
+            polling.as_mut().and_then(|seen| seen.figures.take())
+        } else {
+            None
         };
         let has_trace = !run.replication.is_empty() || run.writes.is_empty();
         let latency = &figures.latency;
@@ -216,9 +223,13 @@ impl RunReport {
         self.load?.open_loop.filter(|stats| stats.is_late)
     }
 
+    pub(crate) fn fault_periods(&self) -> impl Iterator<Item = &FaultPeriod> {
+        self.faults.iter().flat_map(|faults| &faults.figures.spells)
+    }
+
     /// Returns whether the leader was killed or stopped.
     pub(crate) fn leader_failed(&self) -> bool {
-        let mut periods = self.faults.iter().flat_map(|faults| &faults.figures.spells);
+        let mut periods = self.fault_periods();
         self.failover.is_some() || periods.any(|period| period.node.is_leader() && period.kind.ends_the_node())
     }
 
@@ -230,10 +241,7 @@ impl RunReport {
 
     /// Returns whether the data show that writes were lost or unprotected, in which case no guarantee may be quoted.
     pub(crate) fn has_evidence_of_loss(&self) -> bool {
-        let is_exposed = |durability: &Durability| {
-            durability.breach.is_some() || durability.loss.most_advanced.mean_writes.lower > 0.0
-        };
-        self.lost_acknowledged_writes() || self.durability().is_some_and(is_exposed)
+        self.lost_acknowledged_writes() || self.durability().is_some_and(has_unprotected_writes)
     }
 
     /// Returns N, the number of followers.
@@ -256,8 +264,9 @@ impl AnalysedRun {
     /// Analyses a run. The model is simulated only for the first round, because its predictions apply to every round.
     #[must_use]
     pub fn of(run: &RunData) -> Self {
-        let (account, trials) = (ReplicationHistory::of(run), Expected::affordable_trials(&run.manifest.config));
-        let figures = RunFigures::by(&account, trials.filter(|_| run.round == 1));
+        let account = ReplicationHistory::of(run);
+        let trials = if run.round == 1 { Expected::affordable_trials(&run.manifest.config) } else { None };
+        let figures = RunFigures::by(&account, trials);
         let report = RunReport::from_run(run, &account, &figures);
         // Free the index of the trace first, so that the details do not add to peak memory.
         drop(account);
@@ -279,14 +288,14 @@ impl AnalysedRun {
     /// Analyses another experiment's run in just enough detail to compare it with this run.
     #[must_use]
     pub fn beside(&self, other: &RunData) -> RunFigures {
-        let (own, theirs, is_first) = (&self.figures.manifest, &other.manifest, other.round == 1);
-        let trials = Expected::affordable_trials(&theirs.config).min(is_first.then_some(TRIALS_OF_OTHERS));
+        if other.round != 1 {
+            return RunFigures::of(other, None);
+        }
+        let own = &self.figures.manifest;
+        let theirs = &other.manifest;
+        let trials = Expected::affordable_trials(&theirs.config).map(|trials| trials.min(TRIALS_OF_OTHERS));
         let is_other_system =
             own.system_name() != theirs.system_name() && own.config.workload == theirs.config.workload;
-        if is_first && is_other_system {
-            RunFigures::with_arrivals(other, trials)
-        } else {
-            RunFigures::of(other, trials)
-        }
+        if is_other_system { RunFigures::with_arrivals(other, trials) } else { RunFigures::of(other, trials) }
     }
 }

@@ -143,18 +143,21 @@ fn version_or(version: Option<Version>, name: &str) -> String {
 
 /// Describes the follower's and the leader's value.
 pub(crate) fn describe_values(cell: &Cell) -> String {
-    let label = |version: Option<Version>, write: Option<WriteId>| match (version, write) {
-        (Some(version), _) => format!("version {version}"),
-        (None, Some(write)) => format!("write {write}"),
-        (None, None) => "nothing".to_owned(),
-    };
     match cell.state {
         CellState::Foreign => "a value that the leader never had".to_owned(),
         _ => format!(
             "{} (leader: {})",
-            label(cell.follower_version, cell.follower_write),
-            label(cell.leader_version, cell.leader_write)
+            value_label(cell.follower_version, cell.follower_write),
+            value_label(cell.leader_version, cell.leader_write)
         ),
+    }
+}
+
+fn value_label(version: Option<Version>, write: Option<WriteId>) -> String {
+    match (version, write) {
+        (Some(version), _) => format!("version {version}"),
+        (None, Some(write)) => format!("write {write}"),
+        (None, None) => "nothing".to_owned(),
     }
 }
 

@@ -19,7 +19,8 @@ pub(crate) fn conditions(report: &Report) -> String {
     let Some(run) = report.runs.first() else {
         return String::new();
     };
-    let (manifest, config) = (&run.manifest, &run.manifest.config);
+    let manifest = &run.manifest;
+    let config = &manifest.config;
     let workload = &config.workload;
     let run_on = run_on(manifest).map(|on| format!("{}, backend {}", capitalized(&on), manifest.backend.name));
     let run_on = run_on.unwrap_or_else(|| "Simulated in virtual time".to_owned());
@@ -29,15 +30,17 @@ pub(crate) fn conditions(report: &Report) -> String {
         "no injected delay".to_owned()
     };
     // These settings apply only to labnode.
-    let order = (manifest.system_name() == SystemName::LABNODE).then(|| {
+    let order = if manifest.system_name() == SystemName::LABNODE {
         let catch_up = match config.network.catch_up {
             CatchUp::Off => "",
             CatchUp::Snapshot => " and catch up from a snapshot after an outage",
         };
         format!("; followers apply writes in {} order{catch_up}", config.network.order)
-    });
+    } else {
+        String::new()
+    };
     format!(
-        "Experiment {}: one leader, {}; {} per quorum to {}, {}; {delay}{}.{} {run_on}.",
+        "Experiment {}: one leader, {}; {} per quorum to {}, {}; {delay}{order}.{} {run_on}.",
         report.experiment,
         followers(&report.runs),
         count(u64::from(workload.writes.get()), "write"),
@@ -47,7 +50,6 @@ pub(crate) fn conditions(report: &Report) -> String {
                 format!("at {} writes/s (open loop)", grouped(workload.rate_per_s.map_or(0, |rate| rate.get().into()))),
             closed => format!("concurrency {} ({closed} pacing)", grouped(u64::from(workload.concurrency.get()))),
         },
-        order.unwrap_or_default(),
         planned(&report.runs),
     )
 }
@@ -55,7 +57,8 @@ pub(crate) fn conditions(report: &Report) -> String {
 /// Summarizes the conditions in one line.
 pub(crate) fn subtitle(report: &Report) -> String {
     let Some(run) = report.runs.first() else { return String::new() };
-    let (manifest, config) = (&run.manifest, &run.manifest.config);
+    let manifest = &run.manifest;
+    let config = &manifest.config;
     format!(
         "Experiment `{}`: {} with {}, {} per run, {}.",
         report.experiment,
@@ -100,8 +103,8 @@ pub(crate) fn system(runs: &[RunReport]) -> Option<String> {
     let manifest = &runs.first()?.manifest;
     let facts = manifest.system.as_ref()?;
     let capabilities = &facts.capabilities;
-    let (name, control) = (labels::system(&format!("`{}`", facts.name), &facts.version), capabilities.quorum);
-    let mut sentences = vec![format!("System under test: {name}. {}", quorum_control(control))];
+    let name = labels::system(&format!("`{}`", facts.name), &facts.version);
+    let mut sentences = vec![format!("System under test: {name}. {}", quorum_control(capabilities.quorum))];
     sentences.extend(facts.remarks.iter().cloned());
     let properties = [
         (capabilities.ordered_log, "The system replicates one ordered log, so writes cannot arrive out of order."),
@@ -175,9 +178,10 @@ fn unreported(capabilities: &Capabilities, is_polled: bool) -> Option<String> {
     ];
     let parts = list_of_choices(parts.into_iter().filter(|(is_reported, _)| !is_reported).map(|(_, text)| text));
     let or_polled = if is_polled { " or obtained by polling" } else { "" };
-    (!parts.is_empty()).then(|| {
-        format!("The system does not report {parts}. Results that depend on this information are omitted{or_polled}.")
-    })
+    if parts.is_empty() {
+        return None;
+    }
+    Some(format!("The system does not report {parts}. Results that depend on this information are omitted{or_polled}."))
 }
 
 /// Describes the confidence intervals, the workload and the clocks in one paragraph.
@@ -236,27 +240,27 @@ fn is_ordered(runs: &[RunReport]) -> bool {
 
 /// Names the runs in which queueing dominates latency.
 fn saturation(runs: &[RunReport]) -> Option<String> {
-    let share = |run: &RunReport| {
-        let is_saturated = run.load.is_some_and(|load| load.is_saturated == Some(true));
-        run.overhead.figures.share_of_latency.filter(|_| is_saturated)
-    };
-    let minimum = runs.iter().filter_map(share).reduce(f64::min)?;
+    let minimum = runs.iter().filter_map(overhead_share_if_saturated).reduce(f64::min)?;
     let most = if minimum < 0.995 { format!("at least {}", percent(minimum)) } else { "all".to_owned() };
     Some(format!(
         "At {} the cluster was saturated: {most} of the latency was overhead, mostly queueing behind other writes. \
          Latency there reflects the load more than the quorum.",
-        quorums_where(runs, |run| share(run).is_some())
+        quorums_where(runs, |run| overhead_share_if_saturated(run).is_some())
     ))
+}
+
+fn overhead_share_if_saturated(run: &RunReport) -> Option<f64> {
+    if run.load?.is_saturated? { run.overhead.figures.share_of_latency } else { None }
 }
 
 fn load(runs: &[RunReport]) -> Option<String> {
     let config = &runs.first()?.manifest.config;
     let workload = &config.workload;
     let writes = count(u64::from(workload.concurrency.get()), "write");
-    let closed = |next: &str| format!("The workload is closed-loop, with at most {writes} in flight: {next}");
+    let closed = format!("The workload is closed-loop, with at most {writes} in flight");
     let load = match workload.pacing {
-        Pacing::Window => closed("a new write starts when another completes"),
-        Pacing::Batch => closed("a batch starts when the previous batch has completed"),
+        Pacing::Window => format!("{closed}: a new write starts when another completes"),
+        Pacing::Batch => format!("{closed}: a batch starts when the previous batch has completed"),
         Pacing::Open => format!(
             "The workload is open-loop: {}, whether or not earlier writes have completed. Latency is measured from \
              the scheduled start to avoid coordinated omission. At most {writes} can be in flight",
@@ -298,8 +302,7 @@ fn is_virtual(runs: &[RunReport]) -> bool {
 /// Describes the queueing in the run with the highest throughput.
 pub(crate) fn queueing(runs: &[RunReport]) -> Option<String> {
     // In an open loop, the rate is the offered load and not the cluster's capacity.
-    let is_closed = |run: &&RunReport| run.manifest.config.workload.pacing != Pacing::Open;
-    let closed = runs.iter().filter(is_closed);
+    let closed = runs.iter().filter(|run| run.manifest.config.workload.pacing != Pacing::Open);
     let measured = closed.filter_map(|run| Some((run.quorum, run.load.filter(|load| load.concurrency > 1)?)));
     let (quorum, load) = measured.max_by(|(_, a), (_, b)| a.rate_per_s.total_cmp(&b.rate_per_s))?;
     let rate = load.rate_per_s.round();

@@ -38,8 +38,11 @@ fn failed_tests(tests: &IntegrationTests) -> Option<String> {
 fn unexpected_latency(report: &Report) -> Option<Symptom> {
     let is_users_node = matches!(report.runs.first()?.manifest.config.system.kind.as_str(), "http" | "adapter");
     let is_predictable = report.runs.iter().all(|run| run.withheld(&[Need::IndependentWrites]).is_none());
+    if !is_users_node || !is_predictable {
+        return None;
+    }
     let evidence: Vec<_> = report.runs.iter().map(|run| run.evidence).collect();
-    latency_mismatch(&evidence).filter(|_| is_users_node && is_predictable)
+    latency_mismatch(&evidence)
 }
 
 fn describe_latency(Symptom { quorum, measured, expected }: Symptom) -> String {

@@ -64,10 +64,8 @@ pub(crate) fn total_failures(report: &Report, presentation: &Presentation) -> im
 
 fn run_warnings(run: &RunReport) -> Vec<String> {
     let manifest = &run.manifest;
-    // A node that an injected fault removed is expected to be absent.
-    let is_expected = |node: &NodeId| manifest.absent_nodes.contains(node);
     let mut warnings: Vec<String> = contradicted(run).into_iter().collect();
-    if !manifest.settled && !is_expected(&NodeId::Leader) {
+    if !manifest.settled && !manifest.absent_nodes.contains(&NodeId::Leader) {
         warnings.push(
             "replication messages were still in flight at the deadline, so the followers' final values are unknown."
                 .to_owned(),
@@ -97,30 +95,41 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
             count(manifest.trace_dropped, "trace record")
         ));
     }
-    let withheld =
-        |node: &NodeId| run.contradictions.iter().any(|contradiction| contradiction.file == RunFile::Settled(*node));
-    let silent = run.consistency.settled.absent.iter().filter(|node| !is_expected(node) && !withheld(node));
-    let named = |node: &NodeId| if node.is_leader() { "the leader".to_owned() } else { node.to_string() };
-    let verb = if silent.clone().count() == 1 { "was" } else { "were" };
-    let silent = listed(silent.map(named));
-    if !silent.is_empty() {
-        warnings.push(format!("{silent} did not respond at the end and {verb} not compared."));
-    }
+    warnings.extend(unresponsive_nodes(run));
     warnings
+}
+
+fn unresponsive_nodes(run: &RunReport) -> Option<String> {
+    let mut names = Vec::new();
+    for node in &run.consistency.settled.absent {
+        // A node that an injected fault removed is expected to be absent.
+        let is_expected = run.manifest.absent_nodes.contains(node);
+        let is_withheld = run.contradictions.iter().any(|contradiction| contradiction.file == RunFile::Settled(*node));
+        if !is_expected && !is_withheld {
+            names.push(if node.is_leader() { "the leader".to_owned() } else { node.to_string() });
+        }
+    }
+    let verb = match names.len() {
+        0 => return None,
+        1 => "was",
+        _ => "were",
+    };
+    Some(format!("{} did not respond at the end and {verb} not compared.", listed(names)))
 }
 
 /// Warns that the files of a run contradict each other.
 fn contradicted(run: &RunReport) -> Option<String> {
+    if run.contradictions.is_empty() {
+        return None;
+    }
     let shown: Vec<String> = run.contradictions.iter().take(MAX_CONTRADICTIONS).map(ToString::to_string).collect();
     let more = run.contradictions.len() - shown.len();
     let more = if more == 0 { String::new() } else { format!("; and {} more", grouped(more as u64)) };
-    (!shown.is_empty()).then(|| {
-        format!(
-            "the files of the run contradict each other, so there is no consistency verdict, and results that depend \
-             on these files are omitted: {}{more}.",
-            shown.join("; ")
-        )
-    })
+    Some(format!(
+        "the files of the run contradict each other, so there is no consistency verdict, and results that depend \
+         on these files are omitted: {}{more}.",
+        shown.join("; ")
+    ))
 }
 
 /// Warns that labctl stalled or the machine was suspended.
@@ -210,32 +219,36 @@ fn leader_changes(manifest: &Manifest) -> Option<String> {
     let changes = listed(
         changes.map(|change| format!("at {} ms, {} became the leader", ms(change.at_us.as_ms()), change.leader)),
     );
-    (!changes.is_empty()).then(|| {
-        format!(
-            "the nodes elected a new leader: {changes}. Delays are injected only on the original leader's links, so \
-             the results mix delayed and undelayed writes."
-        )
-    })
+    if changes.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "the nodes elected a new leader: {changes}. Delays are injected only on the original leader's links, so \
+         the results mix delayed and undelayed writes."
+    ))
 }
 
 /// Warns about conditions that differ between the runs.
 fn mixed(runs: &[RunReport]) -> Option<String> {
-    let differs = |field: fn(&Manifest) -> String| {
-        runs.iter().map(|run| field(&run.manifest)).collect_btree::<BTreeSet<_>>().len() > 1
-    };
     let conditions = [
-        ("configuration", differs(Manifest::shared_config_sha256)),
-        ("seed", differs(|m| m.seed.to_string())),
-        ("backend", differs(|m| m.backend.name.clone())),
+        ("configuration", differs(runs, Manifest::shared_config_sha256)),
+        ("seed", differs(runs, |m| m.seed.to_string())),
+        ("backend", differs(runs, |m| m.backend.name.clone())),
         (
             "version of the system",
-            differs(|m| m.system.as_ref().map_or_else(String::new, |field| field.version.clone())),
+            differs(runs, |m| m.system.as_ref().map_or_else(String::new, |field| field.version.clone())),
         ),
-        ("node executable", differs(|m| m.node_sha256.clone().unwrap_or_default())),
-        ("host", differs(|m| format!("{:?}", m.host))),
-        ("number of parallel runs", differs(|m| format!("{:?}", m.jobs))),
+        ("node executable", differs(runs, |m| m.node_sha256.clone().unwrap_or_default())),
+        ("host", differs(runs, |m| format!("{:?}", m.host))),
+        ("number of parallel runs", differs(runs, |m| format!("{:?}", m.jobs))),
     ];
     let names = listed(conditions.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name));
-    (!names.is_empty())
-        .then(|| format!("The runs were not made with the same {names}, so their results may not be comparable."))
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!("The runs were not made with the same {names}, so their results may not be comparable."))
+}
+
+fn differs(runs: &[RunReport], condition: fn(&Manifest) -> String) -> bool {
+    runs.iter().map(|run| condition(&run.manifest)).collect_btree::<BTreeSet<_>>().len() > 1
 }

@@ -33,7 +33,7 @@ impl Answer {
             sentence: limits_sentence(limits).unwrap_or_else(|| no_limits.to_owned()),
             columns: vec!["W", "median", "p99", "Node failures\nwithout data loss", "Follower failures\ntolerated"],
             rows: Vec::new(),
-            notes: prediction_notes(rows, network).chain(limits_notes(limits)).collect(),
+            notes: prediction_notes(rows, network).into_iter().chain(limits_notes(limits)).collect(),
             csv: "quorum,median_ms,p99_ms,nodes_that_may_die,nodes_that_may_be_down,limits\n".to_owned(),
             choice: limits.choice(),
         };
@@ -45,28 +45,34 @@ impl Answer {
     fn add_prediction(&mut self, row: &PredictedQuorum, verdict: Option<&str>, network: &AskedNetwork) {
         let quorum = row.quorum;
         let latencies = [&row.median_ms, &row.p99_ms].map(|ms| ms.as_ref().ok().copied());
-        let survivable = network.keeps_order.then(|| quorum.to_string());
+        let survivable = if network.keeps_order { Some(quorum.to_string()) } else { None };
         let tolerated = network.experiment.followers.get().saturating_sub(quorum);
 
         let [median, p99] = latencies.map(|ms| ms.map(|ms| fixed(ms, 5)).unwrap_or_default());
-        let (may_die, limits) = (survivable.as_deref().unwrap_or_default(), verdict.unwrap_or_default());
+        let may_die = survivable.as_deref().unwrap_or_default();
+        let limits = verdict.unwrap_or_default();
         self.csv += &format!("{quorum},{median},{p99},{may_die},{tolerated},{limits}\n");
 
-        let display = |ms: f64| if ms.is_finite() { in_three_digits(ms) } else { "lost".to_owned() };
-        let [median, p99] = latencies.map(|ms| maybe(ms, display));
+        let [median, p99] = latencies.map(|ms| maybe(ms, latency_cell));
         let cells =
             [quorum.to_string(), median, p99, survivable.unwrap_or_else(|| NONE.to_owned()), tolerated.to_string()];
         self.rows.push(cells.into_iter().chain(verdict.map(str::to_owned)).collect());
     }
 }
 
-fn prediction_notes(rows: &[PredictedQuorum], network: &AskedNetwork) -> impl Iterator<Item = String> {
+fn latency_cell(ms: f64) -> String {
+    if ms.is_finite() { in_three_digits(ms) } else { "lost".to_owned() }
+}
+
+fn prediction_notes(rows: &[PredictedQuorum], network: &AskedNetwork) -> Vec<String> {
     let reasons =
         rows.iter().filter_map(|row| Some((row.quorum, row.median_ms.as_ref().and(row.p99_ms.as_ref()).err()?)));
-    let unordered = (!network.keeps_order)
-        .then(|| "Durability is not guaranteed, because the links can deliver writes out of order.".to_owned());
-    group_quorums(reasons)
-        .into_iter()
-        .map(|(reason, quorums)| format!("Latency cannot be predicted at W = {}: {reason}.", listed(quorums)))
-        .chain(unordered)
+    let mut notes = Vec::new();
+    for (reason, quorums) in group_quorums(reasons) {
+        notes.push(format!("Latency cannot be predicted at W = {}: {reason}.", listed(quorums)));
+    }
+    if !network.keeps_order {
+        notes.push("Durability is not guaranteed, because the links can deliver writes out of order.".to_owned());
+    }
+    notes
 }

@@ -11,17 +11,19 @@ use crate::model::{Report, RunReport};
 /// Applies the limits of `current`, the experiment as it is configured now, so that changing a limit needs no new run.
 pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Experiment) -> JudgedQuorums {
     let limits = &current.expect;
-    let runs = report.runs.iter().zip(summary).filter(|_| limits.has_limits());
-    let check = |(run, row): (&RunReport, &SummaryRow)| {
-        let context = FailureContext {
-            rules: Rules::of(run.manifest.config.system.kind.as_str()),
-            zones: &current.network.zones,
-            measured_loss: row.lost_writes.measured().map(|lost| lost.writes.lower as u64),
-        };
-        (run.quorum, judge_for(limits, &facts(report, run, row, current), &context))
-    };
+    let mut rows = Vec::new();
+    if limits.has_limits() {
+        for (run, row) in report.runs.iter().zip(summary) {
+            let context = FailureContext {
+                rules: Rules::of(run.manifest.config.system.kind.as_str()),
+                zones: &current.network.zones,
+                measured_loss: row.lost_writes.measured().map(|lost| lost.writes.lower as u64),
+            };
+            rows.push((run.quorum, judge_for(limits, &facts(report, run, row, current), &context)));
+        }
+    }
     JudgedQuorums {
-        rows: runs.map(check).collect(),
+        rows,
         median_ms: limits.median_ms.map(|limit| limit.get()),
         p99_ms: limits.p99_ms.map(|limit| limit.get()),
     }
@@ -29,10 +31,8 @@ pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Ex
 
 fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experiment) -> LimitFacts {
     let lost = row.lost_writes.value().map(|lost| lost.writes);
-    let mut rounds = report.all_rounds().filter(|round| round.quorum == run.quorum);
-    let mut periods = run.faults.iter().flat_map(|faults| &faults.figures.spells);
     let is_unverified = row.leader_failed && lost.is_none();
-    let is_contradicted = row.has_measured_loss() || rounds.any(RunReport::has_evidence_of_loss);
+    let is_contradicted = row.has_measured_loss() || report.rounds_at(run.quorum).any(RunReport::has_evidence_of_loss);
     let guarantee_is_void = row.has_durability_guarantee && (is_contradicted || is_unverified);
     LimitFacts {
         quorum: run.quorum,
@@ -40,12 +40,12 @@ fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experimen
         median: quantile_per_round(report, run, MEDIAN, 0.5),
         p99: quantile_per_round(report, run, P99, 0.99),
         // No quorum can keep writes available while the leader itself is faulty.
-        unanswered: if periods.any(|period| period.node.is_leader()) {
+        unanswered: if run.fault_periods().any(|period| period.node.is_leader()) {
             0.0
         } else {
             row.failed_writes as f64 / row.writes.max(1) as f64
         },
-        none_lost_from: report.none_lost_from(run).filter(|_| !guarantee_is_void),
+        none_lost_from: if guarantee_is_void { None } else { report.none_lost_from(run) },
         lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0).map(|lost| lost.lower),
         beside_leader: current.network.zones.followers_beside_leader(),
         leader: leader_verdict(report),
@@ -53,16 +53,22 @@ fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experimen
 }
 
 fn quantile_per_round(report: &Report, first: &RunReport, metric: Metric, p: f64) -> Result<Vec<RoundTime>, String> {
-    let quantile = |run: &RunReport| {
-        let result = metric.measure(run);
-        let (value_ms, interval_ms) = result.estimate().ok_or(result.why_not.unwrap_or_default())?;
-        Ok::<_, String>(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: result.samples })
-    };
+    let mut times = vec![round_time(first, metric, p)?];
     // A round with the same seed repeats the random delays of the first round, so it is not an independent sample.
     let has_constant_delays = first.manifest.config.network.has_constant_delays(first.followers());
-    let is_independent = |round: &RunReport| round.manifest.seed != first.manifest.seed || has_constant_delays;
-    let later = report.rounds.iter().filter(|round| round.quorum == first.quorum && is_independent(round));
-    Ok(std::iter::once(quantile(first)?).chain(later.flat_map(quantile)).collect())
+    for round in report.rounds.iter().filter(|round| round.quorum == first.quorum) {
+        let is_independent = round.manifest.seed != first.manifest.seed || has_constant_delays;
+        if is_independent && let Ok(time) = round_time(round, metric, p) {
+            times.push(time);
+        }
+    }
+    Ok(times)
+}
+
+fn round_time(run: &RunReport, metric: Metric, p: f64) -> Result<RoundTime, String> {
+    let result = metric.measure(run);
+    let (value_ms, interval_ms) = result.estimate().ok_or(result.why_not.unwrap_or_default())?;
+    Ok(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: result.samples })
 }
 
 /// Combines the checks of the leader's behaviour over all quorums.

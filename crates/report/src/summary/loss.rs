@@ -18,6 +18,16 @@ pub struct LostWrites {
     pub scope: LossScope,
 }
 
+impl LostWrites {
+    fn counted(writes: Bounds<u64>, acknowledged: u64, scope: LossScope) -> Self {
+        Self { writes: writes.map(|count| count as f64), acknowledged, scope }
+    }
+
+    fn plus(self, round: Self) -> Self {
+        Self { writes: sum(self.writes, round.writes), acknowledged: self.acknowledged + round.acknowledged, ..self }
+    }
+}
+
 /// The nodes that must lack a write for it to count as lost.
 #[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -34,14 +44,8 @@ pub(super) fn lost_writes(report: &Report, rounds: &[&RunReport]) -> Sourced<Los
     // If any run lost writes while its leader was alive, as in a rollback, report the measured loss for the other runs
     // too.
     let has_rollback = report.all_rounds().any(|run| run.lost_acknowledged_writes() && !run.leader_failed());
-    let measured = |run: &RunReport| measured_loss(run, has_rollback);
-    let add = |total: LostWrites, round: LostWrites| LostWrites {
-        writes: sum(total.writes, round.writes),
-        acknowledged: total.acknowledged + round.acknowledged,
-        ..total
-    };
-    let total = rounds.iter().filter_map(|run| measured(run)).reduce(add);
-    let is_incomplete = rounds.iter().any(|run| run.leader_failed() && measured(run).is_none());
+    let total = rounds.iter().filter_map(|run| measured_loss(run, has_rollback)).reduce(LostWrites::plus);
+    let is_incomplete = rounds.iter().any(|run| run.leader_failed() && measured_loss(run, has_rollback).is_none());
     match total {
         Some(total) if !is_incomplete || total.writes.lower > 0.0 => Sourced::Measured(total),
         _ if is_incomplete => Sourced::Unavailable("the leader failed and no successor could be read".to_owned()),
@@ -70,23 +74,20 @@ fn mean_over_survivors(run: &RunReport) -> Option<Bounds<f64>> {
         return Some(Bounds::exactly(missed.one));
     }
     let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
-    (!loss.survivors.is_empty()).then_some(loss.random)
+    if loss.survivors.is_empty() { None } else { Some(loss.random) }
 }
 
 fn measured_loss(run: &RunReport, has_rollback: bool) -> Option<LostWrites> {
-    let counted = |writes: Bounds<u64>, acknowledged, scope| LostWrites {
-        writes: writes.map(|count| count as f64),
-        acknowledged,
-        scope,
-    };
-    let on_no_node = run.survival.lost.map(|lost| counted(lost, run.survival.acknowledged, LossScope::AllNodes));
-    let certain_loss = on_no_node.filter(|_| run.lost_acknowledged_writes());
+    let on_no_node =
+        run.survival.lost.map(|lost| LostWrites::counted(lost, run.survival.acknowledged, LossScope::AllNodes));
+    let certain_loss = if run.lost_acknowledged_writes() { on_no_node } else { None };
     let at_failure = match (&run.failover, run.faults.as_ref().and_then(|faults| faults.figures.leader_loss.as_ref())) {
         (Some(failover), _) => {
             let scope = if failover.missed.is_some() { LossScope::AllNodes } else { LossScope::Successor };
-            failover.lost.map(|lost| counted(lost, failover.acknowledged, scope))
+            failover.lost.map(|lost| LostWrites::counted(lost, failover.acknowledged, scope))
         }
-        (None, Some(loss)) => (!loss.survivors.is_empty()).then_some(LostWrites {
+        (None, Some(loss)) if loss.survivors.is_empty() => None,
+        (None, Some(loss)) => Some(LostWrites {
             writes: loss.most_advanced,
             acknowledged: loss.acknowledged,
             scope: LossScope::Successor,
@@ -99,7 +100,8 @@ fn measured_loss(run: &RunReport, has_rollback: bool) -> Option<LostWrites> {
 
 /// Returns the mean loss if the leader had failed at a random instant. `metric` selects the follower that is promoted.
 fn hypothetical(rounds: &[&RunReport], metric: &Metric) -> Sourced<LostWrites> {
-    let (mut total, mut is_estimate) = (Bounds::exactly(0.0), false);
+    let mut total = Bounds::exactly(0.0);
+    let mut is_estimate = false;
     for run in rounds {
         let loss = metric.measure(run);
         let Some(bounds) = loss.bounds() else { return Sourced::Unavailable(loss.why_not.unwrap_or_default()) };

@@ -19,15 +19,13 @@ pub(crate) fn read_table(
     cells: impl Fn(&ClientReads) -> Vec<String>,
 ) -> (Vec<String>, Vec<Vec<String>>) {
     let labels = if all.iter().any(|reads| reads.round > 1) { 3 } else { 2 };
-    let row = |reads: &&ClientReads| {
-        [reads.quorum, reads.read_quorum, reads.round][..labels]
-            .iter()
-            .map(u32::to_string)
-            .chain(cells(reads))
-            .collect()
-    };
     let header = ["W", "R", "Round"][..labels].iter().chain(headings).map(ToString::to_string).collect();
-    (header, all.iter().map(row).collect())
+    let mut rows = Vec::new();
+    for reads in all {
+        let numbers = [reads.quorum, reads.read_quorum, reads.round];
+        rows.push(numbers[..labels].iter().map(u32::to_string).chain(cells(reads)).collect());
+    }
+    (header, rows)
 }
 
 pub(crate) fn observation(result: &GuaranteeResult) -> String {
@@ -44,22 +42,25 @@ pub(crate) fn terminal_reads(all: &[&ClientReads]) -> String {
     if all.is_empty() {
         return String::new();
     }
-    let (header, rows) = read_table(all, &[&["median", "p99"][..], &GUARANTEE_HEADINGS].concat(), |reads| {
-        let marked = |result: &GuaranteeResult| {
-            observation(result) + if reads.is_documented(result.guarantee) { " *" } else { "  " }
-        };
-        [maybe(reads.median_ms, ms), maybe(reads.p99_ms, ms)]
-            .into_iter()
-            .chain(reads.observed.iter().map(marked))
-            .collect()
-    });
+    let (header, rows) = read_table(all, &[&["median", "p99"][..], &GUARANTEE_HEADINGS].concat(), terminal_cells);
     let table: Vec<_> = [header].into_iter().chain(rows).collect();
     let mut lines = vec![String::new(); table.len()];
     for column in 0..table[0].len() {
         let gap = if column == 0 { 1 } else { 3 };
         let width = gap + table.iter().map(|row| row[column].len()).max().unwrap_or(0);
-        lines.iter_mut().zip(&table).for_each(|(line, row)| *line += &format!("{:>width$}", row[column]));
+        for (line, row) in lines.iter_mut().zip(&table) {
+            *line += &format!("{:>width$}", row[column]);
+        }
     }
     let grid: Vec<&str> = lines.iter().map(|line| line.trim_end()).collect();
     format!("Read latency (ms) and violations of each guarantee:\n\n{}\n\n{LEGEND}", grid.join("\n"))
+}
+
+fn terminal_cells(reads: &ClientReads) -> Vec<String> {
+    let mut cells = vec![maybe(reads.median_ms, ms), maybe(reads.p99_ms, ms)];
+    for result in &reads.observed {
+        let mark = if reads.is_documented(result.guarantee) { " *" } else { "  " };
+        cells.push(observation(result) + mark);
+    }
+    cells
 }

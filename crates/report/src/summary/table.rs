@@ -7,7 +7,7 @@ use super::loss::{LossScope, LostWrites};
 use super::row::SummaryRow;
 use super::sourced::Sourced;
 use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, listed, maybe, range, share};
-use crate::model::Report;
+use crate::model::{Report, RunReport};
 use crate::prose::several_runs::group_quorums;
 use crate::prose::verdicts::{limits_notes, verdict_at};
 
@@ -83,8 +83,7 @@ impl SummaryTable {
     }
 
     fn add_loss(&mut self, summary: &[SummaryRow]) {
-        let cell = |lost: &LostWrites| format!("{}/{}", lost.count(), grouped(lost.acknowledged));
-        self.column("Lost\nwrites", summary, |row| maybe(row.lost_writes.measured(), cell));
+        self.column("Lost\nwrites", summary, |row| maybe(row.lost_writes.measured(), LostWrites::fraction));
         let scopes =
             group_quorums(summary.iter().filter_map(|row| Some((row.quorum, row.lost_writes.measured()?.scope))));
         for (scope, quorums) in &scopes {
@@ -112,8 +111,7 @@ impl SummaryTable {
 /// Names the followers that a row's comparison lacks, as in `f3 was down`.
 fn absence(report: &Report, row: &SummaryRow) -> Option<String> {
     let absent = &row.consistency.absent;
-    let rounds = report.all_rounds().filter(|run| run.quorum == row.quorum);
-    let faults = rounds.flat_map(|run| &run.faults).flat_map(|faults| &faults.figures.spells);
+    let faults = report.rounds_at(row.quorum).flat_map(RunReport::fault_periods);
     let ended: Vec<NodeId> = faults.filter(|fault| fault.kind.ends_the_node()).map(|fault| fault.node).collect();
     let state = match absent.len() {
         0 => return None,
@@ -128,6 +126,10 @@ impl LostWrites {
     /// Formats a measured loss: `41`, `39 to 41`, or `14.4` for a mean over several followers.
     pub(crate) fn count(&self) -> String {
         bounds(self.writes, |writes| if writes.fract() == 0.0 { grouped(writes as u64) } else { fixed(writes, 1) })
+    }
+
+    fn fraction(&self) -> String {
+        format!("{}/{}", self.count(), grouped(self.acknowledged))
     }
 }
 
@@ -151,21 +153,32 @@ fn studies_reads(report: &Report) -> bool {
 }
 
 fn latency_notes(report: &Report, summary: &[SummaryRow]) -> Vec<String> {
-    let latencies = || summary.iter().filter_map(|row| Some((row.quorum, row.latency.value()?)));
-    let integer = |value: f64| grouped(value as u64);
-    let rounds = range(summary.iter().map(|row| row.rounds as f64), integer)
-        .filter(|_| summary.iter().any(|row| row.rounds > 1))
-        .map(|rounds| format!("Each row combines all writes of {rounds} rounds."));
-    let interrupted = listed(latencies().filter(|(_, latency)| latency.is_before_fault).map(|(quorum, _)| quorum));
-    let before_fault = (!interrupted.is_empty())
-        .then(|| format!("Latency at W = {interrupted} covers only the writes acknowledged before the first fault."));
-    let small_samples = latencies().filter(|(_, latency)| latency.is_p99_approximate());
-    let approximate = range(small_samples.map(|(_, latency)| latency.samples as f64), integer)
-        .map(|samples| format!("p99 is approximate with a sample size of {samples}."));
+    let mut notes = Vec::new();
+    if summary.iter().any(|row| row.rounds > 1)
+        && let Some(rounds) = range(summary.iter().map(|row| row.rounds as f64), integer)
+    {
+        notes.push(format!("Each row combines all writes of {rounds} rounds."));
+    }
+    let latencies = summary.iter().filter_map(|row| Some((row.quorum, row.latency.value()?)));
+    let interrupted = latencies.clone().filter(|(_, latency)| latency.is_before_fault);
+    let interrupted = listed(interrupted.map(|(quorum, _)| quorum));
+    if !interrupted.is_empty() {
+        notes.push(format!("Latency at W = {interrupted} covers only the writes acknowledged before the first fault."));
+    }
     let mostly_failed = report.latencies.iter().filter(|latency| latency.exclusion == Some(Exclusion::MostFailed));
     let mostly_failed = listed(mostly_failed.map(|latency| latency.quorum));
-    let survivors = (!mostly_failed.is_empty()).then(|| {
-        format!("Most writes failed at W = {mostly_failed}. Latency there covers only the others and is not used for trends.")
-    });
-    [rounds, before_fault, survivors, approximate].into_iter().flatten().collect()
+    if !mostly_failed.is_empty() {
+        notes.push(format!(
+            "Most writes failed at W = {mostly_failed}. Latency there covers only the others and is not used for trends."
+        ));
+    }
+    let small_samples = latencies.filter(|(_, latency)| latency.is_p99_approximate());
+    if let Some(samples) = range(small_samples.map(|(_, latency)| latency.samples as f64), integer) {
+        notes.push(format!("p99 is approximate with a sample size of {samples}."));
+    }
+    notes
+}
+
+fn integer(value: f64) -> String {
+    grouped(value as u64)
 }
