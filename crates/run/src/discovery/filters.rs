@@ -1,5 +1,7 @@
 //! Derives jq filters from example responses.
 
+use std::collections::VecDeque;
+
 use serde_json::Value;
 
 use super::conventions::{FAILURES, OUTCOME_FIELDS, SUCCESS_FLAGS, has_word};
@@ -13,18 +15,28 @@ enum Step<'a> {
 
 /// Every scalar in a document with its path, shortest paths first.
 fn leaves(document: &Value) -> Vec<(Vec<Step<'_>>, &Value)> {
-    let (mut found, mut pending) = (Vec::new(), std::collections::VecDeque::from([(Vec::new(), document)]));
+    let mut found = Vec::new();
+    let mut pending = VecDeque::from([(Vec::new(), document)]);
     while let Some((path, value)) = pending.pop_front() {
-        let below = |step| [&path[..], &[step]].concat();
         match value {
-            Value::Object(fields) => pending.extend(fields.iter().map(|(name, one)| (below(Step::Field(name)), one))),
+            Value::Object(fields) => {
+                for (name, field) in fields {
+                    pending.push_back((extended(&path, Step::Field(name)), field));
+                }
+            }
             Value::Array(items) => {
-                pending.extend(items.iter().enumerate().map(|(i, one)| (below(Step::Index(i)), one)))
+                for (index, item) in items.iter().enumerate() {
+                    pending.push_back((extended(&path, Step::Index(index)), item));
+                }
             }
             scalar => found.push((path, scalar)),
         }
     }
     found
+}
+
+fn extended<'a>(path: &[Step<'a>], step: Step<'a>) -> Vec<Step<'a>> {
+    [path, &[step]].concat()
 }
 
 fn paths_to<'a>(document: &'a Value, text: &str) -> Vec<Vec<Step<'a>>> {
@@ -42,17 +54,17 @@ fn at<'a>(document: &'a Value, path: &[Step<'_>]) -> Option<&'a Value> {
 
 /// Formats a path as a filter. Field names come from the nodes, so unusual ones are quoted.
 fn jq(path: &[Step<'_>]) -> String {
-    let is_plain = |name: &str| {
-        name.starts_with(|c: char| c.is_ascii_alphabetic())
-            && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-    };
     let steps = path.iter().map(|step| match step {
-        Step::Field(name) if is_plain(name) => format!(".{name}"),
+        Step::Field(name) if is_identifier(name) => format!(".{name}"),
         Step::Field(name) => format!("[{}]", Value::from(*name)),
         Step::Index(index) => format!("[{index}]"),
     });
     let filter: String = steps.collect();
     if filter.starts_with('.') { filter } else { format!(".{filter}") }
+}
+
+fn is_identifier(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphabetic()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Whether a string in the document equals `value`.
@@ -66,8 +78,10 @@ pub(super) fn read_value(found: &Value, key: &str, value: &str, absent: Option<&
     let path = paths_to(found, value).into_iter().next()?;
     if let Some(index) = path.iter().position(|step| *step == Step::Field(key)) {
         // The response is `{KEY: VALUE}`, and filters do not know the key.
-        let is_single = at(found, &path[..index])?.as_object()?.len() == 1;
-        return is_single.then(|| format!("[{}[]? | {}][0]", jq(&path[..index]), jq(&path[index + 1..])));
+        if at(found, &path[..index])?.as_object()?.len() != 1 {
+            return None;
+        }
+        return Some(format!("[{}[]? | {}][0]", jq(&path[..index]), jq(&path[index + 1..])));
     }
     let filter = jq(&path);
     Some(match absent.map(|absent| at(absent, &path)) {
@@ -128,11 +142,6 @@ fn rank(path: &[Step<'_>]) -> Option<usize> {
 fn distinguish(successes: &[Value], other: &Value, path: &[Step<'_>]) -> Option<OkRule> {
     let good: Vec<&Value> = successes.iter().map(|success| at(success, path)).collect::<Option<_>>()?;
     let bad = at(other, path)?;
-    // Counts, keys and times change from write to write.
-    let is_stable = |value: &Value| match value {
-        Value::String(text) => !text.contains(|c: char| c.is_ascii_digit()),
-        other => other.is_boolean() || other.is_null(),
-    };
     let filter = if good.contains(&bad) {
         return None;
     } else if good.iter().all(|value| *value == good[0] && is_stable(value)) {
@@ -144,6 +153,14 @@ fn distinguish(successes: &[Value], other: &Value, path: &[Step<'_>]) -> Option<
     };
     let text = format!("{} {bad}", jq(path)).to_lowercase();
     Some(OkRule { filter, is_explicit: *bad == false || FAILURES.iter().any(|word| text.contains(word)) })
+}
+
+/// Excludes counts, keys and times, which change from write to write.
+fn is_stable(value: &Value) -> bool {
+    match value {
+        Value::String(text) => !text.contains(|c: char| c.is_ascii_digit()),
+        other => other.is_boolean() || other.is_null(),
+    }
 }
 
 /// The conventional rule for a response with a Boolean such as `success`.

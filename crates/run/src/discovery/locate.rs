@@ -158,13 +158,16 @@ fn compose_files(folder: &Path) -> (Option<PathBuf>, Vec<PathBuf>) {
 }
 
 fn subfolders(folder: &Path) -> Vec<PathBuf> {
-    let is_ignored = |name: &str| name.starts_with('.') || IGNORED_FOLDERS.contains(&name);
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let entries = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
     let entries = entries.filter(|entry| !is_ignored(&entry.file_name().to_string_lossy()));
     let mut folders: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
     folders.sort();
     folders
+}
+
+fn is_ignored(folder_name: &str) -> bool {
+    folder_name.starts_with('.') || IGNORED_FOLDERS.contains(&folder_name)
 }
 
 fn classify(reader: Option<&ProjectReader>, file: &Path) -> Kind {

@@ -47,7 +47,7 @@ fn write_candidates() -> Vec<RequestText> {
     for prefix in PREFIXES {
         for (form, fields) in WRITE_FORMS {
             let json: Value = fields.iter().map(|field| (*field, format!("{{{field}}}"))).collect();
-            let json = (!fields.is_empty()).then_some(json);
+            let json = if fields.is_empty() { None } else { Some(json) };
             for path in paths(form, WRITE_NAMES, prefix) {
                 let lines = WRITE_METHODS.iter().map(|method| format!("{method} {path}"));
                 candidates.extend(lines.map(|line| RequestText { line, json: json.clone() }));
@@ -74,6 +74,10 @@ struct Retrieved {
 impl Retrieved {
     fn is_empty(&self) -> bool {
         self.reads.is_empty() && self.dumps.is_empty()
+    }
+
+    fn has_read(&self, request: &RequestText) -> bool {
+        self.reads.iter().any(|read| read.request == *request)
     }
 }
 
@@ -179,7 +183,7 @@ impl Search<'_> {
 
     async fn response_with_value(&self, node: NodeId, request: &RequestText, write: &PlannedWrite) -> Option<Response> {
         let response = self.http.read(node, request, write).await.ok()?;
-        (response.status == 200 && response.body.to_string().contains(&write.value)).then_some(response)
+        if response.status == 200 && response.body.to_string().contains(&write.value) { Some(response) } else { None }
     }
 
     /// Derives the rules of a read from its responses for a present and a missing key.
@@ -201,14 +205,13 @@ impl Search<'_> {
 /// Prefers requests that the leader and the followers both serve. If no follower returned the value, the conformance
 /// checks find out why.
 fn choose(leader: Retrieved, follower: Retrieved) -> (Option<Read>, Dump) {
-    let is_shared = |read: &&Read| follower.is_empty() || follower.reads.iter().any(|its| its.request == read.request);
-    let read = leader.reads.iter().find(is_shared).cloned();
+    let read = leader.reads.iter().find(|read| follower.is_empty() || follower.has_read(&read.request)).cloned();
     let dump = leader.dumps.iter().find(|dump| follower.is_empty() || follower.dumps.contains(dump)).cloned();
     if let Some((request, entries)) = dump {
         return (read, Dump::Request(request, entries));
     }
-    let first = |dumps: Vec<_>| dumps.into_iter().next();
-    match (read.or(leader.reads.into_iter().next()), first(follower.dumps), first(leader.dumps)) {
+    let read = read.or(leader.reads.into_iter().next());
+    match (read, follower.dumps.into_iter().next(), leader.dumps.into_iter().next()) {
         (Some(read), Some((request, entries)), _) => (Some(read), Dump::OfFollowers(request, entries)),
         (Some(read), None, _) => (Some(read), Dump::Reads),
         (None, _, Some((request, entries))) => (None, Dump::Request(request, entries)),

@@ -29,11 +29,14 @@ pub(super) struct Nodes<'a> {
 /// The last role in a name, so that `leader-follower-lab-leader` is a leader.
 fn role_in(name: &str) -> Option<Role> {
     let name = name.to_lowercase();
-    let last = |list: &[&str]| list.iter().filter_map(|word| name.rfind(word)).max();
-    match (last(LEADERS), last(FOLLOWERS)) {
+    match (last_position(&name, LEADERS), last_position(&name, FOLLOWERS)) {
         (None, None) => None,
         (leader, follower) => Some(if leader > follower { Role::Leader } else { Role::Follower }),
     }
+}
+
+fn last_position(name: &str, words: &[&str]) -> Option<usize> {
+    words.iter().filter_map(|word| name.rfind(word)).max()
 }
 
 fn role(service: &Service) -> Option<Role> {
@@ -43,17 +46,27 @@ fn role(service: &Service) -> Option<Role> {
     if words.iter().rev().find(|word| word.parse::<u32>().is_err()).is_some_and(|last| has_word(last, HELPERS)) {
         return None;
     }
-    let value = |name: &&str| service.environment.get(*name).map(|value| value.to_lowercase());
-    let by_flag = LEADER_FLAGS.iter().filter_map(value).find_map(|flag| match flag.as_str() {
+    // The name comes first, so that a follower with the wrong role variable is graded as a faulty follower.
+    if let Some(role) = role_in(&name) {
+        return Some(role);
+    }
+    if let [.., word, number] = &words[..]
+        && NUMBERED_FOLLOWERS.contains(&word.as_str())
+        && number.parse::<u32>().is_ok()
+    {
+        return Some(Role::Follower);
+    }
+    let mut roles = ROLE_VARIABLES.iter().filter_map(|name| service.environment.get(*name));
+    let mut flags = LEADER_FLAGS.iter().filter_map(|name| service.environment.get(*name));
+    roles.find_map(|role| role_in(role)).or_else(|| flags.find_map(|flag| role_from_leader_flag(flag)))
+}
+
+fn role_from_leader_flag(flag: &str) -> Option<Role> {
+    match flag.to_lowercase().as_str() {
         "true" | "1" | "yes" => Some(Role::Leader),
         "false" | "0" | "no" => Some(Role::Follower),
         _ => None,
-    });
-    let is_numbered = matches!(&words[..], [.., word, number]
-        if NUMBERED_FOLLOWERS.contains(&word.as_str()) && number.parse::<u32>().is_ok());
-    let by_name = role_in(&name).or(is_numbered.then_some(Role::Follower));
-    // The name comes first, so that a follower with the wrong role variable is graded as a faulty follower.
-    by_name.or_else(|| ROLE_VARIABLES.iter().filter_map(value).find_map(|role| role_in(&role))).or(by_flag)
+    }
 }
 
 /// The services with a role, in natural order: `f2` precedes `f10`.
@@ -67,6 +80,10 @@ pub(super) fn has_nodes(services: &[Service]) -> bool {
     !with_role(services, Role::Leader).is_empty() && !with_role(services, Role::Follower).is_empty()
 }
 
+fn find_service<'a>(services: &'a [Service], name: &str) -> Option<&'a Service> {
+    services.iter().find(|service| service.name == name)
+}
+
 fn names<'a>(services: impl IntoIterator<Item = &'a Service>) -> String {
     services.into_iter().map(|service| service.name.as_str()).collect::<Vec<_>>().join(", ")
 }
@@ -77,9 +94,8 @@ impl<'a> Nodes<'a> {
     }
 
     fn identify(services: &'a [Service], hints: &Hints) -> Result<Self, Incomplete> {
-        let named = |name: &str| services.iter().find(|service| service.name == name);
         let leaders = match &hints.leader {
-            Some(name) => named(name).into_iter().collect(),
+            Some(name) => find_service(services, name).into_iter().collect(),
             None => with_role(services, Role::Leader),
         };
         let leader = match leaders[..] {
@@ -91,8 +107,11 @@ impl<'a> Nodes<'a> {
             }
         };
         let mut followers = match &hints.followers {
-            Some(pattern) if !pattern.contains("{index}") => named(pattern).into_iter().collect(),
-            Some(pattern) => (1..).map_while(|index| named(&pattern.replace("{index}", &format!("{index}")))).collect(),
+            Some(pattern) if !pattern.contains("{index}") => find_service(services, pattern).into_iter().collect(),
+            Some(pattern) => {
+                let numbered = (1..).map(|index| pattern.replace("{index}", &format!("{index}")));
+                numbered.map_while(|name| find_service(services, &name)).collect()
+            }
             None => with_role(services, Role::Follower),
         };
         followers.retain(|follower| follower.name != leader.name);
@@ -103,12 +122,14 @@ impl<'a> Nodes<'a> {
             let missing = format!("the service {} runs several followers, so labctl cannot stop just one", shared.name);
             return Err(Incomplete::new(missing, "give each follower its own service in the Compose file"));
         }
-        let dialed = |follower| dialed_ports(leader, follower).first().copied();
-        let own = |service, variable| own_port(service, variable).or(hints.port);
-        let ports: Vec<Option<u16>> = followers.iter().map(|one| dialed(one).or(own(one, "FOLLOWER_PORT"))).collect();
+        let mut ports = Vec::new();
+        for follower in &followers {
+            let dialed = dialed_ports(leader, follower).first().copied();
+            ports.push(dialed.or(own_port(follower, "FOLLOWER_PORT")).or(hints.port));
+        }
         // The nodes usually run the same program, and therefore have the same default port.
-        let common = ports[0].filter(|_| ports.iter().all(|port| *port == ports[0]));
-        let Some(leader_port) = hints.port.or(own(leader, "LEADER_PORT")).or(common) else {
+        let common = if ports.iter().all(|port| *port == ports[0]) { ports[0] } else { None };
+        let Some(leader_port) = hints.port.or(own_port(leader, "LEADER_PORT")).or(common) else {
             let missing = format!("cannot find the port on which {} listens", leader.name);
             return Err(Incomplete::needs(missing, "--container-port PORT"));
         };
@@ -137,11 +158,14 @@ impl<'a> Nodes<'a> {
 
 /// The ports with which the leader's variables and command refer to a follower.
 fn dialed_ports(leader: &Service, follower: &Service) -> BTreeSet<u16> {
-    let is_separator = |c: char| !(c.is_alphanumeric() || "-_.:".contains(c));
     let addresses = leader.environment.values().chain([&leader.command]).flat_map(|text| text.split(is_separator));
     addresses
         .filter_map(|address| address.strip_prefix(&follower.name)?.strip_prefix(':')?.parse().ok())
         .collect_btree()
+}
+
+fn is_separator(c: char) -> bool {
+    !(c.is_alphanumeric() || "-_.:".contains(c))
 }
 
 /// The port that a service's own settings name. `variable` is the port variable that is specific to its role.

@@ -20,7 +20,10 @@ pub(super) struct Variables(Vec<Scope>);
 
 /// A file's text, or an empty string if it is not a readable, regular file.
 pub(super) fn text_of(file: &Path) -> String {
-    let bytes = file.is_file().then(|| read_file(file, MIB).ok()).flatten().unwrap_or_default();
+    if !file.is_file() {
+        return String::new();
+    }
+    let bytes = read_file(file, MIB).unwrap_or_default();
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
@@ -42,6 +45,16 @@ fn is_quorum(name: &str) -> bool {
 
 fn is_delay(name: &str, bound: &[&str]) -> bool {
     has_word(name, DELAY) && has_word(name, bound) && !has_word(name, NOT_DELAY)
+}
+
+fn unit_in(name: &str) -> Option<DelayUnit> {
+    if has_word(name, MILLISECONDS) {
+        Some(DelayUnit::Ms)
+    } else if has_word(name, SECONDS) {
+        Some(DelayUnit::S)
+    } else {
+        None
+    }
 }
 
 impl Variables {
@@ -111,15 +124,13 @@ impl Variables {
             }
         };
         let max = &variables.1;
-        let named = [(MILLISECONDS, DelayUnit::Ms), (SECONDS, DelayUnit::S)];
-        let named = named.into_iter().find_map(|(words, unit)| has_word(max, words).then_some(unit));
         let value = self.0.iter().find_map(|scope| scope.get(max)?.parse::<f64>().ok());
-        let setting = |unit| Delays::Own { variables: variables.clone(), unit };
-        Ok(match hints.delay_unit.or(named) {
-            Some(unit) => (setting(unit), None),
-            None if value.is_some_and(|value| value > MAX_SECONDS) => (setting(DelayUnit::Ms), None),
+        let (unit, alternative) = match hints.delay_unit.or(unit_in(max)) {
+            Some(unit) => (unit, None),
+            None if value.is_some_and(|value| value > MAX_SECONDS) => (DelayUnit::Ms, None),
             // Seconds come first, because the opposite mistake would make each write take minutes.
-            None => (setting(DelayUnit::S), Some(setting(DelayUnit::Ms))),
-        })
+            None => (DelayUnit::S, Some(Delays::Own { variables: variables.clone(), unit: DelayUnit::Ms })),
+        };
+        Ok((Delays::Own { variables, unit }, alternative))
     }
 }

@@ -16,7 +16,7 @@ use crate::load::Progress;
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
 use labctl_clusters::{Backend, ClusterSpec};
-use labctl_core::config::{Experiment, ExperimentName, Fault, FaultAction};
+use labctl_core::config::{Experiment, ExperimentName, FaultAction};
 use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
 use labctl_core::model::{Quorum, TimeSpan, ignore_poison};
 use labctl_systems::{System, limits};
@@ -126,7 +126,8 @@ impl ClusterRun<'_> {
         measurement: Option<&Measurement>,
         cancel: &CancellationToken,
     ) -> anyhow::Result<()> {
-        if let Some(measurement) = measurement.filter(|_| self.keeps_nodes)
+        if self.keeps_nodes
+            && let Some(measurement) = measurement
             && cluster.recover(recovery_actions(self.experiment, &measurement.recorded.faults), cancel).await.is_ok()
         {
             *ignore_poison(self.running.lock()) = Some(cluster);
@@ -138,9 +139,14 @@ impl ClusterRun<'_> {
 
 /// Actions that undo the run's permanent faults.
 fn recovery_actions(experiment: &Experiment, done: &[FaultRow]) -> Vec<FaultAction> {
-    let is_done = |fault: &&Fault| done.iter().any(|row| row.node == fault.node && row.kind == fault.kind.event());
-    let permanent = experiment.faults.iter().filter(|fault| fault.until.is_none()).filter(is_done);
-    permanent.map(Fault::ending).collect()
+    let mut actions = Vec::new();
+    for fault in &experiment.faults {
+        let is_done = done.iter().any(|row| row.node == fault.node && row.kind == fault.kind.event());
+        if is_done && fault.until.is_none() {
+            actions.push(fault.ending());
+        }
+    }
+    actions
 }
 
 struct Times {
@@ -202,9 +208,18 @@ fn check_limits(
     logs: &BTreeMap<String, Vec<u8>>,
     reported: Option<&(String, String)>,
 ) -> Result<(), LimitError> {
-    let local = limits::met().map(|what| ("labctl".to_owned(), what.to_owned()));
-    let logged = || logs.iter().find_map(|(node, log)| Some((node.clone(), system.limit_met(log)?)));
-    local.or_else(|| reported.cloned()).or_else(logged).map_or(Ok(()), |(who, what)| Err(LimitError::Met { who, what }))
+    if let Some(what) = limits::met() {
+        return Err(LimitError::Met { who: "labctl".to_owned(), what: what.to_owned() });
+    }
+    if let Some((who, what)) = reported.cloned() {
+        return Err(LimitError::Met { who, what });
+    }
+    for (node, log) in logs {
+        if let Some(what) = system.limit_met(log) {
+            return Err(LimitError::Met { who: node.clone(), what });
+        }
+    }
+    Ok(())
 }
 
 /// Adds the system's diagnostics to the logs, without replacing a log of the same name.

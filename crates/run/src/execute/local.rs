@@ -99,7 +99,8 @@ impl MeasuredRun {
             stop_signal: nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal,
             restart: system.capabilities().restart,
         };
-        let (gaps, watch) = (Gaps::default(), RunWatch::new(progress, quorum, warn));
+        let gaps = Gaps::default();
+        let watch = RunWatch::new(progress, quorum, warn);
         let recording = async {
             match experiment.backend.spans_machines() {
                 true => record_across_machines(session.as_ref(), experiment, &injector, &clock, &watch).await,
@@ -113,12 +114,13 @@ impl MeasuredRun {
         };
         // Diagnostics are optional, so a timeout is not an error.
         let notes = timeout(NOTES_LIMIT, session.notes()).await.unwrap_or_default();
-        let changes = session.leader_changes().into_iter();
-        let change =
-            |change: LeaderChange| LeaderChangeFacts { at_us: change.at_us - recorded.start_us, leader: change.leader };
+        let mut leader_changes = Vec::new();
+        for LeaderChange { at_us, leader } in session.leader_changes() {
+            leader_changes.push(LeaderChangeFacts { at_us: at_us - recorded.start_us, leader });
+        }
         let cost = watch.cost();
         let settled_us = recorded.start_us + recorded.load_us + recorded.settle_us;
-        let (gaps, leader_changes) = (gaps.during(recorded.start_us, settled_us), changes.map(change).collect());
+        let gaps = gaps.during(recorded.start_us, settled_us);
         Ok(Measurement { host: machine::facts(), gaps, cost, leader_changes, recorded, version, notes })
     }
 }

@@ -82,20 +82,21 @@ async fn serve_driver(
     thread::Builder::new().spawn(move || {
         BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line))
     })?;
-    let lost = |how: &str| ClusterError::Setup(format!("the container that generates the workload {how}"));
     // The driver does not inherit labctl's environment.
-    let (name, endpoints) = (run.name.clone(), run.endpoints.clone());
-    let run = MeasuredRun { name, experiment: run.experiment.resolved()?, quorum: run.quorum, endpoints };
+    let experiment = run.experiment.resolved()?;
+    let run = MeasuredRun { name: run.name.clone(), experiment, quorum: run.quorum, endpoints: run.endpoints.clone() };
     // If the driver has exited, the loop below reports the end of its output.
     let _ = writeln!(input, "{}", serde_json::to_string(&(&run, controls))?);
-    let (mut replication, mut arrivals) = (Packed::default(), Packed::default());
+    let mut replication = Packed::default();
+    let mut arrivals = Packed::default();
     let serve = async {
         loop {
-            let line =
-                tokio::time::timeout(SILENCE_LIMIT, messages.recv()).await.map_err(|_| lost("does not respond"))?;
-            let line = line.ok_or_else(|| lost("exited before the run finished"))?;
-            let message =
-                serde_json::from_str(&line).map_err(|error| lost(&format!("sent an invalid message: {error}")))?;
+            let line = tokio::time::timeout(SILENCE_LIMIT, messages.recv())
+                .await
+                .map_err(|_| driver_error("does not respond"))?;
+            let line = line.ok_or_else(|| driver_error("exited before the run finished"))?;
+            let message = serde_json::from_str(&line)
+                .map_err(|error| driver_error(&format!("sent an invalid message: {error}")))?;
             let is_request = matches!(message, Message::MayMeasure | Message::Check | Message::Inject(..));
             match message {
                 Message::MayMeasure => may_measure.as_mut().await,
@@ -123,6 +124,10 @@ async fn serve_driver(
         }
     };
     Ok(cancel.run_until_cancelled(serve).await.unwrap_or(Err(ClusterError::Interrupted))?)
+}
+
+fn driver_error(problem: &str) -> ClusterError {
+    ClusterError::Setup(format!("the container that generates the workload {problem}"))
 }
 
 /// The driver's main function. It blocks until standard input closes, and then exits the process. `describe` formats an
