@@ -69,7 +69,7 @@ fn the_value_table_is_a_bounded_and_escaped_excerpt() {
     runs[0].settled.get_mut(&NodeId::Follower(0)).unwrap().store.insert("k1999".to_owned(), value);
     let Rendered { markdown, html, .. } = edge::render(&runs);
     assert!(markdown.contains("Excerpt: 12 of 2,000 keys."));
-    assert!(markdown.contains("| k1999 | same | **&lt;script>\\| xxxxxxxxxxxxxx…** | same | same |"));
+    assert!(markdown.contains("| k1999 | same | **&lt;script>\\| xxxxxxxxxxxxxx...** | same | same |"));
     assert!(html.contains("<mark>&lt;script&gt;|"));
 }
 

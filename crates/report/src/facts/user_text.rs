@@ -1,6 +1,6 @@
 //! Makes text from a user's mapping or project safe to insert into the prose.
 
-use crate::layout::number::abbreviate;
+use labctl_text::truncated;
 
 /// Longer values, such as a list of measured delays, would not fit in a table.
 const MAX_CHARACTERS: usize = 80;
@@ -15,5 +15,5 @@ pub(super) fn code_in_paragraph(text: &str) -> String {
     if text.trim().is_empty() {
         return "empty".to_owned();
     }
-    format!("`{}`", abbreviate(text, MAX_CHARACTERS).replace('`', "'"))
+    format!("`{}`", truncated(text, MAX_CHARACTERS).replace('`', "'"))
 }

@@ -96,14 +96,6 @@ fn joined(items: impl IntoIterator<Item = impl Display>, last_word: &str) -> Str
     }
 }
 
-/// Shortens text, and marks the cut with an ellipsis.
-pub(crate) fn abbreviate(text: &str, max_characters: usize) -> String {
-    match text.char_indices().nth(max_characters) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
-}
-
 /// Converts the first letter to upper case.
 pub fn capitalized(text: &str) -> String {
     let mut letters = text.chars();

@@ -7,10 +7,10 @@ use labctl_core::data::OneKey;
 use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
 use labctl_core::model::NodeId;
 use labctl_metrics::{ClientReads, Consistency, RunFigures, Spacing, WriteFailures};
+use labctl_text::truncated;
 
 use super::listings::Listings;
 use super::traced_write::TracedWrite;
-use crate::layout::number::abbreviate;
 
 /// Size limits of a value table. The node dumps contain the rest.
 const MAX_KEYS: usize = 12;
@@ -104,10 +104,10 @@ impl FinalValues {
         let mut rows = Vec::new();
         for key in keys {
             let values = dumps.clone().map(|(node, dump)| FinalValue {
-                value: dump.store.get(key).map(|value| abbreviate(value, MAX_CHARACTERS)),
+                value: dump.store.get(key).map(|value| truncated(value, MAX_CHARACTERS)),
                 is_divergent: divergent.contains(&(*node, key)),
             });
-            rows.push((abbreviate(key, MAX_CHARACTERS), values.collect()));
+            rows.push((truncated(key, MAX_CHARACTERS), values.collect()));
         }
         Self {
             nodes: dumps.map(|(node, _)| *node).collect(),

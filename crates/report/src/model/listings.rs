@@ -4,9 +4,8 @@ use labctl_core::config::labnode_environment;
 use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
 use labctl_core::data::{Manifest, RunData, WriteOutcome};
 use labctl_core::model::{NodeId, SystemName};
+use labctl_text::truncated;
 use serde_json::Value;
-
-use crate::layout::number::abbreviate;
 
 /// Limits that keep a listing within a part of a page.
 const MAX_LINES: usize = 28;
@@ -43,7 +42,7 @@ fn recorded(run: &RunData, name: &str) -> Option<String> {
 }
 
 fn printable(line: &str) -> String {
-    abbreviate(&line.replace(char::is_control, " "), MAX_CHARACTERS)
+    truncated(&line.replace(char::is_control, " "), MAX_CHARACTERS)
 }
 
 fn labnode_services(manifest: &Manifest) -> String {
@@ -71,7 +70,7 @@ fn labnode_services(manifest: &Manifest) -> String {
 fn labnode_write(run: &RunData) -> Option<String> {
     let write = run.writes.iter().filter(|write| write.outcome == WriteOutcome::Ok).min_by_key(|write| write.write)?;
     let key = Value::from(write.key.as_str());
-    let value = Value::from(abbreviate(&write.value, 40));
+    let value = Value::from(truncated(&write.value, 40));
     Some(format!(
         "> PUT /kv/{}\n> {{\"value\":{value}}}\n< {}\n\
          < {{\"status\":\"ok\",\"key\":{key},\"value\":{value},\"version\":{},\"acks\":{},\"required\":{}}}",

@@ -123,8 +123,11 @@ fn check_failover(patroni: &Patroni, description: &Description, failed: u32, aud
         let names = listed(confirming.iter().map(|sender| &sender.label));
         let has_tags =
             confirming.iter().all(|sender| patroni.member(&sender.name).is_some_and(|member| member.nofailover));
-        let reason =
-            if has_tags { "(the tag nofailover); a standby without that tag must confirm them" } else { "(not a synchronous member)" };
+        let reason = if has_tags {
+            "(the tag nofailover); a standby without that tag must confirm them"
+        } else {
+            "(not a synchronous member)"
+        };
         audit.faults.push(format!("commits are confirmed by {names}, which Patroni would not promote {reason}"));
     }
     audit.verified.push("Patroni is not paused, and may promote the standbys that confirm commits".to_owned());
