@@ -1,6 +1,6 @@
 //! The staleness of reads from followers.
 
-use super::staleness_tables::{kinds, latencies, named_times, numbers, replicas};
+use super::staleness_tables::{all_reads, describe_read, kinds, known, latencies, named_times, numbers, replicas};
 use super::writes::MAX_CURVES;
 use crate::ReportError;
 use crate::charts::Hue;
@@ -10,7 +10,7 @@ use crate::layout::number::{bounds, count, maybe, share};
 use crate::model::{FollowerOrder, Report, RunReport};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Basis, CurvePoint, Need, ReadStaleness, Reader, Staleness, can_be_replaced};
+use labctl_metrics::{Basis, CurvePoint, Need, can_be_replaced};
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("staleness.png"),
@@ -117,17 +117,6 @@ fn points(points: &[CurvePoint]) -> Vec<(f64, f64)> {
     points.iter().map(|point| (point.ms, point.seen)).collect()
 }
 
-/// Describes the followers that a read queries, as in `one random follower`.
-pub(super) fn describe_read(read: &ReadStaleness, runs: &[RunReport]) -> String {
-    let followers = runs.first().map_or(0, RunReport::followers);
-    match (read.reader, read.replicas) {
-        (Reader::Random, 1) => "one random follower".to_owned(),
-        (Reader::Random, replicas) => format!("{replicas} random followers"),
-        (Reader::First, 1) => format!("the first of {followers} followers to respond"),
-        (Reader::First, replicas) => format!("the first {replicas} of {followers} followers to respond"),
-    }
-}
-
 /// Describes the method of prediction.
 fn basis(runs: &[RunReport]) -> String {
     let bases: Vec<Basis> = known(runs).filter_map(|result| result.basis).collect();
@@ -144,14 +133,4 @@ fn basis(runs: &[RunReport]) -> String {
             count(trials, "trial")
         ),
     }
-}
-
-/// Returns the staleness of each run for which it is known.
-pub(super) fn known(runs: &[RunReport]) -> impl Iterator<Item = &Staleness> {
-    runs.iter().filter_map(|run| run.staleness())
-}
-
-/// Returns each run paired with each kind of read that was analysed for it.
-pub(super) fn all_reads(runs: &[RunReport]) -> impl Iterator<Item = (&Staleness, &ReadStaleness)> {
-    known(runs).flat_map(|staleness| staleness.reads.iter().map(move |read| (staleness, read)))
 }

@@ -1,7 +1,6 @@
 //! Tables of the staleness of reads from followers.
 
 use super::lag;
-use super::staleness::{all_reads, describe_read, known};
 use crate::layout::document::Table;
 use crate::layout::number::{bounds, fixed, grouped, interval, maybe, share};
 use crate::model::RunReport;
@@ -11,6 +10,27 @@ use labctl_metrics::{
 
 /// Selects one percentile of the time until a write is visible.
 type Percentile = fn(&Visibility) -> Option<VisibleAfter>;
+
+/// Returns the staleness of each run for which it is known.
+pub(super) fn known(runs: &[RunReport]) -> impl Iterator<Item = &Staleness> {
+    runs.iter().filter_map(|run| run.staleness())
+}
+
+/// Returns each run paired with each kind of read that was analysed for it.
+pub(super) fn all_reads(runs: &[RunReport]) -> impl Iterator<Item = (&Staleness, &ReadStaleness)> {
+    known(runs).flat_map(|staleness| staleness.reads.iter().map(move |read| (staleness, read)))
+}
+
+/// Describes the followers that a read queries, as in `one random follower`.
+pub(super) fn describe_read(read: &ReadStaleness, runs: &[RunReport]) -> String {
+    let followers = runs.first().map_or(0, RunReport::followers);
+    match (read.reader, read.replicas) {
+        (Reader::Random, 1) => "one random follower".to_owned(),
+        (Reader::Random, replicas) => format!("{replicas} random followers"),
+        (Reader::First, 1) => format!("the first of {followers} followers to respond"),
+        (Reader::First, replicas) => format!("the first {replicas} of {followers} followers to respond"),
+    }
+}
 
 /// The columns that distinguish the kinds of read.
 struct KindColumns {
