@@ -138,8 +138,8 @@ fn closed_pipe_is_not_an_error() {
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
     let output = lab.command(&["report"]).stdout(writer).output().unwrap();
-    assert_eq!(output.status.code(), Some(4), "only W = 3 is missing");
     let stderr = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(output.status.code(), Some(4), "only W = 3 is missing: {stderr}");
     assert!(!stderr.contains("panicked"), "{stderr}");
 }
 

@@ -60,7 +60,7 @@ fn unavailable_docker_gives_advice() {
         ),
         (
             "echo; echo \"The command 'docker' could not be found in this WSL 2 distro.\"; echo 'Activate it.'; exit 1",
-            "could not be found in this WSL 2 distro. Activate it.",
+            "could not be found in this WSL 2 distro. Activate it; ",
             "start Docker Desktop",
         ),
         (podman, "podman-compose is not supported", "install the Compose plug-in"),
