@@ -64,7 +64,7 @@ fn unavailable_docker_gives_advice() {
             "start Docker Desktop",
         ),
         (podman, "podman-compose is not supported", "install the Compose plug-in"),
-        (no_compose, "no Docker Compose: docker: 'compose' is not a docker command.", "install the Compose plug-in"),
+        (no_compose, "no Docker Compose: docker: 'compose' is not a docker command;", "install the Compose plug-in"),
     ];
     for (responses, problem, advice) in cases {
         let ended = run(&[responses], &["run", "all", "--backend", "compose"]);
