@@ -14,8 +14,9 @@ use crate::grade::Grade;
 use crate::schedule::{Overlap, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 
-/// A submission may begin by building an image.
-const START_INTERVAL: Duration = Duration::from_secs(5);
+/// Includes the start of at least one cluster. A shorter window would admit submissions while the others wait for a timeout,
+/// and the resulting load can hide cancelled replication.
+const CPU_WINDOW: Duration = Duration::from_secs(15);
 const UNCONFIRMED: &str = "the check failed while other submissions were running, and has not been repeated yet";
 
 /// Some checks of one submission.
@@ -64,7 +65,7 @@ impl Passes<'_> {
         grade: &impl AsyncFn(&Task) -> Grade,
     ) -> anyhow::Result<Vec<Task>> {
         let total = tasks.len();
-        let mut scheduler = Scheduler::new(tasks, jobs, START_INTERVAL);
+        let mut scheduler = Scheduler::new(tasks, jobs, CPU_WINDOW);
         let mut repeats = Vec::new();
         loop {
             if let Err(error) = book.save_if_due() {

@@ -20,7 +20,7 @@ use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
 
 /// The precondition has already built any image, so a cluster only has to start.
-const START_INTERVAL: Duration = Duration::from_secs(1);
+const CPU_WINDOW: Duration = Duration::from_secs(1);
 
 impl GradingRun<'_> {
     /// No node is running when this returns.
@@ -100,7 +100,7 @@ impl GradingRun<'_> {
         let mut lanes: Vec<Vec<Step>> = steps.chunk_by(|a, b| a.quorum == b.quorum).map(<[Step]>::to_vec).collect();
         // A long lane that started last would run on alone.
         lanes.sort_by_key(|steps| Reverse(steps.len()));
-        let mut scheduler = Scheduler::new(lanes, jobs, START_INTERVAL);
+        let mut scheduler = Scheduler::new(lanes, jobs, CPU_WINDOW);
         let mut undecided = Vec::new();
         loop {
             scheduler.start_due(|steps, overlap| previous.branch(overlap).finish(steps));

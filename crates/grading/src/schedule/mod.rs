@@ -39,21 +39,21 @@ pub(crate) struct Scheduler<Task, Running> {
     /// The number of tasks at a time. `None` means as many as the machine has room for.
     jobs: Option<NonZeroU32>,
     room: RoomMeter,
-    /// How long the CPU utilization and the free memory need to reflect a new task.
-    start_interval: Duration,
-    last_start: Instant,
+    /// The period over which the CPU utilization is averaged. It must span a task's idle phases.
+    window: Duration,
+    window_start: Instant,
     last_overlap: Overlap,
 }
 
 impl<Task, Running: Future> Scheduler<Task, Running> {
-    pub(crate) fn new(tasks: Vec<Task>, jobs: Option<NonZeroU32>, start_interval: Duration) -> Self {
+    pub(crate) fn new(tasks: Vec<Task>, jobs: Option<NonZeroU32>, window: Duration) -> Self {
         Self {
             waiting: tasks.into(),
             running: FuturesUnordered::new(),
             jobs,
             room: RoomMeter::new(),
-            start_interval,
-            last_start: Instant::now(),
+            window,
+            window_start: Instant::now(),
             last_overlap: Overlap::default(),
         }
     }
@@ -69,7 +69,8 @@ impl<Task, Running: Future> Scheduler<Task, Running> {
                 self.last_overlap.mark();
                 overlap.mark();
             }
-            self.last_start = Instant::now();
+            self.room = RoomMeter::new();
+            self.window_start = Instant::now();
             self.last_overlap = overlap.clone();
             self.running.push(start(task, overlap));
         }
@@ -80,8 +81,11 @@ impl<Task, Running: Future> Scheduler<Task, Running> {
         if let Some(jobs) = self.jobs {
             return running < jobs.get() as usize;
         }
-        let has_room = self.room.fits_another(running);
-        running == 0 || (has_room && self.last_start.elapsed() >= self.start_interval)
+        if running == 0 || self.window_start.elapsed() < self.window {
+            return running == 0;
+        }
+        self.window_start = Instant::now();
+        self.room.fits_another(running)
     }
 
     pub(crate) fn is_idle(&self) -> bool {
