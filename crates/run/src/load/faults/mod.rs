@@ -90,6 +90,19 @@ struct Step {
     done: bool,
 }
 
+impl Step {
+    fn is_due(&self, load: LoadState, elapsed_us: TimeSpan) -> bool {
+        let is_recovery = self.after.is_some();
+        if load.over && !is_recovery {
+            return false;
+        }
+        match self.at {
+            Trigger::Write(write) => load.started > write,
+            Trigger::After(elapsed) => elapsed.duration() <= elapsed_us.to_duration(),
+        }
+    }
+}
+
 /// The pending and completed fault actions of a run.
 pub(super) struct FaultRun<'a> {
     steps: Vec<Step>,
@@ -134,8 +147,8 @@ impl<'a> FaultRun<'a> {
         Ok(())
     }
 
-    /// Applies the steps sequentially as they become due. When the workload ends, a step in progress is completed and
-    /// the remaining steps are skipped.
+    /// Applies the steps sequentially as they become due. No fault begins after the workload has ended. A recovery that
+    /// is due is still applied, so that the final state of the cluster does not depend on how long an injection took.
     pub(super) async fn run(
         &mut self,
         start_us: Micros,
@@ -143,13 +156,13 @@ impl<'a> FaultRun<'a> {
     ) -> Result<(), ClusterError> {
         while self.steps.iter().any(|step| !step.done) {
             let state = *load.borrow_and_update();
-            if state.over {
-                break;
-            }
             let now_us = self.now();
-            if let Some(index) = self.next(|step| is_due(step.at, state.started, now_us.since(start_us))) {
+            if let Some(index) = self.next(|step| step.is_due(state, now_us.since(start_us))) {
                 self.apply(index).await?;
                 continue;
+            }
+            if state.over {
+                break;
             }
             let next = self.steps.iter().filter(|step| self.is_pending(step)).filter_map(|step| time_of(step.at)).min();
             let wait = next.map(|at| (start_us + TimeSpan::from(at)).since(now_us).to_duration());
@@ -230,13 +243,6 @@ impl<'a> FaultRun<'a> {
             ..row.clone()
         };
         self.timeline.iter().map(row).collect()
-    }
-}
-
-fn is_due(at: Trigger, started: u64, elapsed_us: TimeSpan) -> bool {
-    match at {
-        Trigger::Write(write) => started > write,
-        Trigger::After(elapsed) => elapsed.duration() <= elapsed_us.to_duration(),
     }
 }
 

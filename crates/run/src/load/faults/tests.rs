@@ -9,19 +9,17 @@ use labctl_core::config::{CutFrom, FaultKind, Kill, Partition, Pause, Slow, Stop
 use labctl_core::data::FaultEvent;
 use labctl_core::model::NodeId;
 
-/// The duration of every action on the scripted cluster.
-const ACTION_TIME: Duration = Duration::from_millis(200);
-
 /// A cluster that only records the actions applied to it.
 struct Scripted {
     clock: Clock,
+    action_time: Duration,
     done: Mutex<Vec<(u64, String)>>,
     fails_at: Option<&'static str>,
 }
 
 impl Scripted {
     fn new() -> Self {
-        Self { clock: Clock::at_zero(), done: Mutex::default(), fails_at: None }
+        Self { clock: Clock::at_zero(), action_time: Duration::from_millis(200), done: Mutex::default(), fails_at: None }
     }
 
     /// The start time in milliseconds and the description of each action.
@@ -34,7 +32,7 @@ impl Injector for Scripted {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
         let text = action.to_string();
         self.done.lock().unwrap().push((self.clock.now_us() / 1000, text.clone()));
-        self.clock.sleep(ACTION_TIME).await;
+        self.clock.sleep(self.action_time).await;
         match self.fails_at {
             Some(fails) if fails == text => Err(ClusterError::Setup("no".to_owned())),
             _ => Ok(()),
@@ -127,7 +125,7 @@ async fn initial_faults_precede_the_first_write() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn end_of_load_completes_the_current_step_and_skips_the_rest() {
+async fn end_of_load_completes_the_current_step_and_skips_those_not_due() {
     let cluster = Scripted::new();
     let faults =
         [fault("f1", FaultKind::Kill(Kill {}), "4", Some("8")), fault("f2", FaultKind::Stop(Stop {}), "60s", None)];
@@ -137,6 +135,17 @@ async fn end_of_load_completes_the_current_step_and_skips_the_rest() {
     assert_eq!(cluster.done(), texts(&[(1400, "kill f1")]));
     assert_eq!(run.rows(Micros::new(1_000_000))[0].ended_us, Micros::new(600_000));
     assert!(run.is_unreachable(NodeId::Follower(0)) && !run.is_unreachable(NodeId::Follower(1)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn due_recovery_follows_an_injection_that_outlasts_the_load() {
+    let cluster = Scripted { action_time: Duration::from_secs(1), ..Scripted::new() };
+    let faults =
+        [fault("f1", FaultKind::Kill(Kill {}), "1", Some("4")), fault("f2", FaultKind::Stop(Stop {}), "2", Some("3"))];
+    let (run, ended) = run(&faults, &cluster, 5).await;
+    ended.unwrap();
+    assert_eq!(cluster.done(), texts(&[(1100, "kill f1"), (2100, "restart f1")]));
+    assert!(!run.is_unreachable(NodeId::Follower(0)) && run.after_faults().broken.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
