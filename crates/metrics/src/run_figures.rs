@@ -196,7 +196,7 @@ pub struct Summary {
     /// Follower values that differed after replication finished, excluding absent followers. `None` if replication did
     /// not finish, the leader was unreachable or the run's files are inconsistent.
     pub diverged: Option<u64>,
-    /// The run's duration in seconds, including cluster startup and shutdown.
+    /// The run's duration in seconds, including cluster startup.
     pub wall_s: f64,
     /// Writes that were in flight while labctl or the machine was paused. Their latencies may be inflated.
     pub writes_in_gaps: u64,

@@ -70,7 +70,7 @@ pub struct Manifest {
     pub quiet_us: Option<TimeSpan>,
     /// False if the wait for replication timed out, in which case the last dumps may not show the final state.
     pub settled: bool,
-    /// The total duration including cluster startup and shutdown, in microseconds. Simulated runs use virtual time.
+    /// The total duration including cluster startup, in microseconds. Simulated runs use virtual time.
     pub wall_us: TimeSpan,
     /// The number of trace records dropped because a node's trace buffer was full.
     pub trace_dropped: u64,

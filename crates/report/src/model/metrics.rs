@@ -126,7 +126,7 @@ pub(crate) const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |r
     let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
     follower_values(run, run.summary.behind_at_last_ack, expected)
 });
-/// The duration of the run, including cluster startup and shutdown.
+/// The duration of the run, including cluster startup.
 pub(crate) const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));
 /// Writes that were in flight while labctl or the machine stalled.
 pub(crate) const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));

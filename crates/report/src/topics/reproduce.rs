@@ -179,7 +179,7 @@ fn host(host: &HostFacts) -> String {
 fn runs(runs: &[RunReport]) -> Table {
     Table::new(
         "Duration of each run in seconds: the workload, the wait for replication to finish, and the total including \
-         cluster startup and shutdown.",
+         cluster startup.",
     )
     .numbers(&["W"])
     .text(&["started"])

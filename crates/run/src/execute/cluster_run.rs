@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::local::{MeasuredRun, Measurement};
 use super::remote;
+use super::removals::Removals;
 use super::turns::Turn;
 use crate::load::Progress;
 use crate::machine::{self, LimitError};
@@ -61,6 +62,17 @@ impl ClusterRun<'_> {
         observer: &dyn RunObserver,
         cancel: &CancellationToken,
     ) -> anyhow::Result<RunData> {
+        self.run_with(None, turn, observer, cancel).await
+    }
+
+    /// Like [`Self::run`]. With `removals`, it returns without waiting for the nodes to stop.
+    pub(super) async fn run_with(
+        &self,
+        removals: Option<&Removals>,
+        turn: Turn,
+        observer: &dyn RunObserver,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<RunData> {
         let (started, wall) = (Timestamp::now(), Instant::now());
         observer.stage("starting the nodes");
         let cluster = self.cluster()?;
@@ -71,7 +83,13 @@ impl ClusterRun<'_> {
         turns.may_stop().await;
         observer.stage("stopping the nodes");
         let (mut logs, facts) = cluster.with(|cluster| (cluster.logs(), cluster.facts())).await;
-        let released = self.release(cluster, measurement.as_ref().ok(), cancel).await;
+        let released = match removals {
+            Some(removals) => {
+                removals.start(cluster);
+                Ok(())
+            }
+            None => self.release(cluster, measurement.as_ref().ok(), cancel).await,
+        };
         // Check resource limits first, because hitting one may have caused any other error.
         let exhausted = measurement.as_ref().ok().and_then(|measurement| measurement.recorded.exhausted.as_ref());
         check_limits(self.system, &logs, exhausted)?;

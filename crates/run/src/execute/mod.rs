@@ -12,12 +12,14 @@
 //! - During the workload, that thread drives its own single-threaded runtime, because handing a write to another thread
 //!   costs more than sending it.
 //! - Calls to Docker and to child processes block, so they use other threads of the blocking pool.
+//! - If all runs are measured together, their nodes are removed by separate tasks, which the end of the round awaits.
 
 mod cluster_run;
 mod local;
 mod observer;
 mod plan;
 pub mod remote;
+mod removals;
 mod round;
 mod schedule;
 mod turns;

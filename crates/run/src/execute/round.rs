@@ -15,6 +15,7 @@ use labctl_metrics::Prediction;
 use tokio_util::sync::CancellationToken;
 
 use super::plan::Plan;
+use super::removals::Removals;
 use super::turns::Overlap;
 use crate::nodes::SharedCluster;
 use crate::{machine, sources};
@@ -47,6 +48,7 @@ pub struct Round {
     pub(super) running: RunningNodes,
     /// The paused nodes of the run at W = 1, if the integration tests reuse them.
     pub(super) kept_for_tests: RunningNodes,
+    pub(super) removals: Removals,
     /// Whether the next round reuses the nodes too.
     shares_rounds: bool,
 }
@@ -66,6 +68,7 @@ impl Round {
             shares_rounds: running.is_some() && experiment.network.has_constant_delays(experiment.followers.get()),
             running: running.unwrap_or_default(),
             kept_for_tests: RunningNodes::default(),
+            removals: Removals::default(),
             experiment,
             system,
         })

@@ -93,9 +93,11 @@ async fn run_round<O: Observer>(
         Ok(()) => run_tests(round, backend.as_ref(), O::note, cancel).await,
         Err(error) => Err(error),
     };
+    observer.activity("stopping the nodes");
     let stopped = round.stop_kept_nodes().await;
+    let removed = round.removals.finish().await;
     observer.round_finished(round, tests?);
-    Ok(stopped?)
+    Ok(stopped.and(removed)?)
 }
 
 /// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs, which
@@ -220,7 +222,8 @@ fn spawn_run(
             keeps_nodes: serves_tests || round.keeps_nodes_after(quorum),
             warn: note,
         };
-        let data = Handle::current().block_on(run.run(turn, progress.as_ref(), &cancel))?;
+        let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
+        let data = Handle::current().block_on(run.run_with(removals, turn, progress.as_ref(), &cancel))?;
         if serves_tests {
             Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
         }

@@ -76,9 +76,14 @@ impl Turns {
         }
     }
 
+    /// Whether all runs are measured at the same time, so that no measurement follows [`Self::may_stop`].
+    pub(super) const fn are_together(&self) -> bool {
+        matches!(self.overlap, Overlap::Together(_))
+    }
+
     /// Whether this run should warn about CPU load. Runs that are all measured together share one warning.
     pub fn should_warn_about_load(&self) -> bool {
-        !matches!(self.overlap, Overlap::Together(_)) || !self.has_warned.swap(true, Ordering::Relaxed)
+        !self.are_together() || !self.has_warned.swap(true, Ordering::Relaxed)
     }
 
     /// Records that the next run has been saved.

@@ -19,7 +19,12 @@ struct Scripted {
 
 impl Scripted {
     fn new() -> Self {
-        Self { clock: Clock::at_zero(), action_time: Duration::from_millis(200), done: Mutex::default(), fails_at: None }
+        Self {
+            clock: Clock::at_zero(),
+            action_time: Duration::from_millis(200),
+            done: Mutex::default(),
+            fails_at: None,
+        }
     }
 
     /// The start time in milliseconds and the description of each action.
