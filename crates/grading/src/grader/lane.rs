@@ -106,7 +106,8 @@ impl<'a> Lane<'a> {
                 continue;
             };
             if sheet.record(quorum, report) && !self.run.stop.is_cancelled() {
-                self.run.notify(&format!("{}: {}", check.name, sheet.report(check).verdict.word()));
+                let advisory = if check.is_required { "" } else { " (advisory)" };
+                self.run.notify(&format!("{}: {}{advisory}", check.name, sheet.report(check).verdict.word()));
             }
         }
         Ok(undecided)
