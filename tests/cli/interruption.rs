@@ -68,6 +68,18 @@ fn a_run_under_nohup_survives_a_hangup() {
 }
 
 #[test]
+#[ignore = "slow: runs in real time"]
+fn a_log_without_a_terminal_is_not_silent_during_a_long_run() {
+    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 25000\nmax_delay_ms = 25000", 1));
+    let (mut child, nodes) = started(&lab);
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().starts_with("labctl: still working after ")));
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    assert_eq!(child.wait().unwrap().code(), Some(130));
+    wait_for_exit(&nodes);
+}
+
+#[test]
 fn interrupt_stops_the_nodes_of_all_parallel_runs() {
     let lab = slow();
     let (child, nodes) = started_with(&lab, &["run", "all", "--jobs", "2", "--no-report"], 8);
