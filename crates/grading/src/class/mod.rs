@@ -35,6 +35,7 @@ use crate::finding::OUT_OF_TIME;
 use crate::formats::read_grades;
 use crate::grade::{Grade, PENDING};
 use crate::grader::Grader;
+use crate::schedule::Overlap;
 use crate::verdict::NodeReport;
 
 /// The time limit for one submission. It must leave time for every check to time out twice, so that a node that hangs
@@ -96,9 +97,11 @@ impl Class<'_> {
         let sandbox = Sandbox::new(self.assignment.uses_processes(), notify).await?;
         let (grades, tasks) = self.plan(&roster.submissions, earlier, options.resume);
         let (mut book, stop) = (Book::new(grades, save), cancel.child_token());
-        let grade = async |task: &Task| {
+        let grade = async |task: &Task, overlap: &Overlap| {
             let submission = &roster.submissions[task.index];
-            let graded = self.grade_submission(submission, &task.checks, &sandbox, &stop).await;
+            // Only a submission that starts alone overlaps its clusters, which limits the number of Docker networks.
+            let jobs = if options.jobs.is_none() && !overlap.has_occurred() { "auto" } else { "1" };
+            let graded = self.grade_submission(submission, &task.checks, jobs, &sandbox, &stop).await;
             graded.unwrap_or_else(|error| self.not_judged(submission, &task.checks, &format!("{error:#}")))
         };
         let passes = Passes { marking: &self.assignment.config.marking, deadline, notify, stop: &stop };
@@ -193,11 +196,12 @@ impl Class<'_> {
         left.map_or(SUBMISSION_TIMEOUT, |left| left.min(SUBMISSION_TIMEOUT))
     }
 
-    /// An error means that the submission could not be judged.
+    /// `jobs` is the value of `--jobs` for the submission's clusters. An error means that it could not be judged.
     async fn grade_submission(
         &self,
         submission: &Submission,
         checks: &[CheckName],
+        jobs: &str,
         sandbox: &Sandbox,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Grade> {
@@ -223,8 +227,7 @@ impl Class<'_> {
         let mut arguments = self.assignment.command(Some(folder), mapping).arguments().to_vec();
         arguments.extend(checks.iter().map(|check| format!("--only={check}")));
         arguments.push(format!("--seed={}", self.grader.seed));
-        // The class decides how many clusters the machine has room for.
-        arguments.push("--jobs=1".to_owned());
+        arguments.push(format!("--jobs={jobs}"));
         let grade = sandbox.check(&arguments, time_left, cancel).await;
         block_in_place(|| remove_images(images().difference(&existing_images)));
         grade

@@ -4,19 +4,16 @@
 //! pass, alone.
 
 use std::num::NonZeroU32;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use labctl_core::config::{CheckName, Marking};
 use tokio_util::sync::CancellationToken;
 
 use super::book::Book;
 use crate::grade::Grade;
-use crate::schedule::{Overlap, Scheduler};
+use crate::schedule::{Demand, Overlap, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 
-/// Includes the start of at least one cluster. A shorter window would admit submissions while the others wait for a timeout,
-/// and the resulting load can hide cancelled replication.
-const CPU_WINDOW: Duration = Duration::from_secs(15);
 const UNCONFIRMED: &str = "the check failed while other submissions were running, and has not been repeated yet";
 
 /// Some checks of one submission.
@@ -43,7 +40,7 @@ impl Passes<'_> {
         tasks: Vec<Task>,
         jobs: Option<NonZeroU32>,
         book: &mut Book<'_>,
-        grade: impl AsyncFn(&Task) -> Grade,
+        grade: impl AsyncFn(&Task, &Overlap) -> Grade,
     ) -> anyhow::Result<()> {
         let repeats = self.pass(tasks, jobs, book, &grade).await?;
         if !repeats.is_empty() && self.may_start() {
@@ -62,10 +59,10 @@ impl Passes<'_> {
         tasks: Vec<Task>,
         jobs: Option<NonZeroU32>,
         book: &mut Book<'_>,
-        grade: &impl AsyncFn(&Task) -> Grade,
+        grade: &impl AsyncFn(&Task, &Overlap) -> Grade,
     ) -> anyhow::Result<Vec<Task>> {
         let total = tasks.len();
-        let mut scheduler = Scheduler::new(tasks, jobs, CPU_WINDOW);
+        let mut scheduler = Scheduler::new(tasks, jobs, Demand::SUBMISSION);
         let mut repeats = Vec::new();
         loop {
             if let Err(error) = book.save_if_due() {
@@ -76,7 +73,7 @@ impl Passes<'_> {
             if self.may_start() {
                 scheduler.start_due(|task: Task, overlap: Overlap| async move {
                     let start = Instant::now();
-                    (grade(&task).await, task, overlap, start)
+                    (grade(&task, &overlap).await, task, overlap, start)
                 });
             }
             if scheduler.is_idle() {
@@ -136,6 +133,7 @@ fn restore_confirmed(results: &mut Grade, doubtful: Vec<CheckReport>) {
 #[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::cell::{Cell, RefCell};
+    use std::time::Duration;
 
     use super::*;
     use crate::{CHECKS, NodeReport};
@@ -148,7 +146,7 @@ mod tests {
     /// Grades five simulated submissions. Returns their verdicts, and the order in which they were started.
     async fn grade_class(jobs: u32) -> (Vec<&'static str>, Vec<usize>) {
         let (running, started) = (Cell::new(0), RefCell::new(Vec::new()));
-        let grade = async |task: &Task| {
+        let grade = async |task: &Task, _: &Overlap| {
             started.borrow_mut().push(task.index);
             running.set(running.get() + 1);
             let was_busy = running.get() > 1;

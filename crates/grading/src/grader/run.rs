@@ -5,7 +5,6 @@
 
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
-use std::time::Duration;
 
 use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
 use labctl_run::nodes::are_independent;
@@ -15,12 +14,9 @@ use super::lane::{Lane, Step};
 use super::state::GradingRun;
 use crate::candidate::{Candidate, compose_file};
 use crate::checks::{Check, CheckedQuorum, PRECONDITION};
-use crate::schedule::Scheduler;
+use crate::schedule::{Demand, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
-
-/// The precondition has already built any image, so a cluster only has to start.
-const CPU_WINDOW: Duration = Duration::from_secs(1);
 
 impl GradingRun<'_> {
     /// No node is running when this returns.
@@ -100,7 +96,7 @@ impl GradingRun<'_> {
         let mut lanes: Vec<Vec<Step>> = steps.chunk_by(|a, b| a.quorum == b.quorum).map(<[Step]>::to_vec).collect();
         // A long lane that started last would run on alone.
         lanes.sort_by_key(|steps| Reverse(steps.len()));
-        let mut scheduler = Scheduler::new(lanes, jobs, CPU_WINDOW);
+        let mut scheduler = Scheduler::new(lanes, jobs, Demand::CLUSTER);
         let mut undecided = Vec::new();
         loop {
             scheduler.start_due(|steps, overlap| previous.branch(overlap).finish(steps));

@@ -10,13 +10,13 @@ use std::collections::VecDeque;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::timeout;
 
-pub(crate) use self::room::has_room;
+pub(crate) use self::room::{Demand, has_room};
 use self::room::{RoomMeter, TICK};
 
 /// Whether another task has run at any time during this one.
@@ -39,20 +39,19 @@ pub(crate) struct Scheduler<Task, Running> {
     /// The number of tasks at a time. `None` means as many as the machine has room for.
     jobs: Option<NonZeroU32>,
     room: RoomMeter,
-    /// The period over which the CPU utilization is averaged. It must span a task's idle phases.
-    window: Duration,
+    demand: Demand,
     window_start: Instant,
     last_overlap: Overlap,
 }
 
 impl<Task, Running: Future> Scheduler<Task, Running> {
-    pub(crate) fn new(tasks: Vec<Task>, jobs: Option<NonZeroU32>, window: Duration) -> Self {
+    pub(crate) fn new(tasks: Vec<Task>, jobs: Option<NonZeroU32>, demand: Demand) -> Self {
         Self {
             waiting: tasks.into(),
             running: FuturesUnordered::new(),
             jobs,
             room: RoomMeter::new(),
-            window,
+            demand,
             window_start: Instant::now(),
             last_overlap: Overlap::default(),
         }
@@ -81,11 +80,11 @@ impl<Task, Running: Future> Scheduler<Task, Running> {
         if let Some(jobs) = self.jobs {
             return running < jobs.get() as usize;
         }
-        if running == 0 || self.window_start.elapsed() < self.window {
+        if running == 0 || self.window_start.elapsed() < self.demand.window {
             return running == 0;
         }
         self.window_start = Instant::now();
-        self.room.fits_another(running)
+        self.room.fits_another(running, self.demand)
     }
 
     pub(crate) fn is_idle(&self) -> bool {

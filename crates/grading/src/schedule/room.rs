@@ -14,14 +14,28 @@ const MAX_JOBS: usize = 8;
 /// Enough for an image build, or for six nodes on a JVM.
 const MIN_MEMORY_MIB: u64 = 2_048;
 
-/// The idle CPU time that another cluster needs, in CPUs.
-const MIN_IDLE_CPUS: f64 = 0.75;
+/// The room that another task needs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Demand {
+    idle_cpus: f64,
+    /// The period over which the CPU utilization is averaged. It must span a task's idle phases.
+    pub(super) window: Duration,
+}
+
+impl Demand {
+    /// Any image has been built already, so the cluster only has to start.
+    pub(crate) const CLUSTER: Self = Self { idle_cpus: 0.75, window: Duration::from_secs(1) };
+    /// A submission in containers uses about one CPU even with one cluster at a time. The window includes the start of a
+    /// cluster. A shorter one would admit submissions while the others wait for a timeout, and the resulting load can hide
+    /// cancelled replication.
+    pub(crate) const SUBMISSION: Self = Self { idle_cpus: 1.25, window: Duration::from_secs(15) };
+}
 
 /// Watches the machine for one [`TICK`].
 pub(crate) async fn has_room(running: usize) -> bool {
     let mut meter = RoomMeter::new();
     sleep(TICK).await;
-    meter.fits_another(running)
+    meter.fits_another(running, Demand::CLUSTER)
 }
 
 /// Measures the CPU utilization from one call to the next.
@@ -33,8 +47,8 @@ impl RoomMeter {
     }
 
     /// Always false on a system without `/proc`, and directly after the previous call.
-    pub(super) fn fits_another(&mut self, running: usize) -> bool {
-        self.measure().is_some_and(|room| room.fits_another(running))
+    pub(super) fn fits_another(&mut self, running: usize, demand: Demand) -> bool {
+        self.measure().is_some_and(|room| room.fits_another(running, demand))
     }
 
     fn measure(&mut self) -> Option<Room> {
@@ -55,9 +69,9 @@ struct Room {
 
 impl Room {
     /// A cluster spends much of its time waiting for delays and timeouts, so two per CPU can run.
-    fn fits_another(self, running: usize) -> bool {
+    fn fits_another(self, running: usize, demand: Demand) -> bool {
         let idle_cpus = (1.0 - self.busy) * self.cpus as f64;
-        running < (2 * self.cpus).min(MAX_JOBS) && idle_cpus >= MIN_IDLE_CPUS && self.memory_mib >= MIN_MEMORY_MIB
+        running < (2 * self.cpus).min(MAX_JOBS) && idle_cpus >= demand.idle_cpus && self.memory_mib >= MIN_MEMORY_MIB
     }
 }
 
@@ -68,10 +82,18 @@ mod tests {
     #[test]
     fn another_cluster_needs_an_idle_cpu_and_free_memory() {
         let idle = Room { cpus: 2, busy: 0.25, memory_mib: 8_000 };
-        assert!(idle.fits_another(3));
-        assert!(!idle.fits_another(4));
-        assert!(!Room { busy: 0.8, ..idle }.fits_another(1));
-        assert!(!Room { memory_mib: 1_000, ..idle }.fits_another(1));
-        assert!(!Room { cpus: 64, ..idle }.fits_another(MAX_JOBS));
+        assert!(idle.fits_another(3, Demand::CLUSTER));
+        assert!(!idle.fits_another(4, Demand::CLUSTER));
+        assert!(!Room { busy: 0.8, ..idle }.fits_another(1, Demand::CLUSTER));
+        assert!(!Room { memory_mib: 1_000, ..idle }.fits_another(1, Demand::CLUSTER));
+        assert!(!Room { cpus: 64, ..idle }.fits_another(MAX_JOBS, Demand::CLUSTER));
+    }
+
+    #[test]
+    fn one_idle_cpu_suffices_for_a_cluster_but_not_for_a_submission() {
+        let half_busy = Room { cpus: 2, busy: 0.5, memory_mib: 8_000 };
+        assert!(half_busy.fits_another(1, Demand::CLUSTER));
+        assert!(!half_busy.fits_another(1, Demand::SUBMISSION));
+        assert!(Room { cpus: 4, ..half_busy }.fits_another(1, Demand::SUBMISSION));
     }
 }
