@@ -17,7 +17,7 @@ pub(super) fn warning(experiment: &Experiment, quorums: &[Quorum]) -> Option<Str
     let quorum = quorums.iter().find(|quorum| is_distorted(&experiment.at(**quorum), **quorum))?;
     Some(format!(
         "warning: this is a quick, unoptimized build of labctl, and its CPU time will distort the latency at \
-         W = {quorum}; for accurate results, use `cargo run --release --` in place of `cargo run --`"
+         W = {quorum}; for accurate results, use `cargo run --release --`, or install labctl without `--debug`"
     ))
 }
 
