@@ -26,7 +26,10 @@ impl<'a> Redis<'a> {
         );
         site.write(&format!("{port}.conf"), &config);
         let mut command = site.command("redis-server", &format!("{port}.conf {options}"));
-        Self { port, tls_port, site, _process: site.serve(&format!("redis-{port}"), port, &mut command) }
+        let server = Self { port, tls_port, site, _process: site.serve(&format!("redis-{port}"), port, &mut command) };
+        // Redis opens its sockets one after another, and responds only when all of them are open.
+        server.cli("PING");
+        server
     }
 
     /// Starts a replica behind a delayed link, and waits until it is in sync.
