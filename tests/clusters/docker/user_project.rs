@@ -255,7 +255,7 @@ fn invalid_compose_file_gives_a_one_line_error() {
         }
         let unset = error_for(&FILE.replace("{WRITE_QUORUM:?", "{OTHER:?"), &|_| {});
         assert!(unset.starts_with(prefix) && unset.contains("say how many"), "{unset}");
-        let missing = error_for(&FILE.replace("image: labctl-test-lab", "image: labctl-no-such-image"), &|_| {});
-        assert!(missing.contains("the image labctl-no-such-image is not on this machine"), "{missing}");
+        let missing = error_for(&FILE.replace("image: labctl-test-lab", "image: 127.0.0.1:1/labctl/none:1"), &|_| {});
+        assert!(missing.contains("the image 127.0.0.1:1/labctl/none:1 is not on this machine"), "{missing}");
     }
 }
