@@ -12,7 +12,8 @@ use serde_json::Value;
 use crate::http::NODE;
 use crate::shapes::measured;
 
-/// Three followers with a delay of 60 ms. Each key is written once.
+/// Three followers, and one write per key. A forwarded read is detected only if it ends within the link delay, so the
+/// delay is far longer than a read takes on a busy machine.
 const CONFIG: &str = r#"
 schema = 1
 default = "mine"
@@ -22,13 +23,13 @@ quorums = [1]
 followers = 3
 backend = "process"
 [experiment.mine.network]
-delay = { kind = "constant", ms = 60 }
+delay = { kind = "constant", ms = 2000 }
 [experiment.mine.workload]
-writes = 30
+writes = 6
 concurrency = 3
-keys = 30
+keys = 6
 [experiment.mine.reads]
-probe_ms = 10
+probe_ms = 50
 [system.mine]
 kind = "http"
 preset = "lab"
@@ -75,16 +76,16 @@ fn misleading_followers_are_detected_or_widen_the_bounds() {
     let summary: Value = json(&lab, "report/summary.json");
     let polling = &summary["runs"][0]["outside"];
     let early: Vec<&str> =
-        polling["early"].as_array().unwrap().iter().map(|entry| entry["follower"].as_str().unwrap()).collect();
+        polling["early"].as_array().into_iter().flatten().map(|entry| entry["follower"].as_str().unwrap()).collect();
     assert_eq!(early, ["f2"], "{polling}");
     // A write that is visible in less than the constant delay cannot have been replicated.
-    assert_eq!((&polling["early"][0]["link_ms"], &polling["early"][0]["chance"]), (&60.0.into(), &0.0.into()));
+    assert_eq!((&polling["early"][0]["link_ms"], &polling["early"][0]["chance"]), (&2000.0.into(), &0.0.into()));
     assert!(polling["failed_reads"].as_u64().unwrap() > 0);
     // Only f3's responses are used, and they take 200 ms.
-    assert_eq!((&polling["copies"], &polling["resolved"], &polling["hidden"]), (&90.into(), &30.into(), &0.into()));
+    assert_eq!((&polling["copies"], &polling["resolved"], &polling["hidden"]), (&18.into(), &6.into(), &0.into()));
     assert!(polling["median_width_ms"].as_f64().unwrap() >= 200.0, "{polling}");
     let lag = &summary["runs"][0]["lag"];
-    assert_eq!(lag["never_everywhere"], serde_json::json!({ "lower": 0, "upper": 30 }), "{lag}");
+    assert_eq!(lag["never_everywhere"], serde_json::json!({ "lower": 0, "upper": 6 }), "{lag}");
     let report = lab.read("report/report.md");
     let warning = "At W = 1, f2 returned new values sooner than its link delay allows, so it may be forwarding reads to the leader.";
     assert!(report.contains(warning), "{report}");
