@@ -31,8 +31,8 @@ kind = "http"
 settle_quiet_s = 0.2
 "#;
 
-/// A jq filter that doubles a string until it would fill a terabyte.
-const DOUBLES: &str = r#"reduce range(40) as $i ("x"; . + .) | . == """#;
+/// A jq filter that allocates 2 GB at once. Filling the memory gradually can outlast the timeout on a busy machine.
+const HUGE_STRING: &str = r#""x" * 2000000000 | . == """#;
 
 /// The mapping for the lab's interface.
 const LAB: &str =
@@ -307,16 +307,11 @@ fn runaway_filter_fails_the_run_cleanly() {
     require::python();
     for (filter, expected) in [
         ("def f: f; f", "the filter did not finish within 5 s: `def f: f; f`"),
-        (DOUBLES, &format!("the filter needed more than 1024 MiB of memory: `{DOUBLES}`")),
+        (HUGE_STRING, &format!("the filter needed more than 1024 MiB of memory: `{HUGE_STRING}`")),
         ("def f: 1 + f; f", "the filter nests too deeply: `def f: 1 + f; f`"),
     ] {
         let lab = lab_with(&format!("{LAB}[system.mine.write]\nok = '{filter}'\n"));
-        // Retry reason: on a busy machine, the filter can reach its fixed 5 s timeout before its memory limit. No other
-        // outcome is retried.
-        let is_slow =
-            |ended: &Ended| ended.stderr.contains("did not finish within") && !expected.contains("did not finish");
-        let mut tries = (0..5).map(|_| run(&lab, "1"));
-        let ended = tries.find(|ended| !is_slow(ended)).unwrap();
+        let ended = run(&lab, "1");
         assert_eq!(ended.code, Some(3), "{filter}: {}", ended.stderr);
         assert!(ended.stderr.contains(expected), "{filter}: {}", ended.stderr);
     }
