@@ -120,8 +120,11 @@ fn paused_or_isolated_leader_recovers() {
         ("kind = \"pause\"", ["leader pause ", "leader resume "]),
         ("kind = \"partition\"\nfrom = \"all\"", ["leader partition from all", "leader heal from all"]),
     ] {
-        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"leader\"\nat = 12\nuntil = 24"));
+        // A write times out only if the fault takes effect 3 s before it ends. A busy Docker engine needs seconds to
+        // inject it, so the workload lasts 6 s even without the fault.
+        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"leader\"\nat = 12\nuntil = \"8s\""));
         use_slow_link(&lab);
+        lab.edit("experiments.toml", |text| text.replace("writes = 30", "writes = 150"));
         let verdicts = run_and_check(&lab);
         assert_eq!(fault_events(&lab, 3), expected);
         let writes = lab.read("data/W3/writes.csv");
