@@ -187,18 +187,15 @@ impl Override {
         }
     }
 
-    /// The statement that ends the sessions to which this override applied when they logged in.
-    pub(super) fn disconnection(&self) -> String {
-        let mut conditions = String::new();
+    /// The condition on `pg_stat_activity` for the sessions to which this override applied when they logged in.
+    pub(super) fn sessions(&self) -> String {
+        let mut conditions = Vec::new();
         for (column, identifier) in [("usename", &self.role), ("datname", &self.database)] {
             if let Some(identifier) = identifier {
-                conditions += &format!(" AND {column} = {}", identifier_as_literal(identifier));
+                conditions.push(format!("{column} = {}", identifier_as_literal(identifier)));
             }
         }
-        format!(
-            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
-             WHERE backend_type = 'client backend' AND pid <> pg_backend_pid(){conditions};"
-        )
+        if conditions.is_empty() { "true".to_owned() } else { conditions.join(" AND ") }
     }
 
     /// Whether it comes from `ALTER ROLE ALL`, and so replaces the server's value everywhere.

@@ -12,6 +12,8 @@ use crate::advisor::step;
 pub(super) const NAMES: &str = "synchronous_standby_names";
 pub(super) const COMMIT: &str = "synchronous_commit";
 const RELOAD: &str = "SELECT pg_reload_conf();";
+const DISCONNECT_CLIENTS: &str = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
+                                  WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()";
 const LIST_STANDBYS: &str = "SELECT application_name, sync_state FROM pg_stat_replication;";
 
 /// A parameter, its old setting, and its new value or `None` to remove it from `postgresql.auto.conf`.
@@ -112,8 +114,9 @@ pub(super) fn change_levels(instructions: &mut Instructions, old: &ServerSetting
         let text =
             "On the primary, as a superuser. Open and pooled sessions keep their level, so this disconnects them:";
         let statements = changes.iter().map(|(entry, level)| entry.statement(*level));
-        let disconnections = changes.iter().map(|(entry, _)| entry.disconnection());
-        instructions.apply.push(step(text, statements.chain(disconnections)));
+        let sessions: Vec<String> = changes.iter().map(|(entry, _)| entry.sessions()).collect();
+        let disconnection = format!("{DISCONNECT_CLIENTS} AND ({});", sessions.join(" OR "));
+        instructions.apply.push(step(text, statements.chain([disconnection])));
         let undo = changes.iter().rev().map(|(entry, _)| entry.statement(Some(&entry.level)));
         instructions.undo.insert(0, step("On the primary, as a superuser. This affects new sessions:", undo));
     }

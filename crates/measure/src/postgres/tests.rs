@@ -165,7 +165,7 @@ fn an_override_fails_until_it_is_removed_or_excluded() {
     let assessment = assess(&measurement, &survive_one());
     let [apply, undo] = commands(&assessment);
     assert!(apply.starts_with("ALTER ROLE \"App\" RESET synchronous_commit; SELECT pg_terminate_backend"), "{apply}");
-    assert!(apply.ends_with("AND usename = 'App';"), "{apply}");
+    assert!(apply.ends_with("AND (usename = 'App');"), "{apply}");
     assert_eq!(undo, "ALTER ROLE \"App\" SET synchronous_commit = 'OFF';");
     assert!(assessment.summary().contains("--exclude 'role=\"App\"' instead"));
     assert!(!assessment.to_text().contains("survives the loss"));
@@ -268,7 +268,10 @@ fn a_summary_is_short() {
         settings.commit.value = "off".to_owned();
         settings.overrides.push(weak("app"));
     });
-    for (measurement, lines) in [(absent, 8), (named(""), 26), (broken, 26)] {
+    let overridden = measurement("ANY 1 (a, b)", |settings| {
+        settings.overrides.extend(["app", "audit", "billing", "jobs", "reports", "search"].map(weak));
+    });
+    for (measurement, lines) in [(absent, 8), (named(""), 26), (broken, 26), (overridden, 26)] {
         let summary = assess(&measurement, &p99(20.0)).summary();
         assert!(summary.lines().count() <= lines, "{summary}");
     }

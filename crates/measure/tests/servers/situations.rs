@@ -36,13 +36,15 @@ fn the_catalog_reveals_slots_and_unlogged_tables(primary: &Postgres<'_>) {
 
 fn apply_disconnects_only_the_sessions_with_the_override(primary: &Postgres<'_>) {
     primary.script(["CREATE ROLE app LOGIN", "ALTER ROLE app SET synchronous_commit = off"]);
-    let sessions = ["-X -U app", "-X -d dbname=postgres"]
+    primary.script(["CREATE DATABASE jobs", "ALTER ROLE admin IN DATABASE jobs SET synchronous_commit = off"]);
+    let sessions = ["-X -U app", "-X -d dbname=jobs", "-X -d dbname=postgres"]
         .map(|options| primary.client("psql", options).env("PGAPPNAME", "pool").stdin(Stdio::piped()).spawn().unwrap());
-    let [app, admin] = ["app", "admin"].map(|role| format!("application_name = 'pool' AND usename = '{role}'"));
-    wait_until("the sessions", || has_session(primary, &app) && has_session(primary, &admin));
+    let [app, jobs, unaffected] = [("app", "postgres"), ("admin", "jobs"), ("admin", "postgres")]
+        .map(|(role, database)| format!("application_name = 'pool' AND usename = '{role}' AND datname = '{database}'"));
+    wait_until("the sessions", || [&app, &jobs, &unaffected].iter().all(|session| has_session(primary, session)));
     apply(primary);
-    wait_until("the disconnection", || !has_session(primary, &app));
-    assert!(has_session(primary, &admin));
+    wait_until("the disconnection", || !has_session(primary, &app) && !has_session(primary, &jobs));
+    assert!(has_session(primary, &unaffected));
     for session in sessions {
         session.wait_with_output().unwrap();
     }
