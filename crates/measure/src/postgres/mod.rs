@@ -141,7 +141,10 @@ impl Session {
             match self.ask_patroni() {
                 Ok(patroni) => description.settings.patroni = Some(patroni),
                 Err(Error::Interrupted) => return Err(Error::Interrupted),
-                Err(error) => description.patroni_problem = Some(format!("{api}: {error}")),
+                Err(error) => {
+                    let advice = if api.is_declared { "" } else { "; pass the address of its REST API as --patroni" };
+                    description.patroni_problem = Some(format!("{api}: {error}{advice}"));
+                }
             }
         }
         Ok(())

@@ -22,6 +22,7 @@ use self::shard::Shard;
 use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
 use crate::measurement::Cluster;
+use crate::tls::CLIENT_CERTIFICATE_ADVICE;
 use crate::transport::Driver;
 use crate::url::Declarations;
 
@@ -89,7 +90,7 @@ async fn log_in(settings: &Settings) -> Result<(MultiplexedConnection, Info), Er
     // A server can repeat the arguments of AUTH in its response, so no part of that response is shown.
     let no_reply = || {
         let next_step = match settings.tls {
-            Some(_) => "if the server requires a client certificate, add ?sslcert=FILE&sslkey=FILE to the URL",
+            Some(_) => CLIENT_CERTIFICATE_ADVICE,
             None => "check the port, and use rediss:// if the server requires TLS",
         };
         Error::Unavailable(format!("the server sent no Redis response; {next_step}"))

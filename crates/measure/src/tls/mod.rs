@@ -27,6 +27,10 @@ use crate::url::{ConnectOptions, Url};
 
 pub(crate) const TLS_PARAMETERS: [&str; 4] = ["sslmode", "sslrootcert", "sslcert", "sslkey"];
 
+/// With TLS 1.3, a server rejects a client without a certificate only after the handshake, so no response arrives.
+pub(crate) const CLIENT_CERTIFICATE_ADVICE: &str =
+    "if the server requires a client certificate, add ?sslcert=FILE&sslkey=FILE to the URL";
+
 /// The value of `sslrootcert` that selects the operating system's certificates.
 pub(crate) const SYSTEM_ROOTS: &str = "system";
 

@@ -7,6 +7,7 @@ use tokio_rustls::rustls::{self, AlertDescription, CertificateError, OtherError}
 
 use crate::error::Error;
 
+const AS_CA_FILE: &str = "as sslrootcert=FILE in this server's URL, or with --cacert FILE";
 const KEY_TYPES: &str = "labctl supports RSA, P-256, P-384 and Ed25519 keys, but not P-521 or RSA-PSS keys";
 
 /// Each message continues the words "the server's certificate".
@@ -18,7 +19,7 @@ pub(super) enum Refusal {
     Expired,
     #[error("has an issuer that has expired or is not yet valid; renew the CA, or correct this machine's clock")]
     IssuerExpired,
-    #[error("is not trusted, because no known CA signed it; pass the certificate of its issuer with --cacert FILE")]
+    #[error("is not trusted, because no known CA signed it; pass the certificate of its issuer {AS_CA_FILE}")]
     UnknownIssuer,
     #[error("is not trusted, because its issuer is not a CA certificate; have a CA issue it")]
     IssuerIsNoCa,
@@ -26,18 +27,18 @@ pub(super) enum Refusal {
     PathTooLong,
     #[error("is not trusted, because a CA's name constraints do not allow its names; have another CA issue it")]
     NameConstraints,
-    #[error("is marked as a CA; reissue it with CA:FALSE, or pass the certificate itself with --cacert FILE")]
+    #[error("is marked as a CA; reissue it with CA:FALSE, or pass the certificate itself {AS_CA_FILE}")]
     MarkedAsCa,
     #[error("or an issuer is not valid for servers; reissue it with the extended key usage serverAuth")]
     WrongPurpose,
     #[error(
         "or an issuer has a signature that labctl cannot check, such as SHA-1, P-521 or ECDSA with SHA-512; reissue \
-         it, or pass the server's own certificate with --cacert FILE"
+         it, or pass the server's own certificate {AS_CA_FILE}"
     )]
     UnsupportedSignature,
     #[error(
         "or an issuer has a critical extension that labctl does not support, such as a policy; reissue it, or pass \
-         the server's own certificate with --cacert FILE"
+         the server's own certificate {AS_CA_FILE}"
     )]
     UnsupportedExtension,
     #[error("or an issuer is malformed or unsupported ({0}); reissue it")]

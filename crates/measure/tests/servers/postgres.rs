@@ -25,6 +25,7 @@ fn settings_and_failures_are_reported() {
     let primary = Postgres::primary(&site);
     let (_a, (b, link_b)) = (primary.add_standby("a", 2), primary.add_standby("b", 20));
     only_the_listed_statements_are_sent(&site, &primary);
+    the_advice_for_an_https_api_works(&site, &primary);
     the_recommendation_passes_once_applied(&primary);
     overrides_and_changes_prevent_a_pass(&primary);
     a_paused_standby_blocks_remote_apply(&primary, &b);
@@ -81,6 +82,27 @@ fn serve_another_cluster() -> (String, Receiver<String>) {
         }
     });
     (address, receiver)
+}
+
+/// OpenSSL's status page stands in for Patroni's API, so the last error shows that a request succeeded.
+fn the_advice_for_an_https_api_works(site: &Site, primary: &Postgres<'_>) {
+    site.issue("api-client", "probe", "");
+    let port = free_port();
+    let options =
+        format!("s_server -www -accept 127.0.0.1:{port} -cert server.crt -key server.key -Verify 1 -CAfile ca.crt");
+    let _server = site.serve("api", port, &mut site.command("openssl", &options));
+    let trusted = format!("sslrootcert={}", site.path("ca.crt"));
+    let client = site.path("api-client");
+    site.self_sign("unrelated", "Unrelated-CA");
+    for (parameters, expected) in [
+        (format!("sslrootcert={}", site.path("unrelated.crt")), "as sslrootcert=FILE in this server's URL"),
+        (trusted.clone(), "add ?sslcert=FILE&sslkey=FILE to the URL"),
+        (format!("{trusted}&sslcert={client}.crt&sslkey={client}.key"), "/patroni did not return a JSON object."),
+    ] {
+        let patroni = Some(format!("https://localhost:{port}?{parameters}"));
+        let measurement = measure_declared(&primary.url(), None, &Declarations { patroni, ..Declarations::default() });
+        assert_reports(&measurement, &[expected]);
+    }
 }
 
 fn the_recommendation_passes_once_applied(primary: &Postgres<'_>) {

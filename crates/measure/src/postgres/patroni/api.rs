@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::{MODE, Member, Mode, NODE_COUNT, Patroni, STRICT};
 use crate::error::Error;
 use crate::postgres::steps::{COMMIT, NAMES};
-use crate::tls::{TLS_PARAMETERS, Tls};
+use crate::tls::{CLIENT_CERTIFICATE_ADVICE, TLS_PARAMETERS, Tls};
 use crate::transport::Endpoint;
 use crate::url::{ConnectOptions, Url};
 
@@ -48,7 +48,8 @@ impl Api {
 
     pub(crate) fn parse(address: &str, options: &ConnectOptions) -> Result<Self, Error> {
         let address = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
-        let api = Url::parse(&address, options).and_then(|url| Self::from_url(url, options));
+        // The API and the database may have different CAs, so this URL's `sslrootcert` takes precedence over `--cacert`.
+        let api = Url::parse(&address, &ConnectOptions::default()).and_then(|url| Self::from_url(url, options));
         api.map_err(|error| Error::Invalid(format!("--patroni: {error}")))
     }
 
@@ -68,6 +69,7 @@ impl Api {
         let path = url.remove("dbname").unwrap_or_default();
         let prefix = format!("/{path}").trim_end_matches('/').trim_end_matches("/patroni").to_owned();
         url.check_parameters(&TLS_PARAMETERS)?;
+        url.set_default("sslrootcert", options.ca_file.as_deref());
         let tls = if url.scheme == "https" { Some(Tls::required(&host, &mut url, options)?) } else { None };
         Ok(Self { endpoint: Endpoint::Tcp(host, port), tls, prefix, is_declared: true })
     }
@@ -95,7 +97,11 @@ impl Api {
         tokio::spawn(connection);
         let request = Request::get(format!("{}/{path}", self.prefix)).header(HOST, self.endpoint.to_string());
         let response = sender.send_request(request.body(String::new()).map_err(unavailable)?).await;
-        let response = response.map_err(|_| unavailable("no HTTP response; check the port, and http or https"))?;
+        let next_step = match self.tls {
+            Some(_) => CLIENT_CERTIFICATE_ADVICE,
+            None => "check the port, and use https:// if the server requires TLS",
+        };
+        let response = response.map_err(|_| unavailable(format!("no HTTP response; {next_step}")))?;
         if response.status() != StatusCode::OK {
             return Err(unavailable(format!("/{path} returned {}", response.status())));
         }

@@ -20,10 +20,12 @@ pub(in crate::postgres) fn check(
 ) {
     let settings = &description.settings;
     let Some(patroni) = &settings.patroni else {
-        let problem = description.patroni_problem.as_deref().unwrap_or("this measurement did not ask it");
-        audit.obstacle = Some(format!(
-            "Patroni's configuration could not be read ({problem}). Pass the address of its REST API as --patroni."
-        ));
+        audit.obstacle = Some(match &description.patroni_problem {
+            Some(problem) => format!("Patroni's configuration could not be read from {problem}."),
+            None => {
+                "This measurement lacks Patroni's configuration. Measure again, with --patroni if needed.".to_owned()
+            }
+        });
         let doubt = "failover depends on Patroni's mode and tags, which are unknown";
         audit.doubts.push(doubt.to_owned());
         audit.fallback = Fallback::Unknown(doubt.to_owned());

@@ -4,11 +4,12 @@
 use labctl_core::config::Expect;
 use serde_json::{Value, json};
 
-use super::api::{Identity, Responses};
+use super::api::{Api, Identity, Responses};
 use crate::Measurement;
 use crate::postgres::description::Source;
 use crate::postgres::manager::Manager;
 use crate::postgres::tests::{assess, commands, measurement, outcome, p99, survive_one};
+use crate::url::ConnectOptions;
 
 const IDENTITY: Identity = Identity { system: 7, positions: 100..=200 };
 
@@ -118,4 +119,15 @@ fn strict_mode_without_a_standby_is_unblocked_by_leaving_it() {
     let expected = ["false", "true"]
         .map(|value| format!("patronictl edit-config lab --force --set synchronous_mode_strict={value}"));
     assert_eq!(commands(&assess(&measurement, &survive_one())), expected);
+}
+
+#[test]
+fn the_api_and_the_database_can_have_different_cas() {
+    let options = ConnectOptions { ca_file: Some("missing-database.pem".to_owned()), ..ConnectOptions::default() };
+    for (address, file) in
+        [("https://db1?sslrootcert=missing-api.pem", "missing-api.pem"), ("https://db1", "missing-database.pem")]
+    {
+        let error = Api::parse(address, &options).err().unwrap().to_string();
+        assert!(error.contains(file), "{error}");
+    }
 }
