@@ -11,7 +11,7 @@ use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located};
 use labctl_text::count;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{self, note, say};
+use super::output::{self, note, note_once, say};
 use crate::catalog;
 use crate::commands::cli::{Exit, ExperimentSelection, Paths};
 use crate::config::{BackendChoice, Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
@@ -97,7 +97,7 @@ pub(super) fn only_lab(located: &Located, backend: Option<BackendChoice>) -> any
 /// Discovers the mapping of the nodes in a Compose file, and prints it.
 pub(super) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
     note_unused_mapping(file);
-    let found = match discovery::discover(file, hints, |text| note!("{text}"), cancel).await {
+    let found = match discovery::discover(file, hints, note_once, cancel).await {
         Ok(found) => found,
         Err(DiscoveryError::Start { source, .. }) => return Err(source.context(file.display().to_string())),
         Err(incomplete) => bail!("{}: {incomplete}", file.display()),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 pub(super) use labctl_run::nodes::end_processes;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{self, note};
+use super::output::{self, note_once};
 use crate::clusters::Backend;
 use crate::config::{Experiment, SwarmSettings};
 use crate::model::NodeSpec;
@@ -21,5 +21,5 @@ pub(super) async fn choose_backend(
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
     output::hide(experiment.system.settings.secrets());
-    labctl_run::nodes::choose_backend(system, experiment, nodes, swarm, |text| note!("{text}"), cancel).await
+    labctl_run::nodes::choose_backend(system, experiment, nodes, swarm, note_once, cancel).await
 }

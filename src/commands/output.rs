@@ -1,5 +1,6 @@
 //! Terminal output. Results go to stdout; progress and diagnostics go to stderr.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -55,6 +56,14 @@ pub(super) fn aside(text: fmt::Arguments<'_>) {
     *ignore_poison(LAST_PRINTED.lock()) = Some(Instant::now());
     let text = redacted(text);
     let _ = bars().suspend(|| writeln!(io::stderr(), "labctl: {text}"));
+}
+
+/// Prints a diagnostic unless it has appeared before. Discovery and every round prepare the same backend.
+pub(super) fn note_once(text: &str) {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if ignore_poison(PRINTED.lock()).insert(text.to_owned()) {
+        aside(format_args!("{text}"));
+    }
 }
 
 /// Writes the PNG file for `--figure`.

@@ -132,6 +132,14 @@ fn parallel_quorums_overlap_and_draw_the_same_delays() {
 }
 
 #[test]
+fn later_rounds_do_not_repeat_a_notice() {
+    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 200\nmax_delay_ms = 200", 1));
+    let ended = lab.run(&["run", "1,3", "--rounds", "2", "--writes", "5", "--no-report"]);
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    assert_eq!(ended.stderr.matches("measuring all 2 quorums in parallel").count(), 1, "{}", ended.stderr);
+}
+
+#[test]
 fn sequential_quorums_do_not_overlap() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--no-report"]);

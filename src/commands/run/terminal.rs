@@ -14,7 +14,7 @@ use crate::clusters::Backend;
 use crate::commands::check_consistency::{missed_expectation, timed_out_messages};
 use crate::commands::check_history::note_unmet;
 use crate::commands::cli::{Exit, Format, Paths, Run};
-use crate::commands::output::{note, paths_as_text, say};
+use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
 use crate::config::ExperimentName;
 use crate::data::{BuildProfile, IntegrationTests, Manifest, RunData, TestOutcome};
@@ -81,6 +81,10 @@ impl<'a> Terminal<'a> {
 impl Observer for Terminal<'_> {
     fn note(text: &str) {
         note!("{text}");
+    }
+
+    fn backend_note(text: &str) {
+        note_once(text);
     }
 
     fn activity(&mut self, doing: &'static str) {

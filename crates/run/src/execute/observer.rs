@@ -29,6 +29,11 @@ pub trait Observer {
         tracing::warn!("{text}");
     }
 
+    /// Receives a message about the backend, which later rounds may repeat.
+    fn backend_note(text: &str) {
+        Self::note(text);
+    }
+
     /// Names the step that the loop would finish after an interruption, such as `saving the run`.
     fn activity(&mut self, _doing: &'static str) {}
 

@@ -86,7 +86,7 @@ async fn run_round<O: Observer>(
     if cancel.is_cancelled() {
         return Err(ClusterError::Interrupted.into());
     }
-    let backend = prepare_backend(round, O::note, cancel).await?;
+    let backend = prepare_backend(round, O::backend_note, cancel).await?;
     round.check_resources(backend.as_ref())?;
     observer.round_begins(round, backend.as_ref());
     let tests = match run_quorums(round, &backend, observer, cancel).await {
@@ -108,7 +108,7 @@ async fn run_quorums<O: Observer>(
     observer: &mut O,
     cancel: &CancellationToken,
 ) -> anyhow::Result<()> {
-    let turns = Turns::new(round.overlap(backend.as_ref(), O::note)?);
+    let turns = Turns::new(round.overlap(backend.as_ref(), O::backend_note)?);
     let mut placement = survey_saved_runs(round, backend.as_ref(), O::note)?;
     let kept = round.kept_quorums(backend.as_ref())?;
     let cancel = cancel.child_token();
