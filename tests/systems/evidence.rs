@@ -55,6 +55,7 @@ fn values_from_an_earlier_run_are_ignored() {
     let first = run(&lab, 0);
     assert!(first.stdout.contains("  0 of 40 values divergent"), "{}", first.stdout);
     assert!(!first.stderr.contains("not empty"), "{}", first.stderr);
+    assert!(!first.stderr.contains("leader's log"), "{}", first.stderr);
     let fault = "[[experiment.mine.fault]]\nat = 0\nnode = \"f2\"\nkind = \"partition\"\n";
     lab.edit("experiments.toml", |text| format!("{text}{fault}"));
     // f2 receives no writes, but still has all keys from the first run.
@@ -86,6 +87,8 @@ fn run_without_a_successful_write_reports_the_first_error() {
     let line = format!("W=1  none of 20 writes succeeded; first error: {reason}\n");
     assert!(ended.stdout.starts_with(&line), "{}", ended.stdout);
     assert!(ended.stderr.contains("`labctl probe mine` shows one write"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("; the leader's log is in data/W1/logs/leader.log\n"), "{}", ended.stderr);
+    assert!(lab.path("data/W1/logs/leader.log").is_file());
     let report = lab.read("report/report.md");
     let first = report.lines().find(|line| line.starts_with("> ")).unwrap();
     assert!(

@@ -17,9 +17,10 @@ use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
 use crate::config::ExperimentName;
-use crate::data::{BuildProfile, IntegrationTests, Manifest, RunData, TestOutcome};
+use crate::data::{BuildProfile, IntegrationTests, LEADER, Manifest, RunData, TestOutcome};
 use crate::metrics::{
-    Convergence, MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict, faults_left_out,
+    Convergence, MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict, WriteFailures,
+    faults_left_out,
 };
 use crate::model::{NodeId, Quorum, TimeSpan};
 
@@ -47,6 +48,8 @@ pub(super) struct RoundResult {
     pub(super) limits: Option<Exit>,
     #[serde(skip)]
     has_warned_about_load: bool,
+    #[serde(skip)]
+    has_named_log: bool,
 }
 
 impl RoundResult {
@@ -111,6 +114,7 @@ impl Observer for Terminal<'_> {
             integration_tests: None,
             limits: None,
             has_warned_about_load: false,
+            has_named_log: false,
         });
     }
 
@@ -155,6 +159,9 @@ impl Observer for Terminal<'_> {
         }
         if let Some(path) = run.path {
             explain_impossible_quorum(&data.manifest, &summary, &path);
+            if !result.has_named_log {
+                result.has_named_log = explain_server_errors(&data, &path);
+            }
             result.written.push(path);
         }
         result.runs.push(summary);
@@ -207,6 +214,22 @@ fn explain_impossible_quorum(manifest: &Manifest, summary: &Summary, path: &Path
         "W = {quorum}: {what}; reports that cover other values of W exclude this run; to remove the run, delete {}",
         path.display()
     );
+}
+
+/// Names the leader's log if writes failed without an injected fault or another known cause, and returns whether it did so.
+/// The end of that log would not help, because it shows labctl's final reads.
+fn explain_server_errors(run: &RunData, path: &Path) -> bool {
+    if !run.faults.is_empty() || !run.logs.contains_key(LEADER) {
+        return false;
+    }
+    let Some(error) = WriteFailures::of(run).first_error else { return false };
+    note!(
+        "W = {}: a write failed with `{}`; the leader's log is in {}",
+        run.manifest.quorum,
+        error.replace(char::is_control, " "),
+        path.join("logs").join(format!("{LEADER}.log")).display()
+    );
+    true
 }
 
 /// Warns about stalls and skipped faults.
