@@ -13,8 +13,10 @@ use crate::measurement::Measurement;
 
 /// The most findings that a summary lists. With them, a pass takes eight lines.
 const MAX_FINDINGS: usize = 5;
-/// To fit in this length, a summary omits the steps that verify the change, and then its empty lines.
+/// The most lines of a summary with advice.
 const MAX_ADVICE_LINES: usize = 26;
+/// The lines that remain after the findings, two headings of two lines, and the line that replaces the steps.
+const MAX_CONDITIONS: usize = MAX_ADVICE_LINES - MAX_FINDINGS - 5;
 
 impl Assessment<'_> {
     /// The verdict and the advice, without the evidence. Without a limit, the estimates take their place.
@@ -25,11 +27,7 @@ impl Assessment<'_> {
             findings.extend(self.guarantees());
         }
         findings.extend(self.warnings());
-        if findings.len() > MAX_FINDINGS {
-            let omitted = findings.split_off(MAX_FINDINGS - 1).len();
-            findings.push(format!("The details have {omitted} more findings."));
-        }
-        let verdict = self.verdict_section(&findings);
+        let verdict = self.verdict_section(&shortened(findings, MAX_FINDINGS, "findings"));
         match self.current.verdict() {
             None if self.advice.rows.is_empty() => verdict,
             None => format!("{verdict}\n\n{}\n\n{}", self.advice.quorum_table(), self.recommendation()),
@@ -38,31 +36,44 @@ impl Assessment<'_> {
                 let topics = listed(self.audit.unverified.iter().map(|assumption| assumption.topic));
                 format!("{verdict}\nNot visible to labctl: {topics}.")
             }
-            Some(_) => self.summary_of_advice(&format!("{verdict}\n\n{}", self.advice_section())),
+            Some(_) => self.summary_of_advice(&verdict),
         }
     }
 
-    fn summary_of_advice(&self, start: &str) -> String {
+    /// To fit, the advice omits the steps that verify the change, then its empty lines, and then all steps. Apply never
+    /// appears without Undo, or without a condition that belongs to it.
+    fn summary_of_advice(&self, verdict: &str) -> String {
         let mut advice = self.advice.clone();
-        if let Some(instructions) = &mut advice.instructions
-            && start.lines().count() + self.advice.steps().lines().count() >= MAX_ADVICE_LINES
-        {
+        let start = format!("{verdict}\n\n{}", self.advice_section(&advice.conditions));
+        let complete = format!("{start}\n\n{}", advice.steps());
+        if let Some(instructions) = &mut advice.instructions {
             instructions.verify.clear();
         }
-        let text = format!("{start}\n\n{}", advice.steps()).trim_end().to_owned();
-        if text.lines().count() > MAX_ADVICE_LINES { text.replace("\n\n", "\n") } else { text }
+        let unverified = format!("{start}\n\n{}", advice.steps());
+        let compact = unverified.replace("\n\n", "\n");
+        for text in [complete, unverified, compact] {
+            if text.trim_end().lines().count() <= MAX_ADVICE_LINES {
+                return text.trim_end().to_owned();
+            }
+        }
+        let conditions = shortened(advice.conditions.clone(), MAX_CONDITIONS, "conditions");
+        let mut text = format!("{verdict}\n{}", self.advice_section(&conditions));
+        if !advice.steps().is_empty() {
+            text += "\nThe commands to apply and undo this change are in the details, because they are too long for a summary.";
+        }
+        text
     }
 
     fn verdict_section(&self, findings: &[String]) -> String {
         with_list(&format!("{}\n{}", self.sentence(), self.audit.policy.setting), findings)
     }
 
-    fn advice_section(&self) -> String {
+    fn advice_section(&self, conditions: &[String]) -> String {
         let mut heading = self.recommendation();
         if self.advice.quorum.is_some() {
             heading = format!("{heading}\n{}", self.advice.setting().unwrap_or("No safe setting can be given yet."));
         }
-        with_list(&heading, &self.advice.conditions)
+        with_list(&heading, conditions)
     }
 
     /// The verdict and the advice, with all evidence and the estimates for every W.
@@ -70,7 +81,7 @@ impl Assessment<'_> {
         let advice = &self.advice;
         let mut sections = vec![self.verdict_section(&self.findings())];
         if !self.current.passes() {
-            sections.extend([self.advice_section(), advice.steps()]);
+            sections.extend([self.advice_section(&advice.conditions), advice.steps()]);
         }
         for (heading, items) in [("Verified:", self.verified()), ("Not visible to labctl:", self.unverified())] {
             sections.extend((!items.is_empty()).then(|| with_list(heading, &items)));
@@ -246,6 +257,15 @@ impl Assessment<'_> {
             _ => String::new(),
         }
     }
+}
+
+/// At most `max` items. If any are omitted, the last item counts them.
+fn shortened(mut items: Vec<String>, max: usize, noun: &str) -> Vec<String> {
+    if items.len() > max {
+        let omitted = items.split_off(max - 1).len();
+        items.push(format!("The details have {omitted} more {noun}."));
+    }
+    items
 }
 
 fn with_list(heading: &str, items: &[String]) -> String {

@@ -274,6 +274,24 @@ fn a_summary_is_short() {
     for (measurement, lines) in [(absent, 8), (named(""), 26), (broken, 26), (overridden, 26)] {
         let summary = assess(&measurement, &p99(20.0)).summary();
         assert!(summary.lines().count() <= lines, "{summary}");
+        assert_eq!(summary.contains("\nUndo. "), lines == 26, "{summary}");
+    }
+}
+
+#[test]
+fn advice_that_does_not_fit_refers_to_the_details() {
+    for (overrides, absent) in [(2, 1), (40, 0), (1, 30), (40, 30)] {
+        let names: String = (0..absent).map(|number| format!(", gone{number}")).collect();
+        let measurement = measurement(&format!("FIRST 1 (a{names})"), |settings| {
+            settings.commit.value = "off".to_owned();
+            settings.overrides.extend((0..overrides).map(|number| weak(&format!("app{number}"))));
+        });
+        let assessment = assess(&measurement, &p99(20.0));
+        let summary = assessment.summary();
+        assert!(summary.lines().count() <= 26, "{summary}");
+        assert!(summary.contains("'ANY 1 (a, ") && !summary.contains("\nApply. "), "{summary}");
+        assert!(summary.ends_with("too long for a summary."), "{summary}");
+        assert!(assessment.to_text().contains(&assessment.advice.steps()));
     }
 }
 
