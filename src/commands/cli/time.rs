@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jiff::SignedDuration;
+use labctl_core::model::parse_time;
 
 use crate::model::{Accepted as _, Millis};
 
@@ -13,14 +13,8 @@ pub(super) const SECOND: Duration = Duration::from_secs(1);
 pub(super) fn time(text: &str, unit: Duration) -> Option<Duration> {
     match text.trim().parse::<f64>() {
         Ok(number) => Duration::try_from_secs_f64(number * unit.as_secs_f64()).ok(),
-        Err(_) => normalize(text).parse::<SignedDuration>().ok()?.try_into().ok(),
+        Err(_) => parse_time(text),
     }
-}
-
-/// Rewrites the spellings that jiff would refuse, and spoils a decimal comma, which could be a thousands separator.
-fn normalize(text: &str) -> String {
-    let text = text.trim().replace(['\u{b5}', '\u{3bc}'], "u").replace(',', ";");
-    if text.starts_with('.') { format!("0{text}") } else { text }
 }
 
 fn in_millis(text: &str) -> Option<f64> {
@@ -53,8 +47,7 @@ pub(super) fn seconds(text: &str) -> Result<Duration, String> {
 
 /// Like [`seconds`], for an option whose bare number could as well mean minutes.
 pub(super) fn with_unit(text: &str) -> Result<Duration, String> {
-    let time = time(text, SECOND).filter(|_| text.trim().parse::<f64>().is_err());
-    time.ok_or_else(|| format!("must be a time such as 8m or 90s, not {text}"))
+    parse_time(text).ok_or_else(|| format!("must be a time such as 8m or 90s, not {text}"))
 }
 
 /// Like [`seconds`], but refuses zero and rounds up.

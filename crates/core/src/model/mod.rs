@@ -23,6 +23,7 @@ pub mod store;
 mod system;
 mod text;
 mod time;
+mod time_text;
 mod trace;
 mod zones;
 
@@ -61,6 +62,8 @@ pub use system::{
 };
 pub use text::{Place, Text};
 pub use time::{Micros, TIME_LIMIT, TimeSpan};
+#[doc(hidden)]
+pub use time_text::parse_time;
 pub use trace::{ArrivalRow, ReplicationRow};
 pub use zones::Zones;
 

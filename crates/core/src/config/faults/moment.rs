@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::parse_time;
+
 /// A point in a run at which a fault starts or ends.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,19 +55,8 @@ impl FromStr for Elapsed {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (number, scale) = match (text.strip_suffix("ms"), text.strip_suffix('s')) {
-            (Some(number), _) => (number, 1.0),
-            (None, Some(number)) => (number, 1000.0),
-            (None, None) => ("", 1.0),
-        };
-        let plain = number.chars().all(|c| c.is_ascii_digit() || c == '.');
-        let ms = number.trim().parse::<f64>().ok().filter(|_| plain).map(|number| number * scale);
-        match ms {
-            Some(ms) if (0.0..=f64::from(Self::LIMIT_MS)).contains(&ms) => {
-                #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 to an hour")]
-                let ms = ms.round() as u32;
-                Ok(Self(ms))
-            }
+        match parse_time(text) {
+            Some(time) if time <= Self(Self::LIMIT_MS).duration() => Ok(Self((time.as_micros() as u32 + 500) / 1000)),
             _ => Err(format!("a time must be up to an hour, such as \"3.5s\" or \"250ms\", not `{text}`")),
         }
     }
@@ -97,14 +88,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_seconds_or_milliseconds_up_to_an_hour() {
-        for (text, ms, shown) in
-            [("3.5s", 3500, "3.5s"), ("250ms", 250, "0.25s"), ("0s", 0, "0s"), ("3600s", 3_600_000, "3600s")]
-        {
+    fn times_have_a_unit_and_last_up_to_an_hour() {
+        for (text, ms, shown) in [
+            ("3.5s", 3500, "3.5s"),
+            ("250ms", 250, "0.25s"),
+            ("0s", 0, "0s"),
+            ("3600s", 3_600_000, "3600s"),
+            ("3 min", 180_000, "180s"),
+            ("3.s", 3000, "3s"),
+            ("1.5ms", 2, "0.002s"),
+            ("0.30000000000000004s", 300, "0.3s"),
+        ] {
             let elapsed: Elapsed = text.parse().unwrap();
             assert_eq!((elapsed.duration().as_millis(), elapsed.to_string().as_str()), (ms, shown));
         }
-        for bad in ["", "s", "3", "3 min", "-1s", "+1s", "1e3s", "nans", "3601s", "1.2.3s", "ms"] {
+        for bad in ["", "s", "3", "61 min", "-1s", "1,5s", "infs", "nans", "3601s", "1.2.3s", "ms"] {
             assert!(bad.parse::<Elapsed>().is_err(), "{bad}");
         }
     }
