@@ -13,7 +13,7 @@ use super::advise;
 use super::output::{bar_style, bars, note, say, say_json};
 use super::signals::{Activity, cancel_on_signal};
 use crate::commands::cli::{Exit, Format, Measure, MeasureAdditions, Paths};
-use crate::config::Expect;
+use crate::config::{Expect, Successor, Survive};
 use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::suggestion::Suggestion;
@@ -71,7 +71,7 @@ fn measure(
     let is_failed_check = args.check && matches!(verdict, Some(LimitVerdict::Fails(_)));
     let evidence = if is_failed_check { Ok(()) } else { measurement.require_replica() };
     if evidence.is_ok() || assessment.current.is_blocked {
-        present(&assessment, saved.as_deref(), paths, args.format, details)?;
+        present(&assessment, saved.as_deref(), paths, args, details)?;
     }
     evidence.with_context(|| database.address())?;
     Ok(match verdict {
@@ -126,26 +126,48 @@ fn save(measurement: &Measurement, paths: &Paths) -> anyhow::Result<PathBuf> {
     Ok(directory)
 }
 
+/// The command that repeats this assessment in full. A saved measurement has no limits, zones or exclusions.
+fn details_command(data: &str, args: &Measure) -> Suggestion {
+    let mut command = Suggestion::new("advise").arg(data);
+    for (flag, limit) in [("--median", args.median), ("--p99", args.p99)] {
+        command = command.optional(flag, limit.map(|ms| format!("{ms}ms")));
+    }
+    match args.survive {
+        Some(Survive::Nodes(nodes)) => command = command.option("--survive", nodes),
+        Some(Survive::Zone) => command = command.option("--survive", "zone"),
+        None => {}
+    }
+    if args.writes_may_pause {
+        command = command.flag("--writes-may-pause");
+    }
+    if args.successor == Successor::Any {
+        command = command.option("--successor", "any");
+    }
+    for (flag, values) in [("--zone", &args.zone), ("--exclude", &args.exclude)] {
+        for value in values {
+            command = command.option(flag, value);
+        }
+    }
+    command
+}
+
 /// Prints the result, and writes the report if the samples were saved.
 fn present(
     assessment: &Assessment<'_>,
     data: Option<&Path>,
     paths: &Paths,
-    format: Format,
+    args: &Measure,
     details: bool,
 ) -> anyhow::Result<()> {
     let report = data.and_then(Path::file_name).map(|name| paths.report.join(DIRECTORY).join(name));
     report.iter().try_for_each(|directory| assessment.write_report(directory))?;
     let page = report.map(|directory| directory.join("report.html").display().to_string());
     let data = data.map(|directory| directory.display().to_string());
-    match format {
+    match args.format {
         Format::Text => {
             say!("{}", if details { assessment.to_text() } else { assessment.summary() });
             if let Some((page, data)) = page.zip(data) {
-                say!(
-                    "Report: {page}\nFor the details, or to try other limits: {}",
-                    Suggestion::new("advise").arg(data)
-                );
+                say!("Report: {page}\nFor the details, or to try other limits: {}", details_command(&data, args));
             } else if !details {
                 say!("For the evidence and every W, add --details.");
             }
@@ -157,4 +179,25 @@ fn present(
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use clap::{Args as _, Command, FromArgMatches as _};
+
+    use super::*;
+
+    #[test]
+    fn the_details_command_repeats_every_argument_of_the_assessment() {
+        for arguments in [
+            "--median 2.5ms --p99 60ms --survive 1 --writes-may-pause --exclude db2 --exclude role=app",
+            "--survive zone --successor any --zone leader=east --zone db2=west",
+        ] {
+            let words = ["measure", "postgres://db1", "--check"].into_iter().chain(arguments.split(' '));
+            let matches = Measure::augment_args(Command::new("measure")).get_matches_from(words);
+            let command = details_command("data", &Measure::from_arg_matches(&matches).unwrap());
+            assert_eq!(command.arguments().join(" "), format!("advise data {arguments}"));
+        }
+    }
 }

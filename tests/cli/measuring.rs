@@ -61,6 +61,12 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     }
     assert!(!lab.path("data").exists());
 
+    let summary =
+        measure(&lab, &format!("{url} --duration 0.1s --survive 1 --successor any --writes-may-pause"), 0).stdout;
+    let details = lab.shell(summary.split_once("other limits: ").unwrap().1).stdout;
+    let advice = summary.lines().find(|line| line.starts_with("Recommended: ")).unwrap();
+    assert!(advice.contains("W=2") && details.contains(advice), "{summary}{details}");
+
     primary.cli("CONFIG RESETSTAT");
     let mut command = lab.command(&["measure", &url, "--survive=1", "--format=json"]);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
