@@ -10,8 +10,10 @@ pub fn parse_time(text: &str) -> Option<Duration> {
     let text = text.trim();
     // A program may write more than the nine decimals that jiff accepts.
     for (unit, per_second) in [("ms", 1000.0), ("s", 1.0)] {
-        if let Some(number) = text.strip_suffix(unit).and_then(|number| number.parse::<f64>().ok()) {
-            return Duration::try_from_secs_f64(number / per_second).ok();
+        if let Some(number) = text.strip_suffix(unit)
+            && number.chars().all(|c| c.is_ascii_digit() || c == '.')
+        {
+            return Duration::try_from_secs_f64(number.parse::<f64>().ok()? / per_second).ok();
         }
     }
     normalize(text).parse::<SignedDuration>().ok()?.try_into().ok()

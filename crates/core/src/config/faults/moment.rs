@@ -55,8 +55,9 @@ impl FromStr for Elapsed {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        match parse_time(text) {
-            Some(time) if time <= Self(Self::LIMIT_MS).duration() => Ok(Self((time.as_micros() as u32 + 500) / 1000)),
+        // `until = "+1s"` would look relative to `at`, but every time counts from the start of the workload.
+        match parse_time(text).map(|time| time.as_nanos() as f64 / 1e6) {
+            Some(ms) if ms <= f64::from(Self::LIMIT_MS) && !text.contains('+') => Ok(Self(ms.round() as u32)),
             _ => Err(format!("a time must be up to an hour, such as \"3.5s\" or \"250ms\", not `{text}`")),
         }
     }
@@ -102,7 +103,7 @@ mod tests {
             let elapsed: Elapsed = text.parse().unwrap();
             assert_eq!((elapsed.duration().as_millis(), elapsed.to_string().as_str()), (ms, shown));
         }
-        for bad in ["", "s", "3", "61 min", "-1s", "1,5s", "infs", "nans", "3601s", "1.2.3s", "ms"] {
+        for bad in ["", "s", "3", "61 min", "-1s", "+1s", "1e3s", "1,5s", "infs", "nans", "3601s", "1.2.3s", "ms"] {
             assert!(bad.parse::<Elapsed>().is_err(), "{bad}");
         }
     }
