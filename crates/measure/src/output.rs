@@ -59,7 +59,7 @@ impl Assessment<'_> {
         let conditions = shortened(advice.conditions.clone(), MAX_CONDITIONS, "conditions");
         let mut text = format!("{verdict}\n{}", self.advice_section(&conditions));
         if !advice.steps().is_empty() {
-            text += "\nThe commands to apply and undo this change are in the details, because they are too long for a summary.";
+            text += "\nThe steps to apply and undo this change do not fit here; see the details.";
         }
         text
     }

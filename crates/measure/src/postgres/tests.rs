@@ -290,7 +290,7 @@ fn advice_that_does_not_fit_refers_to_the_details() {
         let summary = assessment.summary();
         assert!(summary.lines().count() <= 26, "{summary}");
         assert!(summary.contains("'ANY 1 (a, ") && !summary.contains("\nApply. "), "{summary}");
-        assert!(summary.ends_with("too long for a summary."), "{summary}");
+        assert!(summary.ends_with("do not fit here; see the details."), "{summary}");
         assert!(assessment.to_text().contains(&assessment.advice.steps()));
     }
 }
