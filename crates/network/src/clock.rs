@@ -31,8 +31,8 @@ pub fn elapsed_us(from_us: u64, to_us: u64) -> u32 {
 /// same code.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
+    /// The moment at which a clock that follows Tokio's time reads zero.
     origin: Instant,
-    base_us: u64,
     timer: TimerKind,
 }
 
@@ -52,9 +52,7 @@ impl Clock {
     ///
     /// Sleeping on this clock panics unless the Tokio runtime has I/O enabled.
     pub fn monotonic() -> Self {
-        // This is the time since boot, so it is never negative.
-        let now = Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default();
-        Self { origin: Instant::now(), base_us: now.as_micros() as u64, timer: TimerKind::Exact }
+        Self { timer: TimerKind::Exact, ..Self::at_zero() }
     }
 
     /// Runs `work` on this thread in virtual time: its clock stands still while any task can run, and then jumps to the
@@ -68,7 +66,7 @@ impl Clock {
 
     /// Returns a clock that starts at zero and follows Tokio's time.
     pub fn at_zero() -> Self {
-        Self { origin: Instant::now(), base_us: 0, timer: TimerKind::Tokio { stretch: 1 } }
+        Self { origin: Instant::now(), timer: TimerKind::Tokio { stretch: 1 } }
     }
 
     /// Slows the clock so that one unit lasts `stretch` units of Tokio time.
@@ -83,12 +81,15 @@ impl Clock {
 
     /// Returns the current time in microseconds.
     pub fn now_us(&self) -> u64 {
-        if matches!(self.timer, TimerKind::Virtual) {
-            return virtual_time::now_us();
-        }
-        let elapsed = self.origin.elapsed().as_micros() / u128::from(self.stretch());
+        let elapsed = match self.timer {
+            // An offset from `origin` would need two readings, and a preemption between them would shift this clock
+            // against those of other processes. The time since boot is never negative.
+            TimerKind::Exact => Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default(),
+            TimerKind::Virtual => return virtual_time::now_us(),
+            TimerKind::Tokio { stretch } => self.origin.elapsed() / stretch,
+        };
         // A `u64` of microseconds covers more than 500,000 years.
-        self.base_us + elapsed as u64
+        elapsed.as_micros() as u64
     }
 
     /// Sleeps for at least `delay`. A zero delay returns immediately, without yielding.
@@ -199,11 +200,14 @@ mod tests {
         assert_eq!(clock.now_us(), 0);
     }
 
-    #[tokio::test]
-    async fn processes_on_one_machine_share_the_monotonic_clock() {
-        let (a, b) = (Clock::monotonic(), Clock::monotonic());
-        assert!(b.now_us().abs_diff(a.now_us()) < 60_000_000);
-        assert!(a.now_us() > 0);
+    /// Advancing Tokio's time imitates a preemption: it would shift a clock that depends on its moment of creation.
+    #[tokio::test(start_paused = true)]
+    async fn monotonic_clocks_agree_whenever_they_were_created() {
+        let early = Clock::monotonic();
+        tokio::time::advance(MAX_DURATION).await;
+        let late = Clock::monotonic();
+        let readings = [early.now_us(), late.now_us(), early.now_us()];
+        assert!(readings[0] > 0 && readings.is_sorted(), "{readings:?}");
     }
 
     #[tokio::test]

@@ -52,9 +52,18 @@ pub fn adopt_orphans() -> io::Result<()> {
 
 /// The total time for which the machine has been suspended. Only the difference between two calls is meaningful.
 pub fn suspended_time() -> Duration {
-    let read = |clock| Duration::try_from(clock_gettime(clock)).unwrap_or_default();
-    let awake = read(ClockId::Monotonic);
-    read(ClockId::Boottime).saturating_sub(awake)
+    loop {
+        let awake = read_clock(ClockId::Monotonic);
+        let total = read_clock(ClockId::Boottime);
+        // A preemption between the two readings would look like a suspension.
+        if read_clock(ClockId::Monotonic) - awake < Duration::from_millis(10) {
+            return total.saturating_sub(awake);
+        }
+    }
+}
+
+fn read_clock(clock: ClockId) -> Duration {
+    Duration::try_from(clock_gettime(clock)).unwrap_or_default()
 }
 
 /// Allocates disk space for a file without changing its length.

@@ -4,11 +4,8 @@ use std::fs::File;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{env, io};
-
-use rustix::time::{ClockId, clock_gettime};
 
 pub const RUNS_IN_CONTAINERS: bool = false;
 
@@ -46,11 +43,9 @@ pub fn adopt_orphans() -> io::Result<()> {
     Ok(())
 }
 
-/// On macOS, `CLOCK_MONOTONIC` advances during sleep and [`Instant`] does not.
+/// Always zero. On macOS, `CLOCK_MONOTONIC` advances during sleep, so a run records a suspension as a stall.
 pub fn suspended_time() -> Duration {
-    static FIRST_CALL: LazyLock<Instant> = LazyLock::new(Instant::now);
-    let awake = FIRST_CALL.elapsed();
-    Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default().saturating_sub(awake)
+    Duration::ZERO
 }
 
 pub fn preallocate(_: &File, _: u64) -> io::Result<()> {
