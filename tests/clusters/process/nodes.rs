@@ -96,12 +96,14 @@ impl Scripts {
         self.node(node, &format!("{before}\n{LISTEN}"))
     }
 
-    /// Processes that have the marker among their arguments.
+    /// Processes that have the marker among their arguments. A shell's child has the shell's arguments until it calls
+    /// `exec`, and is not listed.
     pub(crate) fn marked(&self) -> Vec<PathBuf> {
         let marker = self.marker();
         let has_marker = |process: &PathBuf| {
-            let arguments = fs::read(process.join("cmdline")).unwrap_or_default();
-            String::from_utf8_lossy(&arguments).split('\0').any(|argument| argument == marker)
+            let own = arguments(process);
+            own.split('\0').any(|argument| argument == marker)
+                && parent(process).is_some_and(|parent| arguments(&parent) != own)
         };
         let processes = fs::read_dir("/proc").unwrap().flatten().map(|process| process.path());
         processes.filter(has_marker).collect()
@@ -119,6 +121,16 @@ pub(crate) fn cluster(nodes: Vec<NodeSpec>, own_delays: bool) -> ProcessCluster 
     let (name, quorum) = ("foreign".parse().unwrap(), 1.try_into().unwrap());
     let spec = ClusterSpec::new(&name, &experiment, quorum, nodes, Dialer::Follower, own_delays);
     ProcessCluster::new(spec, Path::new(program::labctl()), None)
+}
+
+fn arguments(process: &Path) -> String {
+    String::from_utf8_lossy(&fs::read(process.join("cmdline")).unwrap_or_default()).into_owned()
+}
+
+fn parent(process: &Path) -> Option<PathBuf> {
+    let status = fs::read_to_string(process.join("status")).ok()?;
+    let pid = status.lines().find_map(|line| line.strip_prefix("PPid:"))?;
+    Some(Path::new("/proc").join(pid.trim()))
 }
 
 /// The state of a process: `S`, `T`, ... (proc_pid_stat(5)).

@@ -11,6 +11,8 @@ use labctl_core::platform::{ADOPTS_ORPHANS, ProcessEntry, ProcessState, process_
 use rustix::process::{Pid, Signal, getpid, kill_process, kill_process_group};
 
 const FREEZE_LIMIT: Duration = Duration::from_secs(5);
+/// How long [`freeze`] lets a process run because its parent has not stopped yet.
+const PARENT_LIMIT: Duration = Duration::from_secs(1);
 /// The interval between scans of the process table.
 const PAUSE: Duration = Duration::from_millis(1);
 
@@ -28,23 +30,31 @@ pub(super) fn kill(child: Pid) {
 }
 
 /// Stops all descendants with SIGSTOP.
+///
+/// Parents stop first. A parent in `vfork` handles the signal only after its child has called `exec`, and its other
+/// threads run until then.
 pub(super) fn freeze(child: Pid) -> io::Result<()> {
-    let deadline = Instant::now() + FREEZE_LIMIT;
+    let start = Instant::now();
     let mut quiet_scans = 0;
     // A process can fork during a scan, so two consecutive scans must find nothing running.
     while quiet_scans < 2 {
-        let running: Vec<Pid> =
-            members(child).iter().filter(|entry| entry.state == ProcessState::Running).map(|entry| entry.pid).collect();
-        quiet_scans = if running.is_empty() { quiet_scans + 1 } else { 0 };
-        if Instant::now() > deadline {
-            return Err(io::Error::other(format!("cannot pause these processes: {}", listed(&running))));
+        let mut running = members(child);
+        running.retain(|entry| entry.state == ProcessState::Running);
+        if running.is_empty() {
+            quiet_scans += 1;
+            continue;
         }
-        for pid in &running {
-            let _ = kill_process(*pid, Signal::STOP);
+        quiet_scans = 0;
+        let pids: Vec<Pid> = running.iter().map(|entry| entry.pid).collect();
+        if start.elapsed() > FREEZE_LIMIT {
+            return Err(io::Error::other(format!("cannot pause these processes: {}", listed(&pids))));
         }
-        if !running.is_empty() {
-            thread::sleep(PAUSE);
+        for entry in &running {
+            if !pids.contains(&entry.parent) || start.elapsed() > PARENT_LIMIT {
+                let _ = kill_process(entry.pid, Signal::STOP);
+            }
         }
+        thread::sleep(PAUSE);
     }
     Ok(())
 }
