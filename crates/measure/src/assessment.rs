@@ -11,6 +11,7 @@ use crate::configuration::{Configuration, Store};
 use crate::current::{Audit, Current};
 use crate::fallback::Fallback;
 use crate::measurement::{Cluster, Measurement, Round};
+use crate::output::{FIXED_SETTING, describe};
 use crate::postgres::Scope;
 
 /// A measurement, checked against a set of limits.
@@ -101,15 +102,21 @@ impl<'a> Assessment<'a> {
             advice.conditions = vec![obstacle.clone()];
         } else {
             plan = advisor.plan(measurement, question, advice);
+            if plan.is_none() && advice.quorum.is_some() && matches!(current.verdict(), Some(LimitVerdict::Fails(_))) {
+                advice.conditions.extend(advisor.objection(measurement, question));
+            }
         }
         advice.quorum = plan.as_ref().map(|plan| plan.quorum);
 
-        if current.is_blocked && audit.obstacle.is_none() {
+        // If the setting changed during the run, the one that blocked writes is gone.
+        let setting = &measurement.cluster.policy.setting;
+        if current.is_blocked && measurement.afterwards.iter().all(|end| end.policy.setting == *setting) {
             plan = plan.or_else(|| advisor.unblock(measurement, question));
             // The cluster needs its replicas back, and not new ones.
             advice.conditions.clear();
             if let Some(Plan { quorum, instructions }) = &mut plan {
                 instructions.conditions.insert(0, cost_of_unblocking(current.row.quorum, *quorum));
+                instructions.conditions.extend(audit.obstacle.clone());
             }
         }
         advice.instructions = plan.map(|plan| plan.instructions);
@@ -122,6 +129,9 @@ impl<'a> Assessment<'a> {
             for row in &mut advice.rows {
                 row.limits[index].verdict = LimitVerdict::NotJudged("failover may not use these replicas".to_owned());
             }
+        }
+        if advice.instructions.is_none() && current.verdict().is_some() {
+            advice.conditions.extend(best_latency(advice, &question.limits));
         }
     }
 
@@ -171,7 +181,7 @@ fn estimates(measurement: &Measurement, question: &Question, fallback: &Fallback
         advice.notes.push("Zones affect the choice of W only with --survive zone.".to_owned());
     }
     if let Fallback::Unknown(_) = fallback {
-        advice.notes.push("The table assumes that the cluster's manager does not change the setting.".to_owned());
+        advice.notes.push(FIXED_SETTING.to_owned());
     }
     // In a real cluster, too few replicas are a finding and not a usage error.
     advice.conditions = match relaxed.shortage() {
@@ -180,6 +190,16 @@ fn estimates(measurement: &Measurement, question: &Question, fallback: &Fallback
         None => Vec::new(),
     };
     Ok(advice)
+}
+
+/// The latency of the lowest W that does not fail the `survive` limit, or of W=1 if all do.
+fn best_latency(advice: &Advice, limits: &Expect) -> Option<String> {
+    let survival = LimitKind::survive_index(limits);
+    let mut rows = advice.rows.iter();
+    let durable =
+        rows.find(|row| survival.is_none_or(|index| !matches!(row.limits[index].verdict, LimitVerdict::Fails(_))));
+    let row = durable.or(advice.rows.first())?;
+    Some(format!("Best achievable latency, at W={}: {}.", row.quorum, describe(&row.latency)))
 }
 
 fn cost_of_unblocking(old_quorum: u32, new_quorum: u32) -> String {

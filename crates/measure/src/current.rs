@@ -3,9 +3,10 @@
 use labctl_advice::{Question, QuorumRow, Replica, WriteLatency, evaluate};
 use labctl_core::config::{Expect, Survive};
 use labctl_metrics::{LimitKind, LimitVerdict, decisive};
+use labctl_report::number::listed;
 
 use crate::fallback::Fallback;
-use crate::latency::{latency_row, without_nearest};
+use crate::latency::{latency_row, sort_slowest_first, without_nearest};
 use crate::measurement::{Measurement, Policy};
 
 /// A setting's effect on writes, and the findings that its quorum alone does not show.
@@ -13,6 +14,8 @@ use crate::measurement::{Measurement, Policy};
 pub(crate) struct Audit {
     pub(crate) policy: Policy,
     pub(crate) fallback: Fallback,
+    /// The slowest replicas that a restart can make synchronous for good, if the setting leaves that choice open.
+    pub(crate) worst_choice: Vec<Replica>,
     /// Whether a provider can replicate outside the database, so that the quorum says nothing about durability.
     pub(crate) is_replicated_elsewhere: bool,
     /// Why failures can lose or stop writes.
@@ -38,6 +41,27 @@ pub(crate) struct Assumption {
 impl Audit {
     pub(crate) fn assume(&mut self, topic: &'static str, sentence: impl Into<String>) {
         self.unverified.push(Assumption { topic, sentence: sentence.into() });
+    }
+
+    /// Judges the latency by the slowest of the `choices`, and names them unless writes wait for them now.
+    pub(crate) fn time_by_slowest(
+        &mut self,
+        measurement: &Measurement,
+        question: &Question,
+        mut choices: Vec<&Replica>,
+    ) {
+        let quorum = self.policy.quorum as usize;
+        sort_slowest_first(measurement, question, &mut choices);
+        choices.truncate(quorum);
+        let others = choices.iter().map(|replica| &replica.label);
+        let others =
+            listed(others.filter(|label| !self.policy.candidates.iter().take(quorum).any(|now| now == *label)));
+        if !others.is_empty() {
+            let line =
+                format!("Latency is estimated for {others}, which can become synchronous at any restart and stay so.");
+            self.policy.warnings.insert(0, line);
+            self.worst_choice = choices.into_iter().cloned().collect();
+        }
     }
 
     /// The verdict on the `survive` limit, given that of the quorum alone.
@@ -77,13 +101,17 @@ impl Current {
             }
             _ => policy.candidates.clone(),
         };
-        let active = working_replicas(question, &awaited);
+        let mut active = working_replicas(question, &awaited);
+        let is_blocked = active.len() < policy.quorum as usize;
+        if !is_blocked && !audit.worst_choice.is_empty() {
+            active = audit.worst_choice.iter().collect();
+        }
         let candidates = match policy.quorum {
             0 => question.replicas.iter().collect(),
             _ => working_replicas(question, &policy.candidates),
         };
 
-        // Latency depends on the replicas that are awaited now, and fault tolerance on all that could take their place.
+        // Latency depends on the replicas that are awaited, and fault tolerance on all that could take their place.
         let timed = latency_row(measurement, question, &active, policy.quorum);
         let mut safety = audit.fallback.relax(question);
         safety.limits = Expect { median_ms: None, p99_ms: None, ..safety.limits };
@@ -104,7 +132,7 @@ impl Current {
         if let Fallback::LowersTo(_) = audit.fallback {
             audit.fallback.adjust(measurement, question, &candidates, &mut row);
         }
-        Self { row, is_blocked: active.len() < policy.quorum as usize, awaited }
+        Self { row, awaited, is_blocked }
     }
 
     /// Withdraws each pass for which evidence is missing. `instability` is a doubt about the whole run.

@@ -1,7 +1,10 @@
 //! The latency that a set of replicas would give.
 
+use std::cmp::Reverse;
+
 use labctl_advice::{Delay, Question, QuorumRow, Replica, evaluate};
 use labctl_core::config::Expect;
+use labctl_metrics::{LimitVerdict, decisive};
 
 use crate::measurement::Measurement;
 
@@ -31,6 +34,20 @@ pub(crate) fn without_nearest<'a>(question: &Question, replicas: &[&'a Replica],
     rest
 }
 
-pub(crate) fn median_ms(question: &Question, replica: &Replica) -> f64 {
+/// Sorts replicas by the latency of a write that waits for each alone. The verdict comes before the median, because the
+/// replica with the highest median need not have the highest p99.
+pub(crate) fn sort_slowest_first(measurement: &Measurement, question: &Question, replicas: &mut [&Replica]) {
+    replicas.sort_by_cached_key(|replica| {
+        let row = latency_row(measurement, question, &[replica], 1);
+        let severity = match decisive(&row.limits).map(|limit| &limit.verdict) {
+            Some(LimitVerdict::Fails(_)) => 2,
+            Some(LimitVerdict::NotJudged(_)) => 1,
+            Some(LimitVerdict::Passes) | None => 0,
+        };
+        Reverse((severity, (row.latency.median.lower_ms * 1000.0) as u64))
+    });
+}
+
+fn median_ms(question: &Question, replica: &Replica) -> f64 {
     evaluate(question, &[replica], 1).latency.median.lower_ms
 }

@@ -11,6 +11,7 @@ use crate::current::Current;
 use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
+pub(crate) const FIXED_SETTING: &str = "The table assumes that the cluster's manager does not change the setting.";
 /// The most findings that a summary lists. With them, a pass takes eight lines.
 const MAX_FINDINGS: usize = 5;
 /// The most lines of a summary with advice.
@@ -36,8 +37,23 @@ impl Assessment<'_> {
                 let topics = listed(self.audit.unverified.iter().map(|assumption| assumption.topic));
                 format!("{verdict}\nNot visible to labctl: {topics}.")
             }
+            Some(_) if self.advice.instructions.is_none() => self.summary_without_plan(&verdict),
             Some(_) => self.summary_of_advice(&verdict),
         }
+    }
+
+    /// Without a plan, the estimates for every W show which limits can be met.
+    fn summary_without_plan(&self, verdict: &str) -> String {
+        let mut text = format!("{verdict}\n\n{}", self.advice_section(&self.advice.conditions));
+        if !self.advice.rows.is_empty() {
+            let mut lines = vec![self.advice.quorum_table()];
+            if let Fallback::Unknown(_) = self.audit.fallback {
+                lines.push(FIXED_SETTING.to_owned());
+            }
+            lines.extend(self.explanations());
+            text += &format!("\n\n{}", lines.join("\n"));
+        }
+        shortened(text.lines().map(str::to_owned).collect(), MAX_ADVICE_LINES, "lines").join("\n")
     }
 
     /// To fit, the advice omits the steps that verify the change, then its empty lines, and then all steps. Apply never
@@ -160,10 +176,10 @@ impl Assessment<'_> {
         }
     }
 
-    /// Why each W fails or is uncertain. The uncertainty of a latency matters only if there is a limit on it.
+    /// Why each W fails or is uncertain. The uncertainty of a p99 matters only if there is a limit on it.
     pub(crate) fn explanations(&self) -> Vec<String> {
         let mut advice = self.advice.clone();
-        if self.limits.median_ms.or(self.limits.p99_ms).is_none() {
+        if self.limits.p99_ms.is_none() {
             for row in &mut advice.rows {
                 row.latency.p99.uncertainty = None;
             }
@@ -203,15 +219,22 @@ impl Assessment<'_> {
     fn warnings(&self) -> Vec<String> {
         let mut lines = Vec::new();
         let policy = &self.audit.policy;
-        lines.extend(policy.unmeasured.iter().map(|reason| format!("Real writes can be slower: {reason}.")));
+        if let Some(reason) = &policy.unmeasured
+            && self.current.row.limits.iter().all(|limit| limit.verdict != LimitVerdict::NotJudged(reason.clone()))
+        {
+            lines.push(format!("Real writes can be slower: {reason}."));
+        }
         lines.extend(policy.latency_caveat.clone().filter(|_| policy.unmeasured.is_none()));
         lines.extend(policy.warnings.clone());
         lines
     }
 
     fn longest_wait_ms(&self) -> Option<f64> {
-        let Current { row, awaited, .. } = &self.current;
-        Some(self.measurement.longest_wait_ms(awaited, row.quorum)).filter(|ms| ms.is_finite())
+        let mut labels: Vec<String> = self.audit.worst_choice.iter().map(|replica| replica.label.clone()).collect();
+        if labels.is_empty() || self.current.is_blocked {
+            labels.clone_from(&self.current.awaited);
+        }
+        Some(self.measurement.longest_wait_ms(&labels, self.current.row.quorum)).filter(|ms| ms.is_finite())
     }
 
     fn guarantees(&self) -> Vec<String> {
@@ -273,7 +296,7 @@ fn with_list(heading: &str, items: &[String]) -> String {
 }
 
 /// A run that is too short for a p99 gives only the median.
-fn describe(latency: &WriteLatency) -> String {
+pub(crate) fn describe(latency: &WriteLatency) -> String {
     let p99 = latency.p99.ms.map(|_| format!(", p99 {}", format_estimate(&latency.p99)));
     format!("median {}{}", format_estimate(&latency.median), p99.unwrap_or_default())
 }

@@ -7,6 +7,7 @@ use labctl_report::number::{list_of_choices, listed};
 
 use super::description::{Description, Override, Sender, ServerSettings, Source, is_asynchronous};
 use super::manager::{Manager, Provider};
+use super::names::WILDCARD;
 use super::patroni;
 use super::policy::policy;
 use crate::current::{Audit, failures, working_replicas};
@@ -98,7 +99,11 @@ impl Scope {
         question.stalled.retain(|label| !self.excluded.iter().any(|argument| argument.eq_ignore_ascii_case(label)));
         for sender in senders {
             let is_never_chosen = settings.patroni.as_ref().is_some_and(|patroni| !patroni.may_choose(&sender.name));
-            if !sender.is_standby || (is_never_chosen && settings.list().priority(&sender.name).is_none()) {
+            let is_unused = is_never_chosen && settings.list().priority(&sender.name).is_none();
+            if sender.is_standby && is_unused {
+                question.warnings.push(format!("{} is not counted, because Patroni never chooses it.", sender.label));
+            }
+            if !sender.is_standby || is_unused {
                 question.replicas.retain(|replica| replica.label != sender.label);
             }
         }
@@ -138,7 +143,7 @@ impl Scope {
     pub(super) fn managed_fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
         let settings = &self.description.settings;
         let name = match (&settings.patroni, &settings.manager) {
-            (Some(patroni), _) => return patroni.fallback(&self.description, measurement, question),
+            (Some(patroni), _) => return patroni.fallback(measurement, question),
             (None, None) => return Fallback::None,
             (None, Some(Manager::Patroni)) => "Patroni",
             (None, Some(Manager::Other(name))) => name,
@@ -171,6 +176,12 @@ impl Scope {
             Some(Manager::Patroni) => patroni::check(&self.description, measurement, question, &mut audit),
             _ => audit.fallback = self.managed_fallback(measurement, question),
         }
+        // Among the standbys that match a wildcard, the server prefers those that connected first.
+        if audit.policy.by_priority && settings.list().names == [WILDCARD] {
+            let choices = working_replicas(question, &audit.policy.candidates);
+            audit.time_by_slowest(measurement, question, choices);
+        }
+        name_neighbors(question, &mut audit);
         check_overrides(settings, must_survive, &mut audit);
         self.check_availability(measurement, question, &mut audit);
         audit
@@ -184,6 +195,16 @@ impl Scope {
                 ));
             }
         }
+    }
+}
+
+/// Names the standbys that can confirm a commit and then fail together with the primary.
+fn name_neighbors(question: &Question, audit: &mut Audit) {
+    let mut neighbors = working_replicas(question, &audit.policy.candidates);
+    neighbors.retain(|replica| replica.zone == question.leader_zone);
+    if question.limits.survive == Some(Survive::Zone) && !neighbors.is_empty() {
+        let names = listed(neighbors.iter().map(|replica| &replica.label));
+        audit.policy.warnings.insert(0, format!("Commits can be confirmed in the primary's zone, by {names}."));
     }
 }
 

@@ -9,9 +9,10 @@ pub(super) enum Manager {
     Other(String),
 }
 
+pub(super) const CLOUDNATIVEPG: &str = "CloudNativePG";
 /// The start of a role, setting or standby name, and the program that creates it.
 const PROGRAMS: [(&str, &str); 3] =
-    [("cnpg", "CloudNativePG"), ("pgautofailover_", "pg_auto_failover"), ("stolon_", "stolon")];
+    [("cnpg", CLOUDNATIVEPG), ("pgautofailover_", "pg_auto_failover"), ("stolon_", "stolon")];
 
 /// A hosted service, which chooses its own failover target and may replicate to it outside PostgreSQL.
 pub(crate) struct Provider {

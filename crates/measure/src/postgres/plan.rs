@@ -27,6 +27,17 @@ impl Advisor for Scope {
         plan(self, measurement, question, advice)
     }
 
+    fn objection(&self, measurement: &Measurement, question: &Question) -> Option<String> {
+        let settings = &self.description.settings;
+        if let Some(provider) = settings.provider() {
+            return Some(format!(
+                "{} chooses the standby to promote, so other names would protect nothing.",
+                provider.name
+            ));
+        }
+        patroni::slow_choices(settings.patroni.as_ref()?, measurement, question)
+    }
+
     fn fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
         self.managed_fallback(measurement, question)
     }
@@ -79,7 +90,7 @@ fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &
 /// The changed clusters to try, starting with the smallest change.
 fn candidates(scope: &Scope, base: Description, measurement: &Measurement, question: &Question) -> Vec<Description> {
     if let Some(patroni) = &base.settings.patroni {
-        return patroni::candidates(&base, patroni, question);
+        return patroni::candidates(&base, patroni, measurement, question);
     }
     let mut candidates = vec![base.clone()];
     // A provider chooses its own failover target, so a quorum of other replicas would protect nothing.
@@ -110,8 +121,8 @@ fn unblock(scope: &Scope, measurement: &Measurement, question: &Question) -> Opt
     let before = &scope.description;
     let mut candidates = Vec::new();
     if let Some(patroni) = &before.settings.patroni {
-        candidates.extend(patroni::unblocked(before, patroni, question));
-    } else if before.settings.provider().is_none() {
+        candidates = patroni::unblocked(before, patroni, measurement, question);
+    } else {
         let lists = name_lists(scope, measurement, question);
         for quorum in (1..=before.settings.list().quorum.min(before.senders.len() as u32)).rev() {
             candidates.extend(lists.iter().map(|names| with_names(before, any_of(quorum, names))));
@@ -121,8 +132,9 @@ fn unblock(scope: &Scope, measurement: &Measurement, question: &Question) -> Opt
     for after in candidates {
         let audit = scope.with_description(after.clone()).audit(measurement, question);
         let result = Current::new(measurement, question, &audit);
-        if !result.is_blocked {
-            let mut instructions = instructions(before, &after)?;
+        if !result.is_blocked
+            && let Some(mut instructions) = instructions(before, &after)
+        {
             // This is not a setting that meets the limits.
             let setting = instructions.setting.take()?;
             if instructions.apply.is_empty() {

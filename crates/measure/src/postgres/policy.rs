@@ -4,6 +4,7 @@ use labctl_core::input::excerpt;
 use labctl_report::number::listed;
 
 use super::description::{Description, ServerSettings, is_asynchronous};
+use super::manager::{CLOUDNATIVEPG, Manager};
 use crate::measurement::Policy;
 
 /// The policy of a session without an override. If the server's level is hidden, it is assumed to be `on`.
@@ -34,7 +35,12 @@ pub(super) fn policy(description: &Description) -> Policy {
             policy.unmeasured = Some(format!("commits may wait for {label}, which was not measured"));
         }
     }
-    for name in description.absent() {
+    let absent = description.absent();
+    // CloudNativePG lists the primary too.
+    if absent.len() == 1 && matches!(&settings.manager, Some(Manager::Other(name)) if name == CLOUDNATIVEPG) {
+        return policy;
+    }
+    for name in absent {
         policy
             .warnings
             .push(format!("The setting names {}, but no standby with that name is streaming.", excerpt(&name)));

@@ -103,6 +103,7 @@ fn the_current_setting_is_timed_by_the_replicas_that_it_awaits() {
         ("FIRST 1 (a, b, barman)", 1, Some(2.0), Some(10.0)),
         ("FIRST 1 (barman, a, b)", 0, Some(1.0), Some(1.0)),
         ("a", 1, Some(2.0), None),
+        ("*", 1, Some(30.0), Some(10.0)),
         ("ANY 2 (a)", 2, None, None),
         ("gone", 1, None, None),
     ] {
@@ -240,7 +241,7 @@ fn only_known_facts_about_a_manager_decide() {
         let assessment = assess(&measurement, &survive_one());
         assert_eq!(outcome(&assessment), expected, "{sign} {names}");
         assert_eq!(assessment.summary().contains("console"), names.is_empty());
-        assert!(!assessment.rules_out_every_quorum() && !assessment.summary().contains("rites stop"));
+        assert!(!assessment.rules_out_every_quorum() && !assessment.findings().concat().contains("rites stop"));
     }
 }
 
@@ -257,6 +258,32 @@ fn blocked_writes_get_the_highest_quorum_that_works() {
         assert_eq!(commands(&assessment)[0], format!("ALTER SYSTEM SET synchronous_standby_names = '{value}';"));
         assert_eq!(outcome(&assessment), "fails: none");
         assert!(assessment.summary().contains(cost), "{}", assessment.summary());
+    }
+}
+
+#[test]
+fn an_answer_without_a_plan_has_the_best_latency_and_the_reason_for_each_quorum() {
+    let measurement = named("c");
+    for (nodes, best) in [(1, "W=1: median 2.00 ms"), (2, "W=2: median 10.0 ms")] {
+        let limits = Expect { survive: Some(Survive::Nodes(nodes)), writes_may_pause: true, ..p99(1.0) };
+        let assessment = assess(&measurement, &limits);
+        let summary = assessment.summary();
+        for expected in ["No W meets", best, &assessment.advice.quorum_table(), "p99_ms = 1 fails at W=3"] {
+            assert!(summary.contains(expected), "{summary}");
+        }
+    }
+}
+
+#[test]
+fn a_finding_is_neither_repeated_nor_a_false_alarm() {
+    let replaying = measurement("ANY 1 (a, b)", |settings| settings.commit.value = "remote_apply".to_owned());
+    for limits in [p99(20.0), survive_one()] {
+        assert_eq!(assess(&replaying, &limits).summary().matches("WAL replay").count(), 1);
+    }
+    for (sign, names, warnings) in [("cnpg", "app1", 0), ("cnpg", "app1, app4", 2), ("stolon_1f", "app1", 1)] {
+        let managed =
+            measurement(&format!("ANY 1 (a, b, {names})"), |settings| settings.manager = Manager::detect(&[sign]));
+        assert_eq!(assess(&managed, &survive_one()).summary().matches("The setting names").count(), warnings);
     }
 }
 

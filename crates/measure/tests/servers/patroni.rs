@@ -79,6 +79,13 @@ fn depends_on_rewind(measurement: &Measurement, case: &Case) -> bool {
         && matches!(verdict, Some(LimitVerdict::NotJudged(_)))
 }
 
+/// Patroni 4.1 lets a `nosync` member confirm commits in strict mode. Its successors do not, so labctl does not rely on it.
+fn depends_on_nosync_spare(case: &Case) -> bool {
+    case.config["synchronous_mode"] != false
+        && case.config["synchronous_mode_strict"] == true
+        && case.tags.iter().any(|tags| tags["nosync"] == true)
+}
+
 fn start<'a>(site: &'a Site, case: &Case) -> Patroni<'a> {
     let cluster = Patroni::start(site, &case.config, &case.tags);
     cluster.sql(
@@ -235,7 +242,7 @@ fn check(seed: u64) {
     let is_sound = outcomes == [Outcome::Survived, Outcome::Survived];
     let is_right = match verdict {
         LimitVerdict::Passes => is_sound,
-        LimitVerdict::Fails(_) => !is_sound,
+        LimitVerdict::Fails(_) => !is_sound || depends_on_nosync_spare(&case),
         LimitVerdict::NotJudged(_) => depends_on_rewind(&measurement, &case),
     };
     assert!(is_right, "{description}\n{}", assessment.to_text());

@@ -22,6 +22,7 @@ use crate::transport::Endpoint;
 use crate::url::{ConnectOptions, Url};
 
 const DEFAULT_PORT: u16 = 8008;
+const DEFAULT_PRIORITY: i64 = 1;
 const PATHS: [&str; 3] = ["patroni", "cluster", "config"];
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
@@ -152,44 +153,54 @@ impl Responses {
             return Err(unavailable("that cluster has no leader, or is a standby cluster"));
         }
 
-        let major_version = text(&status["patroni"]["version"]).split('.').next().and_then(|major| major.parse().ok());
-        let has_quorum_mode = major_version >= Some(4_u32);
+        let version: Vec<u32> =
+            text(&status["patroni"]["version"]).split('.').map_while(|part| part.parse().ok()).collect();
+        let has_quorum_mode = version >= vec![4];
+        let has_sync_priority = version >= vec![4, 1];
         let mode = match &config[MODE] {
             value if has_quorum_mode && text(value).eq_ignore_ascii_case("quorum") => Mode::Quorum,
             value if is_on(value) => Mode::Synchronous,
             _ => Mode::Off,
         };
-        let is_strict = is_on(&config[STRICT]);
+        let standbys = members.iter().filter(|member| member["role"] != "leader");
         Ok(Patroni {
             scope: text(&status["patroni"]["scope"]).replace(char::is_control, "?"),
             has_quorum_mode,
             mode,
-            is_strict,
-            node_count: number(&config[NODE_COUNT], 1).max(is_strict.into()),
+            is_strict: is_on(&config[STRICT]),
+            node_count: number(&config[NODE_COUNT], 1).max(1),
             is_paused: is_on(&config["pause"]),
             rewinds: ["use_pg_rewind", "remove_data_directory_on_diverged_timelines"]
                 .iter()
                 .any(|key| is_on(&config["postgresql"][key])),
+            allows_no_lag: number(&config["maximum_lag_on_failover"], 1) == 0,
             reaction_s: number(&config["ttl"], 30).saturating_add(number(&config["loop_wait"], 10)),
-            members: members.iter().filter(|member| member["role"] != "leader").map(member).collect(),
+            members: standbys.map(|json| member(json, has_sync_priority)).collect(),
             configured: configured(config),
         })
     }
 }
 
-fn member(json: &Value) -> Member {
+fn member(json: &Value, has_sync_priority: bool) -> Member {
+    let tags = &json["tags"];
+    let sync_priority = if has_sync_priority { priority(&tags["sync_priority"]) } else { DEFAULT_PRIORITY };
     Member {
         name: text(&json["name"]),
         is_synchronous: json["role"] == "sync_standby" || json["role"] == "quorum_standby",
-        nosync: has_tag(&json["tags"], "nosync", "sync_priority"),
-        nofailover: has_tag(&json["tags"], "nofailover", "failover_priority"),
+        nosync: has_tag(&tags["nosync"], sync_priority),
+        nofailover: has_tag(&tags["nofailover"], priority(&tags["failover_priority"])),
+        sync_priority,
     }
 }
 
+fn priority(tag: &Value) -> i64 {
+    text(tag).parse().unwrap_or(DEFAULT_PRIORITY)
+}
+
 /// Patroni reads a tag as a Python truth value, so the text "false" is true. Without the tag, a priority of 0 sets it.
-fn has_tag(tags: &Value, name: &str, priority: &str) -> bool {
-    match &tags[name] {
-        Value::Null => text(&tags[priority]).parse::<i64>().is_ok_and(|priority| priority <= 0),
+fn has_tag(tag: &Value, priority: i64) -> bool {
+    match tag {
+        Value::Null => priority <= 0,
         value => *value != false && *value != 0 && *value != "",
     }
 }

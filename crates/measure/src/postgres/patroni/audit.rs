@@ -1,7 +1,6 @@
 //! Checks whether Patroni would promote a standby that has every commit, and how it responds to a failed standby.
 
 use labctl_advice::Question;
-use labctl_core::config::Survive;
 use labctl_report::number::listed;
 
 use super::{Mode, Patroni};
@@ -37,7 +36,7 @@ pub(in crate::postgres) fn check(
         audit.fallback = Fallback::Unknown(doubt.to_owned());
         audit.obstacle = Some(match settings.standby_names.source {
             Source::UnknownFile => unknown_source(settings),
-            _ => "Patroni is changing its synchronous standbys. Measure again.".to_owned(),
+            _ => "Patroni may be changing its synchronous standbys. Measure again.".to_owned(),
         });
         return;
     }
@@ -53,14 +52,9 @@ pub(in crate::postgres) fn check(
         return;
     }
     if patroni.mode == Mode::Synchronous {
-        for sender in description.senders.iter().filter(|sender| sender.is_standby && patroni.may_choose(&sender.name))
-        {
-            if !audit.policy.candidates.contains(&sender.label) {
-                audit.policy.candidates.push(sender.label.clone());
-            }
-        }
+        check_choices(patroni, measurement, question, audit);
     }
-    audit.fallback = patroni.fallback(description, measurement, question);
+    audit.fallback = patroni.fallback(measurement, question);
     check_rewind(patroni, question, audit);
     if audit.fallback != Fallback::None && settings.standby_names.source == Source::UnknownFile {
         audit.fallback = Fallback::Unknown(format!(
@@ -69,24 +63,36 @@ pub(in crate::postgres) fn check(
             settings.grant()
         ));
     } else {
-        audit.policy.warnings.push(describe_fallback(patroni, settings));
+        audit.policy.warnings.push(describe_fallback(patroni));
     }
 }
 
+/// In synchronous mode, the names show only today's choice among the standbys.
+fn check_choices(patroni: &Patroni, measurement: &Measurement, question: &Question, audit: &mut Audit) {
+    // `--exclude` removes a standby from the question, but only a tag keeps Patroni from choosing it.
+    let mut omitted = measurement.question().replicas;
+    omitted.retain(|replica| question.replicas.iter().all(|counted| counted.label != replica.label));
+    omitted.retain(|replica| !question.stalled.contains(&replica.label));
+    let choices = patroni.choices(measurement, question, question.replicas.iter().chain(&omitted).collect());
+    let mut lasting = Vec::new();
+    for (place, (replica, member)) in (0..).zip(choices) {
+        if omitted.iter().any(|excluded| excluded.label == replica.label) {
+            audit.faults.push(format!("Patroni may choose {}, which you excluded", replica.label));
+        } else if !audit.policy.candidates.contains(&replica.label) {
+            audit.policy.candidates.push(replica.label.clone());
+        }
+        if place < audit.policy.quorum || member.is_synchronous {
+            lasting.push(replica);
+        }
+    }
+    audit.time_by_slowest(measurement, question, lasting);
+}
+
 impl Patroni {
-    /// The fallback in a synchronous mode. In strict mode, Patroni's last resort is `*`, which any member satisfies.
-    pub(in crate::postgres) fn fallback(
-        &self,
-        description: &Description,
-        measurement: &Measurement,
-        question: &Question,
-    ) -> Fallback {
-        let working = description.senders.iter().filter(|sender| {
-            sender.is_standby && self.member(&sender.name).is_some() && !measurement.is_down(&sender.id)
-        });
-        let is_zone = question.limits.survive == Some(Survive::Zone);
-        let standbys = if is_zone { question.voters().len() } else { working.count() };
-        if self.is_strict && standbys as u32 <= failures(question).max(1) {
+    /// The fallback in a synchronous mode. Strict mode has one only if a member that Patroni may choose remains.
+    pub(in crate::postgres) fn fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
+        let choices = self.choices(measurement, question, question.voters());
+        if self.is_strict && choices.len() as u32 <= failures(question).max(1) {
             return Fallback::None;
         }
         Fallback::LowersTo(self.is_strict.into())
@@ -99,21 +105,24 @@ fn is_unsettled(patroni: &Patroni, settings: &ServerSettings) -> bool {
     patroni.mode != Mode::Off && !is_overridden(settings) && !has_wildcard && !patroni.agrees_with(settings)
 }
 
-fn describe_fallback(patroni: &Patroni, settings: &ServerSettings) -> String {
-    let mut pause_s = patroni.reaction_s;
-    // A silent standby matches `*` until the server drops its connection.
-    if patroni.is_strict && patroni.mode == Mode::Synchronous && patroni.members.iter().any(|member| member.nosync) {
-        pause_s = pause_s.max(settings.sender_timeout_ms.div_ceil(1000));
-    }
+fn describe_fallback(patroni: &Patroni) -> String {
     let last_resort = if patroni.is_strict { "stops writes (strict mode)" } else { "commits on the primary alone" };
     format!(
-        "Patroni drops a failed standby within {pause_s} s, and commits may pause until then. With none left, it {last_resort}."
+        "Patroni drops a failed standby within {} s, and commits may pause until then. With none left, it {last_resort}.",
+        patroni.reaction_s
     )
 }
 
 fn check_failover(patroni: &Patroni, description: &Description, failed: u32, audit: &mut Audit) {
     if patroni.is_paused {
         audit.faults.push("Patroni is paused, so it promotes no standby".to_owned());
+    }
+    if patroni.allows_no_lag {
+        audit.doubts.push(
+            "with maximum_lag_on_failover: 0, Patroni may refuse to promote even a synchronous standby; raise it with \
+             patronictl edit-config"
+                .to_owned(),
+        );
     }
     let policy = &audit.policy;
     let mut confirming = description.eligible();
@@ -136,6 +145,10 @@ fn check_failover(patroni: &Patroni, description: &Description, failed: u32, aud
     audit.assume(
         "Patroni's consensus store",
         "Whether Patroni's consensus store, such as etcd, survives the same failure.",
+    );
+    audit.assume(
+        "each member's own configuration",
+        "Whether a member's own configuration prevents its promotion, as a required watchdog without a device does.",
     );
 }
 

@@ -8,13 +8,17 @@ mod plan;
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use labctl_advice::{Question, Replica};
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::api::{Api, Identity};
 pub(super) use self::audit::check;
-pub(super) use self::plan::{candidates, instructions, unblocked};
+pub(super) use self::plan::{candidates, instructions, slow_choices, unblocked};
+use crate::latency::sort_slowest_first;
+use crate::measurement::Measurement;
 
 const MODE: &str = "synchronous_mode";
 const STRICT: &str = "synchronous_mode_strict";
@@ -31,6 +35,9 @@ pub(super) struct Patroni {
     is_paused: bool,
     /// Whether the shared configuration lets a standby that is ahead of a new primary follow it.
     rewinds: bool,
+    /// Whether `maximum_lag_on_failover` is 0, which Patroni applies to synchronous standbys too.
+    #[serde(default)]
+    allows_no_lag: bool,
     /// `ttl` plus `loop_wait`, the longest time that Patroni takes to respond to a failure.
     reaction_s: u32,
     /// The members other than the leader.
@@ -57,6 +64,8 @@ struct Member {
     is_synchronous: bool,
     nosync: bool,
     nofailover: bool,
+    #[serde(default)]
+    sync_priority: i64,
 }
 
 impl Patroni {
@@ -68,6 +77,22 @@ impl Patroni {
     /// Whether Patroni may choose this standby as a synchronous one.
     pub(super) fn may_choose(&self, name: &str) -> bool {
         self.member(name).is_some_and(|member| !member.nosync)
+    }
+
+    /// The `replicas` that Patroni may choose, in the order of its worst choice. Latency, zones and spares are all judged
+    /// over this list. Patroni returns to a member that it prefers by its tags, but not to one that is merely faster.
+    fn choices<'a>(
+        &self,
+        measurement: &Measurement,
+        question: &Question,
+        mut replicas: Vec<&'a Replica>,
+    ) -> Vec<(&'a Replica, &Member)> {
+        sort_slowest_first(measurement, question, &mut replicas);
+        let members =
+            replicas.into_iter().filter_map(|replica| Some((replica, self.member(replica.server_name.as_ref()?)?)));
+        let mut choices: Vec<_> = members.filter(|(_, member)| !member.nosync).collect();
+        choices.sort_by_key(|(_, member)| (member.nofailover, Reverse(member.sync_priority)));
+        choices
     }
 
     fn may_promote(&self, name: &str) -> bool {

@@ -3,12 +3,14 @@
 use labctl_advice::Question;
 use labctl_core::model::store::{Instructions, Step, Target};
 use labctl_core::programs::shell_word;
-use labctl_report::number::{count, listed};
+use labctl_metrics::LimitVerdict;
+use labctl_report::number::{count, list_of_choices, listed};
 
 use super::audit::is_overridden;
 use super::{MODE, Mode, NODE_COUNT, Patroni, STRICT};
 use crate::advisor::step;
-use crate::latency::median_ms;
+use crate::latency::latency_row;
+use crate::measurement::Measurement;
 use crate::postgres::description::{Description, Setting, Source};
 use crate::postgres::names::any_of;
 use crate::postgres::steps::{self, COMMIT, NAMES};
@@ -17,6 +19,7 @@ use crate::postgres::steps::{self, COMMIT, NAMES};
 pub(in crate::postgres) fn candidates(
     description: &Description,
     patroni: &Patroni,
+    measurement: &Measurement,
     question: &Question,
 ) -> Vec<Description> {
     let resumed = Patroni { is_paused: false, ..patroni.clone() };
@@ -30,52 +33,78 @@ pub(in crate::postgres) fn candidates(
     };
     for mode in modes {
         for node_count in [patroni.node_count].into_iter().chain(1..=question.replicas.len() as u32) {
-            candidates.extend(under(description, Patroni { mode: *mode, node_count, ..resumed.clone() }, question));
+            let changed = Patroni { mode: *mode, node_count, ..resumed.clone() };
+            candidates.extend(under(description, changed, measurement, question));
         }
     }
     candidates
 }
 
-/// The cluster once Patroni waits only for the standbys that still work.
+/// The cluster once Patroni waits only for the standbys that still work, and then once it waits for none.
 pub(in crate::postgres) fn unblocked(
     description: &Description,
     patroni: &Patroni,
+    measurement: &Measurement,
     question: &Question,
-) -> Option<Description> {
+) -> Vec<Description> {
     let mode = if patroni.mode == Mode::Off { Mode::Synchronous } else { patroni.mode };
     let is_strict = patroni.is_strict && !question.replicas.is_empty();
-    under(description, Patroni { mode, is_strict, ..patroni.clone() }, question)
+    let changes = [Patroni { mode, is_strict, ..patroni.clone() }, Patroni { mode: Mode::Off, ..patroni.clone() }];
+    changes.into_iter().filter_map(|changed| under(description, changed, measurement, question)).collect()
 }
 
-/// The cluster after Patroni has chosen its standbys. If it has a choice, it is assumed to take the slowest.
-fn under(description: &Description, mut patroni: Patroni, question: &Question) -> Option<Description> {
+/// The sentence that names the standbys that Patroni may choose although they fail a latency limit, if there are any.
+pub(in crate::postgres) fn slow_choices(
+    patroni: &Patroni,
+    measurement: &Measurement,
+    question: &Question,
+) -> Option<String> {
+    let mut names = Vec::new();
+    let mut options = String::new();
+    for (replica, _) in patroni.choices(measurement, question, question.voters()) {
+        let limits = latency_row(measurement, question, &[replica], 1).limits;
+        if limits.iter().any(|limit| matches!(limit.verdict, LimitVerdict::Fails(_))) {
+            names.push(&replica.label);
+            options += &format!(" --exclude {}", shell_word(&replica.label));
+        }
+    }
+    names.first()?;
+    Some(format!(
+        "Commits are too slow if Patroni chooses {}. For the steps that prevent this choice, pass{options}.",
+        list_of_choices(names)
+    ))
+}
+
+/// The cluster after Patroni has made its worst choice of standbys.
+fn under(
+    description: &Description,
+    mut patroni: Patroni,
+    measurement: &Measurement,
+    question: &Question,
+) -> Option<Description> {
     if description.settings.standby_names.source == Source::CommandLine {
         return None;
     }
-    let mut voters = question.voters();
-    voters.sort_by(|a, b| median_ms(question, b).total_cmp(&median_ms(question, a)));
-    let mut names: Vec<String> = voters.iter().filter_map(|voter| voter.server_name.clone()).collect();
+    let choices = patroni.choices(measurement, question, question.voters());
+    let count = patroni.node_count as usize;
+    let size = match patroni.mode {
+        Mode::Off => 0,
+        Mode::Synchronous => count,
+        // A member with the tag nofailover is chosen only to reach the count.
+        Mode::Quorum => count.max(choices.iter().filter(|(_, member)| !member.nofailover).count()),
+    };
+    let names: Vec<String> = choices.iter().map(|(_, member)| member.name.clone()).collect();
+    let chosen = &names[..size.min(names.len())];
     for member in &mut patroni.members {
         let sender = description.senders.iter().find(|sender| sender.name == member.name && sender.can_confirm);
-        let is_unsuitable = sender.is_some_and(|sender| !question.stalled.contains(&sender.label));
-        member.nosync |= is_unsuitable && !names.contains(&member.name);
-    }
-    names.retain(|name| patroni.may_choose(name));
-
-    // A member with the tag nofailover is chosen only to reach the count.
-    let (mut chosen, reserves): (Vec<String>, Vec<String>) =
-        names.into_iter().partition(|name| patroni.member(name).is_some_and(|member| !member.nofailover));
-    let count = patroni.node_count as usize;
-    let size = if patroni.mode == Mode::Quorum { count.max(chosen.len()) } else { count };
-    chosen.extend(reserves);
-    chosen.truncate(size);
-    for member in &mut patroni.members {
+        let is_working = sender.is_some_and(|sender| !question.stalled.contains(&sender.label));
+        member.nosync |= is_working && !names.contains(&member.name);
         member.is_synchronous = chosen.contains(&member.name);
     }
     let value = match count.min(chosen.len()) {
         0 => String::new(),
-        quorum if patroni.mode == Mode::Quorum => any_of(quorum as u32, &chosen),
-        quorum => any_of(quorum as u32, &chosen).replacen("ANY", "FIRST", 1),
+        quorum if patroni.mode == Mode::Quorum => any_of(quorum as u32, chosen),
+        quorum => any_of(quorum as u32, chosen).replacen("ANY", "FIRST", 1),
     };
     let mut wanted = description.clone();
     wanted.settings.standby_names = Setting { value, source: Source::File };
@@ -127,11 +156,16 @@ pub(in crate::postgres) fn instructions(before: &Description, after: &Descriptio
     steps::alter_system(&mut instructions, &before.settings, &system_changes);
 
     if new.mode == Mode::Quorum && old.mode != Mode::Quorum {
-        instructions.conditions.push("Your limits need quorum mode, which needs Patroni 4 on every node.".to_owned());
+        instructions.conditions.push("Quorum mode needs Patroni 4 on every node.".to_owned());
     }
     if new.mode != Mode::Off && !new.is_strict && old.mode == Mode::Off {
         let caveat = "Without synchronous_mode_strict, Patroni lowers W if too few standbys remain.";
         instructions.conditions.push(caveat.to_owned());
+    }
+    if new.mode == Mode::Off && old.mode != Mode::Off {
+        let caveat =
+            format!("Patroni should replace a failed standby within {} s. Wait that long first.", old.reaction_s);
+        instructions.conditions.insert(0, caveat);
     }
     let members = new.members.iter().filter(|member| member.is_synchronous).count();
     if members > 0 && !instructions.apply.is_empty() {
@@ -170,6 +204,9 @@ fn edit_configuration(instructions: &mut Instructions, old: &Patroni, new: &Patr
         let text = "In a shell where patronictl is configured:";
         instructions.apply.push(step(text, apply));
         instructions.undo.insert(0, step(text, undo));
+        let caveat =
+            "If an operator manages Patroni, its manifest overrides patronictl. Make the change there instead.";
+        instructions.conditions.push(caveat.to_owned());
     }
 }
 

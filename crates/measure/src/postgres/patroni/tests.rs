@@ -1,15 +1,15 @@
 //! Verdicts and advice for given responses. `tests/servers/patroni.rs` compares verdicts with real failures.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
-use labctl_core::config::Expect;
+use labctl_core::config::{Expect, Survive};
 use serde_json::{Value, json};
 
 use super::api::{Api, Identity, Responses};
-use crate::Measurement;
 use crate::postgres::description::Source;
 use crate::postgres::manager::Manager;
 use crate::postgres::tests::{assess, commands, measurement, outcome, p99, survive_one};
 use crate::url::ConnectOptions;
+use crate::{Assessment, Measurement};
 
 const IDENTITY: Identity = Identity { system: 7, positions: 100..=200 };
 
@@ -70,6 +70,22 @@ fn the_mode_and_the_tags_decide() {
         (&on, "a", "a", json!({}), "passes: 'a'".to_owned()),
         (&strict, "a", "a", json!({}), "not judged: none".to_owned()),
         (&rewinding, "a", "a", json!({}), "passes: 'a'".to_owned()),
+        (&rewinding, "a", "a", json!({ "b": remote }), "passes: 'a'".to_owned()),
+        (&rewinding, "a", "a", json!({ "b": remote, "c": remote }), "fails: none".to_owned()),
+        (
+            &json!({ "synchronous_mode": true, "synchronous_node_count": 0 }),
+            "a",
+            "a",
+            json!({}),
+            "passes: 'a'".to_owned(),
+        ),
+        (
+            &json!({ "synchronous_mode": true, "maximum_lag_on_failover": 0 }),
+            "a",
+            "a",
+            json!({}),
+            "not judged: none".to_owned(),
+        ),
         (&on, "a", "", json!({}), "not judged: none".to_owned()),
         (&all, "ANY 3 (a,b,c)", "abc", json!({}), "passes: 'ANY 3 (a,b,c)'".to_owned()),
         (&json!({}), "", "", json!({}), advice("true", 1)),
@@ -81,6 +97,99 @@ fn the_mode_and_the_tags_decide() {
     ] {
         let measurement = managed(names, Source::File, &responses(config.clone(), synchronous, &tags));
         assert_eq!(outcome(&assess(&measurement, &survive_one())), expected, "{config} {names} {tags}");
+    }
+}
+
+/// A cluster in synchronous mode whose commits wait for a, the nearest standby.
+fn synchronous(version: &str, tags: &Value) -> Measurement {
+    let mut responses = responses(json!({ "synchronous_mode": true }), "a", tags);
+    responses.status["patroni"]["version"] = version.into();
+    managed("a", Source::File, &responses)
+}
+
+#[test]
+fn latency_is_that_of_the_slowest_standby_that_patroni_would_keep() {
+    for (version, tags, median_ms, slowest) in [
+        ("4.1.5", json!({}), 30.0, Some("c")),
+        ("4.1.5", json!({ "c": { "nosync": true } }), 10.0, Some("b")),
+        ("4.1.5", json!({ "c": { "nofailover": true } }), 10.0, Some("b")),
+        ("4.1.5", json!({ "a": { "sync_priority": 2 } }), 2.0, None),
+        ("4.0.7", json!({ "a": { "sync_priority": 2 }, "c": { "sync_priority": 0 } }), 30.0, Some("c")),
+    ] {
+        let measurement = synchronous(version, &tags);
+        let assessment = assess(&measurement, &p99(20.0));
+        let summary = assessment.summary();
+        assert_eq!(assessment.current.row.latency.median.ms, Some(median_ms), "{summary}");
+        assert_eq!(assessment.to_json()["current"]["longest_wait_ms"], median_ms);
+        assert_eq!(assessment.current.passes(), median_ms < 20.0, "{summary}");
+        assert_eq!(summary.split_once("Latency is estimated for ").map(|(_, rest)| &rest[..1]), slowest, "{summary}");
+    }
+}
+
+#[test]
+fn a_standby_with_a_long_tail_decides_a_p99_limit() {
+    let mut measurement = synchronous("4.1.5", &json!({}));
+    for round in &mut measurement.rounds[..30] {
+        round.acknowledged_ms[1] = Some(90.0);
+    }
+    let assessment = assess(&measurement, &p99(50.0));
+    assert!(
+        !assessment.current.passes() && assessment.summary().contains("estimated for b,"),
+        "{}",
+        assessment.summary()
+    );
+}
+
+#[test]
+fn an_answer_without_a_plan_names_the_slow_standby_and_the_flag_leads_to_its_tag() {
+    let mut asynchronous = responses(json!({}), "", &json!({}));
+    asynchronous.status["patroni"]["version"] = "3.0.2".into();
+    for measurement in [managed("", Source::File, &asynchronous), synchronous("3.0.2", &json!({}))] {
+        let assessment = assess(&measurement, &p99(20.0));
+        let summary = assessment.summary();
+        assert_eq!(outcome(&assessment), "fails: none");
+        for expected in ["pass --exclude c.", "at W=1: median 2.00 ms", &assessment.advice.quorum_table()] {
+            assert!(summary.contains(expected), "{summary}");
+        }
+        for limits in [p99(20.0), survive_one()] {
+            let excluding = Assessment::excluding(&measurement, &limits, &[], &["c".to_owned()]).unwrap();
+            assert_eq!(outcome(&excluding), advice("true", 1));
+            assert!(excluding.summary().contains("nosync: true to the Patroni configuration of c,"));
+        }
+    }
+}
+
+#[test]
+fn a_standby_that_patroni_may_choose_in_the_primarys_zone_is_named() {
+    let zones = ["leader=east", "a=west", "b=east", "c=north"].map(String::from);
+    let limits = Expect { survive: Some(Survive::Zone), ..Expect::default() };
+    for (tags, passes) in [(json!({}), false), (json!({ "b": { "nosync": true } }), true)] {
+        let measurement = synchronous("4.1.5", &tags);
+        let assessment = Assessment::new(&measurement, &limits, &zones).unwrap();
+        assert_eq!(assessment.current.passes(), passes);
+        assert_eq!(assessment.summary().contains("primary's zone, by b."), !passes, "{}", assessment.summary());
+    }
+}
+
+#[test]
+fn blocked_writes_get_a_step_whatever_patroni_reports() {
+    let on = json!({ "synchronous_mode": true });
+    let strict = json!({ "synchronous_mode": true, "synchronous_mode_strict": true });
+    let spares = json!({ "b": { "nosync": true }, "c": { "nosync": true } });
+    let mut unreadable = responses(on.clone(), "a", &json!({}));
+    unreadable.status = json!({});
+    for (responses, step, caveat) in [
+        (responses(strict, "", &spares), "--set synchronous_mode_strict=false", "manifest"),
+        (responses(on, "a", &json!({})), "--set synchronous_mode=false", "within 40 s. Wait"),
+        (unreadable, "'ANY 1 (a, b, c)';", "overrides Patroni"),
+    ] {
+        let measurement = Measurement { down: vec!["a".to_owned()], ..managed("a", Source::File, &responses) };
+        let assessment = assess(&measurement, &survive_one());
+        assert!(
+            commands(&assessment)[0].ends_with(step) && assessment.summary().contains(caveat),
+            "{}",
+            assessment.summary()
+        );
     }
 }
 
