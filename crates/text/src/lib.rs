@@ -1,5 +1,11 @@
 //! Counts, truncates, wraps and escapes text. This crate is internal to labctl, and its interface may change in any release.
 
+// Every crate that uses Unix interfaces depends on this one, so this is the first and only error.
+#[cfg(not(unix))]
+compile_error!(
+    "labctl does not run natively on Windows: run `docker build -t labctl .` as README.md describes, or use WSL 2"
+);
+
 /// Formats an integer with thousands separators.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
