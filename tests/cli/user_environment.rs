@@ -18,7 +18,7 @@ fn exported_variables_do_not_reach_the_nodes() {
 
 #[test]
 #[ignore = "needs git"]
-fn git_variables_do_not_change_the_recorded_commit() {
+fn git_variables_and_windows_line_endings_do_not_change_the_recorded_commit() {
     let lab = Lab::new(SMALL);
     let git = |args: &[&str]| {
         let options = ["-c", "user.name=a", "-c", "user.email=a@b", "-c", "commit.gpgsign=false"];
@@ -29,9 +29,15 @@ fn git_variables_do_not_change_the_recorded_commit() {
     git(&["init", "--quiet"]);
     git(&["add", "experiments.toml"]);
     git(&["commit", "--quiet", "--message", "one"]);
+    std::fs::remove_file(lab.path("experiments.toml")).unwrap();
+    git(&["-c", "core.autocrlf=true", "checkout", "experiments.toml"]);
+    // In a container, the file's inode and times differ from those in the index, so Git reads it again.
+    let file = std::fs::File::options().append(true).open(lab.path("experiments.toml")).unwrap();
+    file.set_modified(std::time::UNIX_EPOCH).unwrap();
     let mut command = lab.command(&["run", "1", "--no-report"]);
     let ended: Ended = command.env("GIT_DIR", "/nowhere").env("GIT_WORK_TREE", "/").output().unwrap().into();
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W1/manifest.json")).unwrap();
     assert_eq!(manifest["git"]["commit"], git(&["rev-parse", "HEAD"]));
+    assert_eq!(manifest["git"]["dirty"], false);
 }

@@ -31,6 +31,8 @@ fn run_git(args: &[&str]) -> Option<String> {
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("GIT_")) {
         command.env_remove(name);
     }
+    // A checkout made by Git for Windows has CRLF line endings, and the setting for them is not visible in a container.
+    command.args(["--no-optional-locks", "-c", "core.autocrlf=input"]);
     let output = command.args(args).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
