@@ -8,6 +8,7 @@ pub mod cli;
 mod compare;
 mod completions;
 mod conformance;
+mod container;
 mod cover;
 mod doctor;
 pub mod exit;
@@ -28,17 +29,13 @@ mod suggestion;
 mod up;
 
 use std::env;
-use std::fs;
 use std::io::IsTerminal;
-use std::os::unix::fs::MetadataExt;
-use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{self, ExitCode};
+use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::CommandFactory;
 use labctl_run::execute::remote;
-use rustix::process::geteuid;
 
 use self::output::note;
 pub use self::output::usage;
@@ -67,7 +64,12 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
         }
         _ => {}
     }
-    become_folder_owner();
+    container::become_folder_owner();
+    if !matches!(cli.command, Command::Completions { .. }) {
+        for folder in [Path::new("."), &cli.paths.data, &cli.paths.report] {
+            container::check_mounted(folder)?;
+        }
+    }
     let colour = std::io::stderr().is_terminal() && env::var_os("NO_COLOR").is_none();
     let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(colour);
     // If stderr is closed, reporting the logging failure on stderr would panic.
@@ -104,29 +106,6 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
 fn block_on<T>(future: impl Future<Output = T>) -> anyhow::Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     Ok(runtime.context("cannot start the runtime")?.block_on(future))
-}
-
-/// A file that Docker puts into each container.
-const IN_CONTAINER: &str = "/.dockerenv";
-/// The default location of the Docker socket.
-const SOCKET: &str = "/var/run/docker.sock";
-
-/// When running as root in a container, re-executes labctl as the owner of the current directory, so that the user owns
-/// the output files. The process takes the Docker socket's group to keep access to the engine.
-fn become_folder_owner() {
-    let owner = fs::metadata(".").map_or(0, |folder| folder.uid());
-    if owner == 0 || !geteuid().is_root() || !Path::new(IN_CONTAINER).exists() {
-        return;
-    }
-    let host = env::var("DOCKER_HOST").unwrap_or_default();
-    let socket = fs::metadata(host.strip_prefix("unix://").unwrap_or(SOCKET));
-    let mut args = env::args_os();
-    let mut labctl = process::Command::new("/proc/self/exe");
-    labctl.arg0(args.next().unwrap_or_default()).args(args);
-    // Other users cannot access root's home directory.
-    labctl.env("HOME", env::temp_dir()).gid(socket.map_or(owner, |socket| socket.gid())).uid(owner);
-    let error = labctl.exec();
-    tracing::warn!("output files will be owned by root: cannot switch to user {owner}: {error}");
 }
 
 /// Writes a manual page for each command.

@@ -76,6 +76,7 @@ static IS_STDOUT_TAKEN: AtomicBool = AtomicBool::new(false);
 
 /// Checks the destination of an output option. Call this before the work starts. See [`output::check`].
 pub(super) fn check_output(file: &Path, inputs: impl IntoIterator<Item: AsRef<Path>>) -> anyhow::Result<()> {
+    super::container::check_mounted(file)?;
     IS_STDOUT_TAKEN.fetch_or(output::is_standard_output(file), Ordering::Relaxed);
     Ok(output::check(file, inputs)?)
 }

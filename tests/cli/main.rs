@@ -14,6 +14,8 @@ mod environment;
 mod exploring;
 mod faults;
 mod histories;
+#[cfg(target_os = "linux")]
+mod image;
 mod installed;
 mod integration;
 #[cfg(target_os = "linux")]

@@ -42,6 +42,7 @@ struct Finished<'a> {
 
 /// Simulates the points of the grid that have no results yet, and reports on all of them.
 pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
+    super::container::check_mounted(&args.out)?;
     if args.merge {
         return merge(paths, args).await;
     }

@@ -13,6 +13,7 @@ use super::user_file::ResolvedFile;
 use super::{ComposeCluster, Isolation, NAME};
 use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, Refusal, UpCluster};
 use crate::docker::{Docker, Programs, Unavailable, engine_variables, probe};
+use crate::host::Host;
 use crate::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource};
 
@@ -65,6 +66,8 @@ impl BackendKind for ComposeKind {
                 ClusterError::Unusable { found: unavailable.to_string(), advice: unavailable.advice().to_owned() }
                     .into()
             }
+            // Whoever runs the image has an engine, and expects containers.
+            unavailable if Host::this() == Host::Image => ClusterError::from(unavailable).into(),
             unavailable => Refusal::NotHere { found: unavailable.to_string(), error: unavailable.into() },
         })?;
         if let Some(engine) = remote_engine(&docker, cancel) {

@@ -10,8 +10,10 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::project::Container;
+use super::run_file::escaped;
 use crate::ClusterError;
 use crate::docker::Docker;
+use crate::host::{Host, docker_run};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
@@ -35,6 +37,12 @@ struct Mount {
 }
 
 impl OwnContainer {
+    /// The command that runs labctl's image, if this process runs in that image.
+    #[doc(hidden)]
+    pub fn image_command() -> Option<&'static str> {
+        if Host::this() == Host::Image { Some(docker_run!()) } else { None }
+    }
+
     /// Returns `None` unless labctl runs in a container of this engine.
     pub(super) fn find(docker: &Docker, cancel: &CancellationToken) -> Option<Self> {
         let id = container_id(&platform::read_proc("self/mountinfo").ok()?)?;
@@ -45,20 +53,31 @@ impl OwnContainer {
 
     /// The host path of a file, or `None` if the file is not on a mount.
     pub(super) fn host_path(&self, path: &Path) -> Option<String> {
-        self.mounts.iter().find_map(|mount| {
-            let rest = path.strip_prefix(&mount.destination).ok()?.to_str()?;
-            Some(if rest.is_empty() { mount.source.clone() } else { format!("{}/{rest}", mount.source) })
-        })
+        let containing = self.mounts.iter().filter(|mount| path.starts_with(&mount.destination));
+        let mount = containing.max_by_key(|mount| mount.destination.len())?;
+        let rest = path.strip_prefix(&mount.destination).ok()?.to_str()?;
+        Some(if rest.is_empty() { mount.source.clone() } else { format!("{}/{rest}", mount.source) })
     }
 
-    /// Replaces the sources of bind mounts in a Compose file with host paths.
+    /// Replaces the paths that the engine mounts for a Compose file with host paths.
     pub(super) fn translate(&self, file: &mut Value) {
-        let services = file["services"].as_object_mut().into_iter().flat_map(|services| services.values_mut());
-        let volumes = services.filter_map(|service| service.get_mut("volumes")?.as_array_mut()).flatten();
-        for volume in volumes.filter(|volume| volume["type"] == "bind") {
-            if let Some(host_path) = volume["source"].as_str().and_then(|source| self.host_path(Path::new(source))) {
-                volume["source"] = host_path.into();
+        let kernel = platform::read_proc("sys/kernel/osrelease").unwrap_or_default();
+        for service in entries(file, "services") {
+            let volumes = service.get_mut("volumes").and_then(Value::as_array_mut).into_iter().flatten();
+            for volume in volumes.filter(|volume| volume["type"] == "bind") {
+                self.translate_path(&mut volume["source"], &kernel);
             }
+        }
+        for section in ["configs", "secrets"] {
+            for path in entries(file, section).filter_map(|entry| entry.get_mut("file")) {
+                self.translate_path(path, &kernel);
+            }
+        }
+    }
+
+    fn translate_path(&self, path: &mut Value, kernel: &str) {
+        if let Some(on_host) = path.as_str().and_then(|path| self.host_path(Path::new(&path.replace("$$", "$")))) {
+            *path = escaped(&engine_path(&on_host, kernel)).into();
         }
     }
 
@@ -102,6 +121,21 @@ impl OwnContainer {
     }
 }
 
+fn entries<'a>(file: &'a mut Value, section: &str) -> impl Iterator<Item = &'a mut Value> + use<'a> {
+    file.get_mut(section).and_then(Value::as_object_mut).into_iter().flat_map(|entries| entries.values_mut())
+}
+
+/// Converts a path with a drive letter to its place in Docker Desktop's virtual machine, which runs `kernel`. Docker
+/// Desktop reports such paths, but may reject them in a request from a container (docker/for-win#6700).
+fn engine_path(on_host: &str, kernel: &str) -> String {
+    let Some((drive, rest)) = on_host.split_once(':') else { return on_host.to_owned() };
+    if !matches!(drive.as_bytes(), [letter] if letter.is_ascii_alphabetic()) {
+        return on_host.to_owned();
+    }
+    let drives = if kernel.to_lowercase().contains("microsoft") { "/run/desktop/mnt/host" } else { "/host_mnt" };
+    format!("{drives}/{}{}", drive.to_lowercase(), rest.replace('\\', "/"))
+}
+
 /// Extracts the container ID from mountinfo. The engine mounts `containers/ID/hostname` into every container.
 fn container_id(mounts: &str) -> Option<String> {
     let folders = mounts.lines().filter_map(|line| line.split_once("/containers/")?.1.split_once("/hostname"));
@@ -141,15 +175,46 @@ mod tests {
         assert_eq!(first_address, ("c1", ("lab_default", [172, 18, 0, 2].into())));
     }
 
+    fn container(mounts: &[(&str, &str)]) -> OwnContainer {
+        let mounts = mounts.iter().map(|&(source, target)| Mount { source: source.into(), destination: target.into() });
+        OwnContainer { id: String::new(), mounts: mounts.collect(), joined: BTreeSet::new() }
+    }
+
+    fn file_with_paths([mounted, config, secret]: [&str; 3]) -> Value {
+        let volumes = [mounted, "/etc/localtime", "/labs"].map(|source| json!({ "type": "bind", "source": source }));
+        json!({
+            "services": { "f1": { "volumes": volumes }, "f2": {} },
+            "configs": { "a": { "file": config }, "b": { "content": "/lab" } },
+            "secrets": { "a": { "file": secret } },
+        })
+    }
+
     #[test]
-    fn mounted_paths_are_translated_to_host_paths() {
-        let mount = Mount { source: "C:\\lab".to_owned(), destination: "/lab".to_owned() };
-        let inside = OwnContainer { id: String::new(), mounts: vec![mount], joined: BTreeSet::new() };
-        let bind = |source: &str| json!({ "type": "bind", "source": source });
-        let mut file =
-            json!({ "services": { "f1": { "volumes": [bind("/lab/a/b"), bind("/etc/localtime"), bind("/lab")] } } });
-        inside.translate(&mut file);
-        let expected = json!([bind("C:\\lab/a/b"), bind("/etc/localtime"), bind("C:\\lab")]);
-        assert_eq!(file["services"]["f1"]["volumes"], expected);
+    fn paths_are_translated_through_the_innermost_mount() {
+        let mut file = file_with_paths(["/lab", "/lab/$$a/b", "/lab/keys/c"]);
+        container(&[("/home/$me", "/lab"), ("/keys", "/lab/keys")]).translate(&mut file);
+        assert_eq!(file, file_with_paths(["/home/$$me", "/home/$$me/$$a/b", "/keys/c"]));
+    }
+
+    #[test]
+    fn every_spelling_of_docker_desktop_gives_a_path_that_the_engine_accepts() {
+        let wsl = "6.6.87.2-microsoft-standard-WSL2";
+        let linuxkit = "6.10.14-linuxkit";
+        let distribution = "/run/desktop/mnt/host/wsl/docker-desktop-bind-mounts/Ubuntu/abac64";
+        for (reported, kernel, expected) in [
+            (r"C:\Users\Ștefan M\lab", wsl, "/run/desktop/mnt/host/c/Users/Ștefan M/lab"),
+            ("d:/lab", wsl, "/run/desktop/mnt/host/d/lab"),
+            (r"C:\Users\me", linuxkit, "/host_mnt/c/Users/me"),
+            ("/run/desktop/mnt/host/c/Users/me", wsl, "/run/desktop/mnt/host/c/Users/me"),
+            (distribution, wsl, distribution),
+            ("/host_mnt/c/Users/me", linuxkit, "/host_mnt/c/Users/me"),
+            ("/host_mnt/Users/Ștefan M", linuxkit, "/host_mnt/Users/Ștefan M"),
+            ("/Users/me", linuxkit, "/Users/me"),
+            (r"/home/a:b\c", wsl, r"/home/a:b\c"),
+        ] {
+            let mut path = json!("/lab/src/node.py");
+            container(&[(reported, "/lab")]).translate_path(&mut path, kernel);
+            assert_eq!(path, format!("{expected}/src/node.py"));
+        }
     }
 }

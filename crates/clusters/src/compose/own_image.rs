@@ -66,7 +66,7 @@ impl OwnImage {
             return Ok(built.clone());
         }
         let built = match Host::this() {
-            Host::Linux | Host::Wsl => from_executable(&self.program, docker, cancel)?,
+            Host::Linux | Host::Wsl | Host::Image => from_executable(&self.program, docker, cancel)?,
             Host::MacOs => from_source(docker, notify, cancel)?,
         };
         Ok(self.built.get_or_init(|| built).clone())

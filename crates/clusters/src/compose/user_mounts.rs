@@ -5,10 +5,12 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::{MetadataExt as _, chown};
+use std::io;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, symlink};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use rustix::process::geteuid;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
@@ -17,6 +19,7 @@ use super::project::Project;
 use super::run_file::escaped;
 use super::user_file::ResolvedFile;
 use crate::ClusterError;
+use crate::folder::OwnedFolder;
 use crate::host::Host;
 use labctl_core::input::MIB;
 
@@ -102,14 +105,47 @@ impl ResolvedFile {
     }
 }
 
-fn copy_file(source: &Path, copy: &Path) -> Result<(), ClusterError> {
-    let original = fs::copy(source, copy).and_then(|_| source.metadata()).map_err(|error| ClusterError::Unusable {
-        found: format!("cannot copy the mounted file {}: {error}", source.display()),
+fn unreadable(source: &Path, error: &io::Error) -> ClusterError {
+    ClusterError::Unusable {
+        found: format!("cannot copy the mount {}: {error}", source.display()),
         advice: "make it readable, or mount it read-only (`:ro`)".to_owned(),
-    })?;
+    }
+}
+
+fn copy_file(source: &Path, copy: &Path) -> Result<(), ClusterError> {
+    let original =
+        fs::copy(source, copy).and_then(|_| source.metadata()).map_err(|error| unreadable(source, &error))?;
     // Only root can give a file away. Other users usually own the original anyway.
     let _ = chown(copy, Some(original.uid()), Some(original.gid()));
+    if mounts_ignore_owners() {
+        allow_writes(copy, &original).map_err(ClusterError::temporary)?;
+    }
     Ok(())
+}
+
+/// Copies a directory so that any user can write to it. `docker cp --archive` would give the files to the container's user
+/// instead, but many engines cannot look that user up.
+fn copy_writable(source: &Path, copy: &Path) -> io::Result<()> {
+    let original = source.symlink_metadata()?;
+    if original.is_symlink() {
+        return symlink(fs::read_link(source)?, copy);
+    } else if original.is_dir() {
+        fs::create_dir(copy)?;
+        for entry in fs::read_dir(source)? {
+            let name = entry?.file_name();
+            copy_writable(&source.join(&name), &copy.join(&name))?;
+        }
+    } else if original.is_file() {
+        fs::copy(source, copy)?;
+    } else {
+        return Ok(());
+    }
+    allow_writes(copy, &original)
+}
+
+fn allow_writes(copy: &Path, original: &fs::Metadata) -> io::Result<()> {
+    let is_executable = original.mode() & 0o100 != 0;
+    fs::set_permissions(copy, fs::Permissions::from_mode(if is_executable { 0o777 } else { 0o666 }))
 }
 
 /// Stops at the first file beyond a limit, so that a huge directory is refused quickly.
@@ -149,16 +185,29 @@ pub(super) fn fill(project: &Project, copies: &[MountCopy], cancel: &Cancellatio
     let copier = project.containers(cancel)?.into_iter().find(|container| container.service == COPIER);
     let copier = copier.ok_or_else(|| ClusterError::Setup(format!("no container found for {COPIER}")))?;
     for MountCopy { source, parent } in copies {
-        let call = project.docker.client(COPY_LIMIT).args(copy_command(Host::this()).iter().copied()).args([source]);
+        let staging = OwnedFolder::new().map_err(ClusterError::temporary)?;
+        let writable = staging.path().join(source.file_name().unwrap_or_default());
+        let source = if mounts_ignore_owners() {
+            copy_writable(source, &writable).map_err(|error| unreadable(source, &error))?;
+            &writable
+        } else {
+            source
+        };
+        // `cp` keeps the files' owners and modes, as a bind mount does on Linux.
+        let call = project.docker.client(COPY_LIMIT).args(["cp"]).args([source]);
         call.args([format!("{}:{parent}", copier.id)]).read(cancel)?;
     }
     Ok(())
 }
 
-/// `cp` keeps the files' owners, as a bind mount does on Linux. On macOS, any user of a container can write to a bind
-/// mount, so `--archive` gives the files to that user.
-fn copy_command(host: Host) -> &'static [&'static str] {
-    if host == Host::MacOs { &["cp", "--archive"] } else { &["cp"] }
+/// Whether any user of a container could write to the original mounts, as in Docker Desktop's shared folders. In labctl's
+/// image, those folders appear to belong to root, so labctl has remained root.
+fn mounts_ignore_owners() -> bool {
+    match Host::this() {
+        Host::MacOs => true,
+        Host::Image => geteuid().is_root(),
+        Host::Linux | Host::Wsl => false,
+    }
 }
 
 #[cfg(test)]
@@ -184,6 +233,21 @@ mod tests {
         assert_eq!(leader[1]["source"], files.path().join("labctl-copy-1").to_str().unwrap());
         assert_eq!(fs::read_to_string(files.path().join("labctl-copy-1")).unwrap(), "mine");
         assert_eq!([&leader[2], &leader[3], &reader[1]], ["/dev/null:/c", "named:/d", &(path("") + ":/b:ro")]);
+    }
+
+    #[test]
+    fn any_user_can_write_to_a_writable_copy_and_links_are_not_followed() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| folder.path().join(name);
+        let mode = |name: &str| path(name).metadata().unwrap().mode() & 0o777;
+        fs::create_dir_all(path("data/logs")).unwrap();
+        fs::write(path("data/logs/a"), "mine").unwrap();
+        fs::set_permissions(path("data/logs/a"), fs::Permissions::from_mode(0o600)).unwrap();
+        symlink(path("data/logs/a"), path("data/link")).unwrap();
+        copy_writable(&path("data"), &path("copy")).unwrap();
+        assert_eq!(["copy", "copy/logs", "copy/logs/a", "data/logs/a"].map(mode), [0o777, 0o777, 0o666, 0o600]);
+        assert_eq!(fs::read_to_string(path("copy/logs/a")).unwrap(), "mine");
+        assert!(path("copy/link").is_symlink());
     }
 
     #[test]

@@ -13,7 +13,7 @@ pub(super) use call::{Call, tail};
 use tokio_util::sync::CancellationToken;
 
 use super::folder::OwnedFolder;
-use super::host::Host;
+use super::host::{Host, docker_run};
 use super::{ClusterError, Notify};
 
 /// The timeout for querying the engine's version. Docker Desktop stops an idle engine, and needs about 10 s to wake it.
@@ -136,6 +136,9 @@ impl Unavailable {
 
     fn advice_on(&self, host: Host) -> &'static str {
         match self {
+            Self::NoEngine(_) | Self::Denied(_) if host == Host::Image => {
+                concat!("labctl's container needs the engine's socket, so start it with `", docker_run!(), " ...`")
+            }
             Self::NoClient(_) | Self::NoCompose { .. } if host != Host::Linux => {
                 "install Docker Desktop, which includes Compose, or use the `process` backend"
             }

@@ -1,0 +1,83 @@
+//! Keeps the files that labctl writes in a container, and gives them to the user.
+
+use std::os::unix::fs::MetadataExt;
+use std::os::unix::process::{CommandExt, parent_id};
+use std::path::{Component, Path, PathBuf};
+use std::{env, fs, process};
+
+use anyhow::ensure;
+use labctl_clusters::OwnContainer;
+use labctl_core::platform::read_proc;
+use rustix::process::geteuid;
+
+/// A file that Docker puts into each container.
+const IN_CONTAINER: &str = "/.dockerenv";
+/// The default location of the Docker socket.
+const SOCKET: &str = "/var/run/docker.sock";
+
+/// When running as root in a container, re-executes labctl as the owner of the current directory, so that the user owns
+/// the output files. The process takes the Docker socket's group to keep access to the engine.
+pub(super) fn become_folder_owner() {
+    let owner = fs::metadata(".").map_or(0, |folder| folder.uid());
+    if owner == 0 || !geteuid().is_root() || !Path::new(IN_CONTAINER).exists() {
+        return;
+    }
+    let host = env::var("DOCKER_HOST").unwrap_or_default();
+    let socket = fs::metadata(host.strip_prefix("unix://").unwrap_or(SOCKET));
+    let mut args = env::args_os();
+    let mut labctl = process::Command::new("/proc/self/exe");
+    labctl.arg0(args.next().unwrap_or_default()).args(args);
+    // Other users cannot access root's home directory.
+    labctl.env("HOME", env::temp_dir()).gid(socket.map_or(owner, |socket| socket.gid())).uid(owner);
+    let error = labctl.exec();
+    tracing::warn!("output files will be owned by root: cannot switch to user {owner}: {error}");
+}
+
+/// Fails if labctl runs in its image, and `path` would be removed with the container.
+pub(super) fn check_mounted(path: &Path) -> anyhow::Result<()> {
+    // The processes that labctl starts to grade a class use temporary directories on purpose.
+    let Some(command) = OwnContainer::image_command().filter(|_| parent_id() <= 1) else { return Ok(()) };
+    let mounts = read_proc("self/mountinfo")?;
+    let current = env::current_dir()?;
+    ensure!(
+        is_mounted(&current, &mounts),
+        "labctl's container cannot see your directory, so start it with `{command} ...`"
+    );
+    ensure!(
+        is_mounted(&current.join(path), &mounts),
+        "{} would be removed with labctl's container; choose a path inside the current directory",
+        path.display()
+    );
+    Ok(())
+}
+
+/// Whether an absolute path is on a mount that the image does not provide itself. `mounts` is the text of mountinfo.
+fn is_mounted(path: &Path, mounts: &str) -> bool {
+    let mut resolved = PathBuf::new();
+    for component in path.components() {
+        if component == Component::ParentDir {
+            resolved.pop();
+        } else {
+            resolved.push(component);
+        }
+    }
+    let mount_points = mounts.lines().filter_map(|line| line.split(' ').nth(4));
+    let mut given = mount_points.filter(|point| !["/", "/tmp"].contains(point));
+    given.any(|point| resolved.starts_with(point.replace(r"\040", " ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_paths_on_the_users_mounts_outlive_the_container() {
+        let mounts = ["/", "/dev", "/tmp", "/lab", r"/tmp/my\040out"].map(|point| format!("9 8 0:1 /x {point} rw\n"));
+        for path in ["/lab/.", "/lab/a/../data", "/lab/../lab/data", "/tmp/my out/a", "/dev/stdout"] {
+            assert!(is_mounted(Path::new(path), &mounts.concat()), "{path}");
+        }
+        for path in ["/lab/../report", "/labs", "/tmp/report", "/Users/me/report"] {
+            assert!(!is_mounted(Path::new(path), &mounts.concat()), "{path}");
+        }
+    }
+}
