@@ -2,6 +2,7 @@
 
 use labctl_run::execute::expected_rate_per_s;
 
+use crate::clusters::OwnContainer;
 use crate::config::Experiment;
 use crate::metrics::Prediction;
 use crate::model::Quorum;
@@ -15,9 +16,13 @@ const MAX_RATE_PER_S: f64 = 300.0;
 /// The warning for the first quorum at which the build's own CPU time would matter, if there is one.
 pub(super) fn warning(experiment: &Experiment, quorums: &[Quorum]) -> Option<String> {
     let quorum = quorums.iter().find(|quorum| is_distorted(&experiment.at(**quorum), **quorum))?;
+    let remedy = match OwnContainer::image_command() {
+        Some(_) => "build the image with `docker build -t labctl --build-arg PROFILE=release .`",
+        None => "use `cargo run --release --`, or install labctl without `--debug`",
+    };
     Some(format!(
         "warning: this is a quick, unoptimized build of labctl, and its CPU time will distort the latency at \
-         W = {quorum}; for accurate results, use `cargo run --release --`, or install labctl without `--debug`"
+         W = {quorum}; for accurate results, {remedy}"
     ))
 }
 
