@@ -117,7 +117,7 @@ fn failed_build_shows_the_engine_error() {
     let ended = run(&[ENGINE, fails], &["run", "all", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     assert!(ended.stderr.contains("`docker build --tag "), "{}", ended.stderr);
-    assert!(ended.stderr.trim_end().ends_with("no space left on device"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("no space left on device\n    `"), "{}", ended.stderr);
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub enum ClusterError {
     )]
     Temporary { folder: PathBuf, source: io::Error },
     /// A command exited unsuccessfully.
-    #[error("`{command}` failed ({status}){}{}", indented(.stderr), indented(advice(.stderr)))]
+    #[error("{}\n    `{command}` failed ({status})", reason_first(.stderr))]
     Failed {
         command: String,
         /// `exit status 1`, `killed by signal 9`.
@@ -32,7 +32,7 @@ pub enum ClusterError {
         stderr: String,
     },
     /// A command timed out and was killed.
-    #[error("`{command}` did not finish within {} s and was killed{}", .limit.as_secs(), indented(.stderr))]
+    #[error("a Docker command did not finish within {} s{}\n    `{command}` was killed", .limit.as_secs(), indented(.stderr))]
     Deadline {
         command: String,
         limit: Duration,
@@ -99,10 +99,36 @@ impl ClusterError {
 const NO_OUTPUT: &[u8] = b"(no output; many programs buffer their output unless it goes to a terminal)";
 
 pub(super) fn last_lines(log: &[u8]) -> String {
-    let text = String::from_utf8_lossy(log);
+    let text = plain_text(log);
     let lines: Vec<&str> = text.lines().collect();
     let last = lines[lines.len().saturating_sub(LOG_LINES)..].iter();
     last.map(|line| truncated(line, MAX_LINE_CHARS)).collect::<Vec<_>>().join("\n")
+}
+
+/// Decodes a program's output, and removes its colour codes.
+pub(super) fn plain_text(output: &[u8]) -> String {
+    let text = String::from_utf8_lossy(output);
+    let mut parts = text.split("\x1b[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        plain.push_str(part.split_once(|c: char| c.is_ascii_alphabetic()).map_or(part, |(_, rest)| rest));
+    }
+    plain
+}
+
+/// Moves the line with Docker's reason to the top, and adds any advice to it, because a table shows only the first line.
+fn reason_first(output: &str) -> String {
+    let mut lines: Vec<&str> = output.lines().collect();
+    let is_error = |line: &&str| ["error", "failed"].iter().any(|word| line.to_lowercase().contains(word));
+    let Some(position) = lines.iter().rposition(is_error).or(lines.len().checked_sub(1)) else {
+        return "a Docker command failed without a message".to_owned();
+    };
+    let mut reason = lines.remove(position).trim();
+    for preamble in ["Error response from daemon: ", "error during container init: "] {
+        reason = reason.split_once(preamble).map_or(reason, |(_, rest)| rest);
+    }
+    let advice = advice(output).map(|advice| format!("; {advice}")).unwrap_or_default();
+    format!("{reason}{advice}{}", indented(&lines.join("\n")))
 }
 
 /// Puts each non-blank line on a new, indented line.
@@ -120,12 +146,13 @@ pub(super) fn status_text(status: ExitStatus) -> String {
 }
 
 /// Lowercase fragments of Docker error messages, and the advice for each.
-const ADVICE: [(&str, &str); 5] = [
+const ADVICE: [(&str, &str); 6] = [
     ("non-overlapping ipv4 address pool", ADDRESS_POOLS),
     ("address pools have been fully subnetted", ADDRESS_POOLS),
     ("pool overlaps with other one", SUBNET),
     ("minimum supported api version", OLD_CLIENT),
     ("lstat /tmp/dockerfile", PRIVATE_TMP),
+    ("read-only file system: unknown", MOUNT_POINT),
 ];
 
 /// Each cluster uses one network, and the default address pools allow about 30.
@@ -144,8 +171,39 @@ const OLD_CLIENT: &str =
 const PRIVATE_TMP: &str = "Docker cannot read labctl's files in /tmp, which happens if it was installed as a snap: run \
                            `mkdir -p ~/tmp && export TMPDIR=~/tmp`, and then repeat the command";
 
-/// The advice for an error message, or an empty string.
-fn advice(output: &str) -> &'static str {
+/// Compose would create the directory as a side effect, but labctl does not change the user's files.
+const MOUNT_POINT: &str = "if one mount is inside a read-only one, create its directory in the project";
+
+fn advice(output: &str) -> Option<&'static str> {
     let output = output.to_lowercase();
-    ADVICE.iter().find(|(fragment, _)| output.contains(fragment)).map_or("", |(_, advice)| advice)
+    ADVICE.iter().find(|(fragment, _)| output.contains(fragment)).map(|(_, advice)| *advice)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_line_has_the_reason_and_the_last_line_the_command() {
+        for (stderr, expected) in [
+            ("", "a Docker command failed without a message"),
+            ("one\nno such service", "no such service\n    one"),
+            ("#5 ERROR: a\nfailed to solve: b\nView details", "failed to solve: b\n    #5 ERROR: a\n    View details"),
+            (
+                "Error response from daemon: Pool overlaps with other one",
+                &format!("Pool overlaps with other one; {SUBNET}"),
+            ),
+        ] {
+            let error = ClusterError::Failed { command: "docker".into(), status: "1".into(), stderr: stderr.into() };
+            assert_eq!(error.to_string(), format!("{expected}\n    `docker` failed (1)"));
+        }
+    }
+
+    #[test]
+    fn a_quoted_log_has_no_colour_codes() {
+        assert_eq!(
+            last_lines(b"\x1b[31m\x1b[1mWARNING\x1b[0m: \"\x1b[35;1mPOST /\x1b[0m\" 500"),
+            "WARNING: \"POST /\" 500"
+        );
+    }
 }

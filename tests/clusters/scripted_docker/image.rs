@@ -64,7 +64,8 @@ fn a_failed_build_shows_the_last_lines_of_either_stream() {
             exit 1 ;;
         esac"#;
     let error = build(&Fake::new(&[ENGINE, fails])).unwrap_err().to_string();
-    assert!(error.ends_with("\n    step 20\n    COPY failed: no source files were specified"), "{error}");
+    assert!(error.starts_with("COPY failed: no source files were specified\n"), "{error}");
+    assert!(error.contains("\n    step 20\n    `"), "{error}");
     assert!(!error.contains("step 1\n"), "{error}");
 }
 

@@ -186,8 +186,8 @@ fn failed_up_shows_the_engine_error_and_cleans_up() {
     let fake = Fake::new(&[ENGINE, fails]);
     let mut cluster = cluster(&fake);
     let error = cluster.up(&CancellationToken::new()).unwrap_err().to_string();
-    assert!(error.contains("up --detach --no-build leader f1 f2` failed (exit status 18)\n"), "{error}");
-    assert!(error.ends_with(")\n    Error response from daemon: no space left on device"), "{error}");
+    assert!(error.starts_with("no space left on device\n    `"), "{error}");
+    assert!(error.ends_with("up --detach --no-build leader f1 f2` failed (exit status 18)"), "{error}");
     drop(cluster);
     assert!(fake.calls("?").iter().any(|call| call.contains(" down ")));
 }
@@ -343,5 +343,5 @@ fn unreadable_log_is_replaced_by_the_reason() {
     let mut cluster = cluster(&fake);
     cluster.up(&CancellationToken::new()).unwrap();
     let log = String::from_utf8(cluster.logs()["f1"].clone()).unwrap();
-    assert!(log.starts_with("labctl: the log is unavailable: `") && log.contains("does not support reading"), "{log}");
+    assert!(log.starts_with("labctl: the log is unavailable: configured logging driver does not"), "{log}");
 }

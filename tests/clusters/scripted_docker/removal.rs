@@ -37,7 +37,7 @@ fn failed_removal_is_an_error() {
     let mut cluster = cluster(&fake);
     cluster.up(&CancellationToken::new()).unwrap();
     let error = cluster.down().unwrap_err().to_string();
-    assert!(error.ends_with("(exit status 1)\n    cannot remove container c7"), "{error}");
+    assert!(error.starts_with("cannot remove container c7\n") && error.ends_with("(exit status 1)"), "{error}");
     cluster.detach();
 }
 

@@ -16,7 +16,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tokio_util::sync::CancellationToken;
 
 use crate::ClusterError;
-use crate::error::status_text;
+use crate::error::{plain_text, status_text};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::programs::shell_word;
 
@@ -256,7 +256,7 @@ fn contents(file: &mut File) -> io::Result<Vec<u8>> {
 
 /// The last lines of output, excluding Compose's progress lines such as ` Container x  Started`.
 pub(crate) fn tail(bytes: &[u8]) -> String {
-    let text = String::from_utf8_lossy(bytes);
+    let text = plain_text(bytes);
     let lines: Vec<&str> =
         text.lines().map(str::trim_end).filter(|line| !line.is_empty() && !is_progress(line)).collect();
     lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
@@ -285,9 +285,7 @@ mod tests {
                 .read(&CancellationToken::new())
                 .unwrap_err();
         let text = error.to_string();
-        assert!(text.contains("(exit status 3)"), "{text}");
-        assert!(text.ends_with("\n    boom"), "{text}");
-        assert!(text.starts_with("`sh -c 'echo out;"), "{text}");
+        assert!(text.starts_with("boom\n    `sh -c 'echo out;") && text.ends_with("(exit status 3)"), "{text}");
     }
 
     #[test]
