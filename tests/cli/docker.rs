@@ -165,6 +165,27 @@ fn down_removes_only_orphaned_projects() {
     assert_eq!(removed, ["docker rm --force --volumes c7"], "{calls:?}");
 }
 
+#[test]
+fn a_leftover_that_cannot_be_removed_stops_down_but_not_a_run() {
+    let this = Owner::this().to_string();
+    let (_, place) = this.split_once('/').unwrap();
+    let stuck = format!(
+        r#"
+        case "$*" in
+            "ps --all --filter label=labctl.owner "*) echo 'labctl-dead-w1-00|4194304@5/{place}|/x' ;;
+            "ps --all --quiet "*=labctl-dead-w1-00) echo c7 ;;
+            "rm "*) echo 'Error response from daemon: cannot kill c7' >&2; exit 1 ;;
+            *" up "*) echo 'the run has started' >&2; exit 1 ;;
+        esac"#
+    );
+    let ended = run(&[ENGINE, &stuck], &["run", "1", "--backend", "compose"]);
+    for expected in ["did not remove labctl-dead-w1-00 (", "): cannot kill c7\n", "W = 1: the run has started"] {
+        assert!(ended.stderr.contains(expected), "{}", ended.stderr);
+    }
+    let down = run(&[ENGINE, &stuck], &["down"]);
+    assert!(down.code == Some(3) && down.stderr.contains("labctl: cannot kill c7"), "{down:?}");
+}
+
 /// Docker 20.10 sometimes counts a stale endpoint on a network until the daemon restarts.
 #[test]
 fn stuck_network_is_reported_only_by_down() {

@@ -1,18 +1,22 @@
 //! Removes the containers and networks of labctl processes that no longer exist.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
 use super::inside::OwnContainer;
 use super::own_image::checkout_around;
-use super::project::{ExistingProject, Removal, projects_left, remove_project};
+use super::project::{DOWN_LIMIT, ExistingProject, Removal, projects_left, remove_project};
 use crate::backend::{CleanupReport, REPLACE_ADVICE};
 use crate::docker::Docker;
 use crate::{ClusterError, Notify, OwnerStatus};
 
 /// The project name that `labctl up` uses.
 pub(super) const UP_PROJECT: &str = "labctl-play";
+
+/// How long a run waits for the removal of another run's leftovers, which cannot conflict with it.
+const LEFTOVER_LIMIT: Duration = Duration::from_secs(10);
 
 const NETWORK_KEPT: &str = "the project's network could not be removed, because Docker reports it as in use although \
     it has no containers; restart the Docker engine, then run `labctl down` again";
@@ -63,14 +67,21 @@ pub(super) fn remove(
     keep: Keep,
     cancel: &CancellationToken,
 ) -> Result<CleanupReport, ClusterError> {
+    let is_before_run = keep == Keep::UpCluster;
+    let limit = if is_before_run { LEFTOVER_LIMIT } else { DOWN_LIMIT };
     let mut cleared = CleanupReport::default();
     for project in projects_left(docker, cancel)? {
         match decide(&project, here, keep) {
-            Cleanup::Remove => match remove_project(docker, &project.name)? {
-                Removal::Complete => cleared.removed.push(project.name),
+            Cleanup::Remove => match remove_project(docker, &project.name, limit) {
+                Ok(Removal::Complete) => cleared.removed.push(project.name),
                 // A leftover network does not affect a run. `labctl down` reports it.
-                Removal::NetworkKept(_) if keep == Keep::UpCluster => {}
-                Removal::NetworkKept(_) => cleared.left_alone.push(format!("{}: {NETWORK_KEPT}", project.name)),
+                Ok(Removal::NetworkKept(_)) if is_before_run => {}
+                Ok(Removal::NetworkKept(_)) => cleared.left_alone.push(format!("{}: {NETWORK_KEPT}", project.name)),
+                Err(error) if is_before_run => cleared.left_alone.push(format!(
+                    "{} (run `labctl down` later, and restart Docker if that fails): {error}",
+                    project.name
+                )),
+                Err(error) => return Err(error),
             },
             Cleanup::Keep => {}
             Cleanup::LeaveAlone(why) => cleared.left_alone.push(format!("{}: {why}", project.name)),
@@ -97,7 +108,7 @@ pub(super) fn replace(
             "`labctl up` has already started the cluster {UP_PROJECT}: {REPLACE_ADVICE}"
         ))),
         _ => {
-            remove_project(docker, UP_PROJECT)?;
+            remove_project(docker, UP_PROJECT, DOWN_LIMIT)?;
             notify(&format!("removed {UP_PROJECT}, the cluster of an earlier `labctl up`"));
             Ok(())
         }

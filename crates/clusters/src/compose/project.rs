@@ -15,7 +15,7 @@ use crate::docker::{Call, Docker, tail};
 use crate::{ClusterError, Owner};
 use labctl_core::collections::CollectBTree as _;
 
-const DOWN_LIMIT: Duration = Duration::from_secs(60);
+pub(super) const DOWN_LIMIT: Duration = Duration::from_secs(60);
 
 /// The number of attempts to remove resources that Compose left behind.
 const SWEEPS: u32 = 5;
@@ -127,7 +127,9 @@ impl Project {
         if problem.is_none() && confirmations == 1 && ids(&self.docker, &self.name, NETWORKS)?.is_empty() {
             return Ok(());
         }
-        if let Removal::NetworkKept(why) = sweep_until_gone(&self.docker, &self.name, confirmations, problem)? {
+        if let Removal::NetworkKept(why) =
+            sweep_until_gone(&self.docker, &self.name, DOWN_LIMIT, confirmations, problem)?
+        {
             let name = &self.name;
             tracing::warn!(
                 "an empty network of the Compose project {name} remains, because the Docker engine refused to remove \
@@ -143,12 +145,13 @@ impl Project {
 fn sweep_until_gone(
     docker: &Docker,
     name: &str,
+    limit: Duration,
     confirmations: u32,
     mut problem: Option<ClusterError>,
 ) -> Result<Removal, ClusterError> {
     let mut empty = 0;
     for _ in 0..confirmations + SWEEPS {
-        match sweep(docker, name) {
+        match sweep(docker, name, limit) {
             Ok(true) => empty += 1,
             Ok(false) => empty = 0,
             // Retrying against a hung engine would only multiply the timeout.
@@ -178,7 +181,7 @@ const PARTS: [(&[&str], &[&str]); 3] = [
 ];
 
 /// Removes a project's containers, networks and volumes. Returns true if there were none.
-fn sweep(docker: &Docker, name: &str) -> Result<bool, ClusterError> {
+fn sweep(docker: &Docker, name: &str, limit: Duration) -> Result<bool, ClusterError> {
     let mut found = Vec::new();
     for (query, removal) in PARTS {
         found.push((removal, ids(docker, name, query)?));
@@ -186,7 +189,7 @@ fn sweep(docker: &Docker, name: &str) -> Result<bool, ClusterError> {
     found.retain(|(_, ids)| !ids.is_empty());
     let is_clean = found.is_empty();
     for (removal, ids) in found {
-        docker.client(DOWN_LIMIT).args(removal.iter().copied()).args(ids).read(&CancellationToken::new())?;
+        docker.client(limit).args(removal.iter().copied()).args(ids).read(&CancellationToken::new())?;
     }
     Ok(is_clean)
 }
@@ -250,9 +253,9 @@ fn parse_left(line: &str) -> Option<ExistingProject> {
 /// Removes a project by name. Its owner may have been killed while the engine was still starting containers.
 ///
 /// # Errors
-/// If some resources cannot be removed.
-pub(super) fn remove_project(docker: &Docker, name: &str) -> Result<Removal, ClusterError> {
-    sweep_until_gone(docker, name, CONFIRMATIONS_AFTER_INTERRUPT, None)
+/// If some resources cannot be removed, or a removal takes longer than `limit`.
+pub(super) fn remove_project(docker: &Docker, name: &str, limit: Duration) -> Result<Removal, ClusterError> {
+    sweep_until_gone(docker, name, limit, CONFIRMATIONS_AFTER_INTERRUPT, None)
 }
 
 #[cfg(test)]
