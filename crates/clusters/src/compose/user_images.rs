@@ -60,7 +60,12 @@ pub(super) fn user_file_images(
         let mut build = build.clone();
         // Extra tags and cache exports would also modify the user's images.
         build.as_object_mut().into_iter().for_each(|build| build.retain(|key, _| key != "tags" && key != "cache_to"));
-        builds.insert(service.to_owned(), json!({ "build": build, "image": name }));
+        let mut built = json!({ "build": build, "image": name });
+        if let Some(platform) = file.service(service).or(file.left_out.get(service)).and_then(|own| own.get("platform"))
+        {
+            built["platform"] = platform.clone();
+        }
+        builds.insert(service.to_owned(), built);
         names.insert(service, name);
     }
     // The lock is held until the names have been resolved to IDs.
