@@ -104,15 +104,17 @@ impl Passes<'_> {
 
     /// Removes the verdicts that other submissions may have caused, and returns the task that repeats those checks.
     fn withhold_doubtful(&self, index: usize, results: &mut Grade) -> Task {
+        // A proven failure needs only one attempt.
+        let is_doubtful = |check: &CheckReport| check.failure().is_some() && check.failed_seeds.len() > 1;
+        let checks = &mut results.report.checks;
+        // Advisory checks alone do not justify a repetition, but they share the fate of the checks that count.
+        let is_needed =
+            checks.iter().any(|check| check.counts(self.marking) && (is_doubtful(check) || check.is_not_judged()));
         let mut doubtful = Vec::new();
-        for check in results.report.checks.iter_mut().filter(|check| check.counts(self.marking)) {
-            // A proven failure needs only one attempt.
-            if check.failure().is_some() && check.failed_seeds.len() > 1 {
-                doubtful.push(check.clone());
-                check.verdict = CheckVerdict::not_judged(UNCONFIRMED);
-            }
+        for check in checks.iter_mut().filter(|check| is_needed && is_doubtful(check)) {
+            doubtful.push(check.clone());
+            check.verdict = CheckVerdict::not_judged(UNCONFIRMED);
         }
-        let is_needed = !results.report.is_complete(self.marking);
         let open = results.report.checks.iter().filter(|check| is_needed && check.is_not_judged());
         Task { index, checks: open.map(|check| check.check).collect(), doubtful }
     }
@@ -168,6 +170,20 @@ mod tests {
             Passes { marking: &Marking::default(), deadline: None, notify: |_| (), stop: &CancellationToken::new() };
         passes.run(tasks.collect(), NonZeroU32::new(jobs), &mut book, grade).await.unwrap();
         (book.close().unwrap().iter().map(|grade| grade.report.verdict().word()).collect(), started.take())
+    }
+
+    #[test]
+    fn an_advisory_failure_is_withheld_only_with_a_required_one() {
+        let passes =
+            Passes { marking: &Marking::default(), deadline: None, notify: |_| (), stop: &CancellationToken::new() };
+        let fails = || CheckVerdict::fails("sent", "got", "rule", None);
+        for (required, expected) in [(fails(), "not judged"), (CheckVerdict::Passes, "fails")] {
+            let mut grade = results(required, &[1, 2]);
+            let advisory = CHECKS.iter().find(|check| !check.is_required).unwrap();
+            grade.report.checks.push(CheckReport { failed_seeds: vec![1, 2], ..advisory.report(fails()) });
+            passes.withhold_doubtful(0, &mut grade);
+            assert_eq!(grade.report.checks[1].verdict.word(), expected);
+        }
     }
 
     #[tokio::test]
