@@ -160,6 +160,16 @@ pub enum NodeFailure {
     Exited,
     #[error("a node listens on the wrong address")]
     WrongPort,
+    /// The port that labctl expects may be a wrong guess, or the node may open it later.
+    #[error("a node listens on another port")]
+    OtherPort,
+    #[error("Docker did not forward a node's port (try again, or restart Docker)")]
+    NotForwarded,
+    /// The container offers no way to list its sockets.
+    #[error(
+        "a node listens on 127.0.0.1, on another port or not at all, or Docker did not forward its port (try again)"
+    )]
+    Unreachable,
 }
 
 /// One leader and its followers, started fresh for one run.

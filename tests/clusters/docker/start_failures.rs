@@ -2,8 +2,10 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use labctl::clusters::{Cluster, Deployment};
+use labctl_test_support::wait::wait_until;
 use tokio_util::sync::CancellationToken;
 
 use super::user_project::{F1, F2, LEADER, build_base_image, cluster_of, composes, nodes, prepared, project};
@@ -21,18 +23,46 @@ fn failed_health_check_shows_the_service_and_output() {
     let folder = tempfile::tempdir().unwrap();
     let file = r#"
 services:
-  main: {image: labctl-test-lab, environment: {ROLE: follower}, depends_on: {copy-1: {condition: service_healthy}}}
-  copy-1:
+  main: {image: labctl-test-lab, environment: {ROLE: follower}, depends_on: {db: {condition: service_healthy}}}
+  db:
     image: labctl-test-lab
     environment: {ROLE: follower}
     healthcheck: {test: [CMD, no-such-curl, "http://localhost:8000"], interval: 1s, retries: 1}
+  copy-1: {image: labctl-test-lab, environment: {ROLE: follower}}
   copy-2: {image: labctl-test-lab, environment: {ROLE: follower}}
 "#;
     for deployment in deployments(folder.path(), file) {
         let error = cluster_of(&deployment, nodes()).up(&CancellationToken::new()).unwrap_err().to_string();
-        let check = "copy-1: its health check is failing, and other services are waiting for it to pass: `no-such-curl \
+        let check = "db: its health check is failing, and other services are waiting for it to pass: `no-such-curl \
              http://localhost";
         assert!(error.starts_with(check) && error.contains("executable file not found"), "{error}");
+    }
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn a_service_does_not_start_before_the_node_whose_health_it_needs() {
+    build_base_image();
+    let folder = tempfile::tempdir().unwrap();
+    let file = r#"
+services:
+  main: {image: labctl-test-lab, environment: {ROLE: follower}, depends_on: {copy-1: {condition: service_healthy}}}
+  copy-1:
+    image: labctl-test-lab
+    environment: {ROLE: follower, LISTEN_ADDR: "0.0.0.0:8001"}
+    healthcheck: {test: [CMD, labctl, --version], interval: 1s}
+  copy-2: {image: labctl-test-lab, environment: {ROLE: follower}}
+"#;
+    let mut nodes = nodes();
+    for node in &mut nodes {
+        node.environment.clear();
+        node.start_limit = Duration::from_secs(1);
+    }
+    for deployment in deployments(folder.path(), file) {
+        let mut cluster = cluster_of(&deployment, nodes.clone());
+        let error = cluster.up(&CancellationToken::new()).unwrap_err().to_string();
+        assert!(error.starts_with("f1: nothing is reachable on port 8000"), "{error}");
+        assert_eq!(Vec::from_iter(cluster.logs().into_keys()), ["f1", "f2"]);
     }
 }
 
@@ -52,12 +82,10 @@ services:
     for deployment in deployments(folder.path(), file) {
         let mut cluster = cluster_of(&deployment, nodes.clone());
         cluster.up(&CancellationToken::new()).unwrap();
+        wait_until("f1 listens", || cluster.unreachable(F1).is_none());
         let message = cluster.unreachable(LEADER).unwrap();
-        let expected = "nothing is reachable on port 8000 of its container; the usual cause is that the program \
-                        listens on 127.0.0.1";
-        assert!(message.starts_with(expected), "{message}");
+        assert!(message.starts_with("nothing is reachable on port 8000 of its container"), "{message}");
         assert!(cluster.unreachable(F2).is_some());
-        assert_eq!(cluster.unreachable(F1), None);
         cluster.down().unwrap();
     }
 }

@@ -1,7 +1,7 @@
 //! Diagnoses a service that does not start, or a running node that does not respond.
 
-use std::io::{ErrorKind, Read};
-use std::net::{SocketAddr, TcpStream};
+use std::io::{ErrorKind, Read, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -9,11 +9,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::ComposeCluster;
 use super::project::Container;
-use crate::ClusterError;
-use labctl_core::model::{ContainerSpec, NodeId};
+use crate::process::listener::listener;
+use crate::{ClusterError, NodeFailure};
+use labctl_core::model::NodeId;
 
-/// The time within which the engine closes a connection to a port that has no listener.
-const CLOSED_WITHIN: Duration = Duration::from_secs(1);
+/// The time within which the engine closes a connection to a port that has no listener, even on a busy machine.
+const CLOSED_WITHIN: Duration = Duration::from_secs(5);
+/// The engine's DNS server listens on this address in every container.
+const ENGINE_DNS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
 
 impl ComposeCluster {
     /// Adds details to a failed `up`. If a dependency is unhealthy, Compose reports neither the service nor the check's
@@ -62,29 +65,44 @@ impl ComposeCluster {
         })
     }
 
-    /// Returns an explanation if nothing listens on the port of a running container.
-    pub(super) fn closed_port(&self, node: NodeId) -> Option<String> {
-        let address = self.addresses.get(&self.spec.name_for_clients(node))?;
-        let address: SocketAddr = address.parse().ok()?;
-        if !is_closed(address) {
-            return None;
-        }
-        let other = match &self.deployment.containers {
-            ContainerSpec::Project(project) => {
-                let limit_s = self.spec.nodes.first()?.start_limit.as_secs_f64();
-                format!(
-                    "; also check that the program listens on the port set in {}, and that it starts within \
-                     {limit_s} s (start_limit_s), which a busy machine can prevent",
-                    project.setting
-                )
-            }
-            ContainerSpec::Image(_) => String::new(),
-        };
-        Some(format!(
-            "nothing is reachable on port {} of its container; the usual cause is that the program listens on \
-             127.0.0.1 instead of 0.0.0.0{other}",
-            self.deployment.containers.port_of(node)
-        ))
+    /// Whether a node's published port leads to a listener.
+    pub(super) fn is_reachable(&self, node: NodeId) -> bool {
+        let address = self.addresses.get(&node.to_string()).and_then(|address| address.parse().ok());
+        // An HTTP server responds at once. Another kind of server may reject the request, but keeps an idle connection.
+        address.is_some_and(|address| is_open(address, b"GET / HTTP/1.0\r\n\r\n") || is_open(address, b""))
+    }
+
+    /// Explains why the port of a running container is unreachable.
+    pub(super) fn closed_port(&self, node: NodeId) -> (Option<NodeFailure>, String) {
+        diagnose_port(self.deployment.containers.port_of(node), self.listeners(node).as_deref())
+    }
+
+    /// The addresses on which a node listens in its container. `None` if its image has no `cat`.
+    fn listeners(&self, node: NodeId) -> Option<Vec<SocketAddr>> {
+        let id = self.containers.get(&node.to_string())?;
+        let read = |table| self.project.docker.query().args(["exec", id, "cat", table]).read(&CancellationToken::new());
+        let rows = format!("{}\n{}", read("/proc/net/tcp").ok()?, read("/proc/net/tcp6").unwrap_or_default());
+        let addresses = rows.lines().filter_map(listener).map(|(address, _)| address);
+        Some(addresses.filter(|address| address.ip() != ENGINE_DNS).collect())
+    }
+}
+
+fn diagnose_port(port: u16, listeners: Option<&[SocketAddr]>) -> (Option<NodeFailure>, String) {
+    let closed = format!("nothing is reachable on port {port} of its container");
+    let Some(listeners) = listeners else { return (Some(NodeFailure::Unreachable), closed) };
+    let is_local = |address: &SocketAddr| address.ip().to_canonical().is_loopback();
+    let Some(closest) = listeners.iter().min_by_key(|address| (address.port() != port, is_local(address))) else {
+        return (None, format!("{closed}, because the program does not listen on any port"));
+    };
+    if closest.port() != port {
+        (Some(NodeFailure::OtherPort), format!("{closed}; the program listens on {closest}"))
+    } else if is_local(closest) {
+        (
+            Some(NodeFailure::WrongPort),
+            format!("{closed}, because the program listens on {closest} instead of 0.0.0.0:{port}"),
+        )
+    } else {
+        (Some(NodeFailure::NotForwarded), format!("{closed}, although the program listens on {closest}"))
     }
 }
 
@@ -106,15 +124,34 @@ fn failed(service: &str, inspected: &Value) -> Option<ClusterError> {
     Some(ClusterError::of_node(service, reason, output.as_bytes()))
 }
 
-/// Whether a published port has no listener behind it. The engine then accepts the connection and closes it
-/// immediately.
-fn is_closed(address: SocketAddr) -> bool {
+/// Whether a connection receives a response to `request`, or stays open. If a published port has no listener behind it, the
+/// engine accepts the connection and closes it immediately.
+fn is_open(address: SocketAddr, request: &[u8]) -> bool {
     let probe = TcpStream::connect_timeout(&address, CLOSED_WITHIN).and_then(|mut stream| {
         stream.set_read_timeout(Some(CLOSED_WITHIN))?;
-        stream.read(&mut [0])
+        stream.write_all(request)?;
+        stream.read(&mut [0; 4_096])
     });
-    match probe {
-        Ok(read) => read == 0,
-        Err(error) => [ErrorKind::ConnectionRefused, ErrorKind::ConnectionReset].contains(&error.kind()),
+    probe.map_or_else(|error| error.kind() == ErrorKind::WouldBlock, |read| read > 0)
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sockets_of_a_container_show_why_its_port_is_closed() {
+        for (listeners, expected) in [
+            ("", None),
+            ("127.0.0.1:80", Some(NodeFailure::WrongPort)),
+            ("0.0.0.0:81 [::ffff:127.0.0.1]:80", Some(NodeFailure::WrongPort)),
+            ("0.0.0.0:81", Some(NodeFailure::OtherPort)),
+            ("127.0.0.1:80 [::]:80", Some(NodeFailure::NotForwarded)),
+        ] {
+            let addresses: Vec<SocketAddr> = listeners.split_whitespace().map(|one| one.parse().unwrap()).collect();
+            assert_eq!(diagnose_port(80, Some(&addresses)).0, expected, "{listeners}");
+        }
+        assert_eq!(diagnose_port(80, None).0, Some(NodeFailure::Unreachable));
     }
 }

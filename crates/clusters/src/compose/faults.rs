@@ -54,8 +54,8 @@ impl ComposeCluster {
         }
         for name in nodes.iter().map(ToString::to_string) {
             match act.leaves_reachable() {
-                Some(true) => drop(self.faulty.remove(&name)),
-                Some(false) => drop(self.faulty.insert(name)),
+                Some(true) => drop(self.absent.remove(&name)),
+                Some(false) => drop(self.absent.insert(name)),
                 None => {}
             }
         }

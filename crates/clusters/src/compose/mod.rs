@@ -12,6 +12,7 @@ mod own_image;
 mod project;
 mod pull;
 mod run_file;
+mod start;
 mod user_addresses;
 mod user_config;
 mod user_file;
@@ -28,7 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 use std::path::Path;
 use std::thread;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 pub(super) use backend::ComposeKind;
 pub use deployment::{Deployment, is_invalid_project};
@@ -44,6 +45,7 @@ pub use user_services::Service;
 use self::orphans::{UP_PROJECT, WorkingDir};
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
+use self::start::Barrier;
 pub(crate) use self::user_file::Isolation;
 use self::user_file::{JoinedNetwork, ResolvedFile};
 use self::user_mounts::MountCopy;
@@ -52,10 +54,7 @@ use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
 use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, NodeFailure, Owner, port_after};
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
-
-/// The timeout for creating and starting all containers.
-const UP_LIMIT: Duration = Duration::from_mins(2);
+use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProjectSpec, ProxyOrder};
 
 /// The name of this backend in files and messages.
 const NAME: &str = "compose";
@@ -82,8 +81,8 @@ pub struct ComposeCluster {
     /// The last known address of each node, keyed by the name of the node or of its proxy.
     addresses: BTreeMap<String, String>,
     proxies: Proxies,
-    /// Nodes that a fault has stopped, paused or disconnected.
-    faulty: BTreeSet<String>,
+    /// Nodes that wait for their start, or that a fault has stopped, paused or disconnected.
+    absent: BTreeSet<String>,
     progress: Progress,
 }
 
@@ -123,7 +122,7 @@ impl ComposeCluster {
             containers: BTreeMap::new(),
             addresses: BTreeMap::new(),
             proxies: Proxies::default(),
-            faulty: BTreeSet::new(),
+            absent: BTreeSet::new(),
             progress: Progress::Down,
         }
     }
@@ -139,14 +138,19 @@ impl ComposeCluster {
         nodes.chain(self.spec.links.iter().map(ProxiedLink::name)).collect()
     }
 
-    /// Writes the Compose file without starting anything. The files that it refers to exist until `self` is dropped.
+    /// Writes the Compose file for a swarm, which pauses no container and therefore keeps the health checks. The files that
+    /// it refers to exist until `self` is dropped.
     pub(super) fn write_file(&mut self, cancel: &CancellationToken) -> Result<&Path, ClusterError> {
-        self.write_files(cancel)?;
+        self.write_files(|_, _| Vec::new(), cancel)?;
         Ok(&self.project.file)
     }
 
-    /// Writes the project's files, and returns the services to start.
-    fn write_files(&mut self, cancel: &CancellationToken) -> Result<Vec<String>, ClusterError> {
+    /// Writes the project's files, and returns the services to start and the barriers between them.
+    fn write_files(
+        &mut self,
+        adapt: fn(&mut ResolvedFile, &ProjectSpec) -> Vec<Barrier>,
+        cancel: &CancellationToken,
+    ) -> Result<(Vec<String>, Vec<Barrier>), ClusterError> {
         let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
         let here = WorkingDir::new(folder, inside.as_ref());
         let labels =
@@ -169,13 +173,14 @@ impl ComposeCluster {
         match containers {
             ContainerSpec::Image(image) => {
                 ImageNodes { run, image, image_id: &self.deployment.image, files }.write(&self.project.file)?;
-                Ok(self.names())
+                Ok((self.names(), Vec::new()))
             }
             ContainerSpec::Project(project) => {
                 let (name, variables) = (&self.project.name, variables(project, &self.spec.nodes, Some(&self.spec)));
                 let mut file = ResolvedFile::read(docker, project, name, &variables, self.isolation, cancel)?;
                 let services = file.services().map(|(name, _)| name.to_owned());
                 let services = services.chain(self.spec.links.iter().map(ProxiedLink::name)).collect();
+                let barriers = adapt(&mut file, project);
                 if self.isolation == Isolation::Full {
                     self.copies =
                         file.replace_mounts(files, &project.service(NodeId::Leader), &self.deployment.image)?;
@@ -185,18 +190,18 @@ impl ComposeCluster {
                 file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
                 self.networks = networks.collect_btree();
-                Ok(services)
+                Ok((services, barriers))
             }
         }
     }
 
-    /// Returns the containers of all nodes and proxies without an injected fault. Fails if one is not running.
+    /// Returns the containers of all nodes and proxies that are not absent. Fails if one is not running.
     fn running(&self, cancel: &CancellationToken) -> Result<BTreeMap<String, Container>, ClusterError> {
         let listed = self.project.containers(cancel)?;
         let mut found: BTreeMap<_, _> =
             listed.into_iter().map(|container| (container.service.clone(), container)).collect_btree();
         let mut running = BTreeMap::new();
-        for node in self.names().into_iter().filter(|node| !self.faulty.contains(node)) {
+        for node in self.names().into_iter().filter(|node| !self.absent.contains(node)) {
             let Some(container) = found.remove(&self.deployment.containers.service_of(&node)) else {
                 let reason = "the Docker engine lists no container for this service".to_owned();
                 return Err(ClusterError::Node { node, reason, log: String::new() });
@@ -209,17 +214,26 @@ impl ComposeCluster {
         Ok(running)
     }
 
-    /// Records the containers' addresses and returns the nodes' endpoints.
-    fn locate(&mut self, running: &BTreeMap<String, Container>) -> Result<Endpoints, ClusterError> {
+    /// Records the IDs and addresses of the running containers, and returns them. If labctl itself runs in a container, it
+    /// joins their networks.
+    fn locate(&mut self, cancel: &CancellationToken) -> Result<BTreeMap<String, Container>, ClusterError> {
+        let mut running = self.running(cancel)?;
+        if let Some(inside) = &mut self.deployment.inside {
+            inside.join(&self.project.docker, &mut running, cancel)?;
+        }
+        self.containers.extend(running.iter().map(|(name, container)| (name.clone(), container.id.clone())));
         for node in self.spec.nodes.iter().map(|spec| spec.node) {
-            let name = self.spec.name_for_clients(node);
-            if let Some(address) = running
-                .get(&name)
-                .and_then(|container| container.addresses.get(&self.deployment.containers.port_of(node)))
-            {
-                self.addresses.insert(name, address.to_string());
+            let port = self.deployment.containers.port_of(node);
+            for name in [node.to_string(), self.spec.name_for_clients(node)] {
+                if let Some(address) = running.get(&name).and_then(|container| container.addresses.get(&port)) {
+                    self.addresses.insert(name, address.to_string());
+                }
             }
         }
+        Ok(running)
+    }
+
+    fn endpoints(&self) -> Result<Endpoints, ClusterError> {
         let address = |node: NodeId| {
             let name = self.spec.name_for_clients(node);
             let address = self.addresses.get(&name).cloned();
@@ -237,29 +251,16 @@ impl ComposeCluster {
     fn stop_timeout_s(&self) -> u32 {
         if self.writes_user_data { 2 } else { 0 }
     }
-
-    /// Joins the containers' networks if labctl itself runs in a container.
-    fn join(
-        &mut self,
-        running: &mut BTreeMap<String, Container>,
-        cancel: &CancellationToken,
-    ) -> Result<(), ClusterError> {
-        let docker = &self.project.docker;
-        self.deployment.inside.as_mut().map_or(Ok(()), |inside| inside.join(docker, running, cancel))
-    }
 }
 
 impl Cluster for ComposeCluster {
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        let services = self.write_files(cancel)?;
+        let (services, barriers) = self.write_files(ResolvedFile::replace_health_checks, cancel)?;
         self.progress = Progress::Starting;
         user_mounts::fill(&self.project, &self.copies, cancel)?;
-        let call = self.project.compose(UP_LIMIT).args(["up", "--detach", "--no-build"]).args(services);
-        call.read(cancel).map_err(|error| self.failed_start(error))?;
+        self.start_services(services, barriers, cancel)?;
         self.progress = Progress::Started;
-        let mut running = self.running(cancel)?;
-        self.join(&mut running, cancel)?;
-        self.containers = running.iter().map(|(name, container)| (name.clone(), container.id.clone())).collect_btree();
+        let running = self.locate(cancel)?;
         for link in &self.spec.links {
             let name = link.name();
             let inside = control_port(self.deployment.containers.port_of(link.to()));
@@ -267,7 +268,7 @@ impl Cluster for ComposeCluster {
             let control = control.ok_or_else(|| ClusterError::of_node(&name, "the proxy has no control port", b""))?;
             self.proxies.register(link, control);
         }
-        self.locate(&running)
+        self.endpoints()
     }
 
     fn copy_mounts(&mut self) {
@@ -282,10 +283,10 @@ impl Cluster for ComposeCluster {
     ) -> Result<Endpoints, ClusterError> {
         acts.iter().try_for_each(|act| self.apply(&[node], *act, cancel))?;
         // A port can change only when a container is restarted or reconnected.
-        let back = NodeAction::leave_reachable(acts) == Some(true) && acts != [NodeAction::Thaw];
-        let mut running = if back { self.running(cancel)? } else { BTreeMap::new() };
-        self.join(&mut running, cancel)?;
-        self.locate(&running)
+        if NodeAction::leave_reachable(acts) == Some(true) && acts != [NodeAction::Thaw] {
+            self.locate(cancel)?;
+        }
+        self.endpoints()
     }
 
     fn inject_all(
@@ -306,11 +307,16 @@ impl Cluster for ComposeCluster {
     }
 
     fn failure(&mut self) -> Option<NodeFailure> {
-        self.exited_node().map(|_| NodeFailure::Exited)
+        if self.exited_node().is_some() {
+            return Some(NodeFailure::Exited);
+        }
+        let mut nodes = std::iter::once(NodeId::Leader).chain(self.spec.followers());
+        let closed = nodes.find(|node| self.containers.contains_key(&node.to_string()) && !self.is_reachable(*node))?;
+        self.closed_port(closed).0
     }
 
     fn unreachable(&mut self, node: NodeId) -> Option<String> {
-        self.closed_port(node)
+        if self.is_reachable(node) { None } else { Some(self.closed_port(node).1) }
     }
 
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {

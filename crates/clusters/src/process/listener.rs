@@ -49,7 +49,7 @@ fn listeners() -> Vec<(SocketAddr, u64)> {
 
 /// Parses a row of `/proc/net/tcp` if it describes a listening socket: `0: 0100007F:1F90 00000000:0000 0A ... INODE
 /// ...`.
-fn listener(row: &str) -> Option<(SocketAddr, u64)> {
+pub(crate) fn listener(row: &str) -> Option<(SocketAddr, u64)> {
     let fields: Vec<&str> = row.split_whitespace().collect();
     let (host, port) = fields.get(1)?.rsplit_once(':')?;
     let address = SocketAddr::new(host_of(host)?, u16::from_str_radix(port, 16).ok()?);

@@ -6,7 +6,7 @@ mod backend;
 mod child;
 mod family;
 mod folders;
-mod listener;
+pub(crate) mod listener;
 mod log;
 mod orphans;
 mod protocol;
@@ -357,7 +357,7 @@ impl Cluster for ProcessCluster {
     }
 
     fn failure(&mut self) -> Option<NodeFailure> {
-        self.running.values().any(|node| node.has_wrong_address).then_some(NodeFailure::WrongPort)
+        self.running.values_mut().find_map(Running::failure)
     }
 
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {

@@ -15,9 +15,9 @@ use super::child::{Child, Direct, Program};
 use super::listener;
 use super::log::BoundedLog;
 use super::supervised::Supervised;
-use crate::ClusterError;
 use crate::error::last_lines;
 use crate::network::CONTROL;
+use crate::{ClusterError, NodeFailure};
 use labctl_core::model::Readiness;
 
 const POLL: Duration = Duration::from_millis(5);
@@ -32,7 +32,7 @@ pub(super) struct Running {
     process: Option<Box<dyn Child>>,
     is_paused: bool,
     /// Whether the start timed out while the process was listening on another address.
-    pub(super) has_wrong_address: bool,
+    has_wrong_address: bool,
     /// The listening address, once known. It is preserved across restarts.
     pub(super) address: Option<SocketAddr>,
     /// The address for replication traffic, if that uses a separate port.
@@ -243,6 +243,13 @@ impl Running {
             Ok(None) => Ok(()),
             Ok(Some(status)) => Err(self.node_error(format!("the process exited ({status})"))),
             Err(error) => Err(self.node_error(format!("cannot determine the process status: {error}"))),
+        }
+    }
+
+    pub(super) fn failure(&mut self) -> Option<NodeFailure> {
+        match self.check() {
+            Err(_) => Some(NodeFailure::Exited),
+            Ok(()) => self.has_wrong_address.then_some(NodeFailure::WrongPort),
         }
     }
 
