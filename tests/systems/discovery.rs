@@ -128,6 +128,26 @@ fn a_response_in_prose_is_shown_with_the_flag_that_interprets_it() {
     assert_nothing_left(&folder_label(&lab.path("")));
 }
 
+#[test]
+#[ignore = "needs docker and python"]
+fn the_other_delay_unit_needs_evidence() {
+    build_base_image();
+    let delays = r#"float(SETTINGS.get("MIN_DELAY", "0")), float(SETTINGS.get("MAX_DELAY", "0"))"#;
+    let whole_milliseconds = r#"int(SETTINGS["MIN_DELAY"]) / 1000, int(SETTINGS["MAX_DELAY"]) / 1000"#;
+    let crashes_first = format!("{delays}\nassert DELAYS[1] > 10");
+    for (code, exit, expected) in [
+        (whole_milliseconds, 0, "MAX_DELAY in milliseconds"),
+        // This node reads seconds, so it completes no write in the second attempt.
+        (&crashes_first, 3, "AssertionError"),
+    ] {
+        let lab = repository("");
+        lab.edit("node.py", |text| text.replace(delays, code));
+        let ended = lab.run(&["init"]);
+        assert!(ended.code == Some(exit) && ended.stderr.contains(expected), "{ended:?}");
+        assert_nothing_left(&folder_label(&lab.path("")));
+    }
+}
+
 /// Runs a command that must succeed, and returns the W of each cluster that it started.
 fn started_quorums(lab: &Lab, arguments: &[&str]) -> Vec<u32> {
     let tools = Lab::new("");

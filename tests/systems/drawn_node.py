@@ -1,6 +1,7 @@
 """A correct node for drawn Compose projects. It depends on whatever its variables name, and fails without it.
 
 With FAULT=open-followers, followers accept writes from clients. With CLOSES, it closes connections without notice.
+It listens after START_AFTER_S seconds. With NEEDS_FOLLOWERS, the leader crashes unless its followers are listening already.
 """
 
 import json
@@ -75,5 +76,9 @@ class Node(BaseHTTPRequestHandler):
 
 if path := env("SEED_FILE"):
     os.stat(path)
+if env("NEEDS_FOLLOWERS"):
+    for follower in FOLLOWERS:
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{follower}/dump").read()
+time.sleep(float(env("START_AFTER_S", "0")))
 ThreadingHTTPServer.request_queue_size = 128
 ThreadingHTTPServer(("0.0.0.0", 8000), Node).serve_forever()

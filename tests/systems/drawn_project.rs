@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use crate::python_node::BASE;
 
 const FOLLOWERS: [&str; 2] = ["follower1", "follower2"];
+const HEALTH_CHECK: [&str; 3] = ["python3", "-c", "import socket; socket.create_connection(('127.0.0.1', 8000))"];
 
 /// How the settings are spread over files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,6 +61,23 @@ pub(crate) enum Cache {
     Hidden,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Health {
+    None,
+    /// The followers have a health check, which is in their Dockerfile if they have one.
+    Checked,
+    /// The leader also waits for that check, and crashes if it starts too early.
+    Awaited,
+}
+
+/// The way in which Docker spoils one start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mishap {
+    NoPort,
+    /// A port is listed but not forwarded, so the start times out.
+    DeadPort,
+}
+
 #[derive(Debug)]
 pub(crate) struct Project {
     /// The name of the project's directory, which is unique on the engine.
@@ -67,6 +85,11 @@ pub(crate) struct Project {
     pub(crate) in_subdirectory: bool,
     pub(crate) has_benchmark: bool,
     pub(crate) cache: Cache,
+    pub(crate) health: Health,
+    /// The number of the start that fails, counted from 1.
+    pub(crate) failed_start: Option<(usize, Mishap)>,
+    /// The time until the followers listen.
+    start_after_s: u32,
     layout: Layout,
     address: Address,
     profile: Profile,
@@ -98,6 +121,13 @@ impl Project {
             is_built: below(3) == 0,
             has_internal_network: below(4) == 0,
             closes_connections: below(3) == 0,
+            health: [Health::None, Health::Checked, Health::Awaited][below(3)],
+            start_after_s: if below(10) == 0 { 35 } else { [0, 2][below(2)] },
+            failed_start: match below(10) {
+                0 => Some((1 + below(3), Mishap::DeadPort)),
+                1..5 => Some((1 + below(3), Mishap::NoPort)),
+                _ => None,
+            },
         }
     }
 
@@ -124,7 +154,11 @@ impl Project {
         }
         write(folder, ".env", &dotenv);
         write(folder, "node.py", include_str!("drawn_node.py"));
-        write(folder, "Dockerfile", &format!("FROM {BASE}\nCOPY node.py /app/node.py\n"));
+        let mut dockerfile = format!("FROM {BASE}\nCOPY node.py /app/node.py\n");
+        if self.health != Health::None {
+            dockerfile += &format!("HEALTHCHECK --interval=1s --retries=100 CMD {}\n", json!(HEALTH_CHECK));
+        }
+        write(folder, "Dockerfile", &dockerfile);
         write(folder, "state/keys", "mine");
         write(folder, "state/seed", "");
         // The nodes that use these run as an ordinary user.
@@ -170,6 +204,11 @@ impl Project {
         for name in FOLLOWERS {
             let mut follower = self.node(root);
             follower["environment"]["FAULT"] = json!(if is_faulty { "open-followers" } else { "none" });
+            follower["environment"]["START_AFTER_S"] = json!(self.start_after_s.to_string());
+            if self.health != Health::None && !self.is_built {
+                let test = [&["CMD"][..], &HEALTH_CHECK].concat();
+                follower["healthcheck"] = json!({ "test": test, "interval": "1s", "retries": 100 });
+            }
             follower["networks"] = json!({ "back": {} });
             let mut host = format!("{}-kv-{name}", self.name);
             match self.address {
@@ -195,7 +234,13 @@ impl Project {
             Cache::Address => leader["environment"]["CACHE_HOST"] = json!("cache"),
         }
         if self.cache == Cache::DependsOn {
-            leader["depends_on"] = json!(["cache"]);
+            leader["depends_on"]["cache"] = json!({ "condition": "service_started" });
+        }
+        if self.health == Health::Awaited {
+            leader["environment"]["NEEDS_FOLLOWERS"] = json!("1");
+            for name in FOLLOWERS {
+                leader["depends_on"][name] = json!({ "condition": "service_healthy" });
+            }
         }
         if self.cache != Cache::None {
             services["cache"] = self.service(&["-c", "import signal; signal.pause()"]);

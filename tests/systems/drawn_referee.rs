@@ -6,7 +6,7 @@ use std::process::Command;
 use labctl_test_support::docker::{assert_nothing_left, folder_label};
 use labctl_test_support::lab::{Ended, Lab, files};
 
-use crate::drawn_project::{Cache, Project};
+use crate::drawn_project::{Cache, Health, Mishap, Project};
 use crate::python_node::build_base_image;
 
 /// Writes one key at W = N, and retries until the nodes have started.
@@ -74,6 +74,35 @@ fn docker(arguments: &[&str]) -> String {
     ended.stdout
 }
 
+/// A directory with a `docker` that spoils one start, and refuses to pause a container that has a health check.
+fn unreliable_docker(project: &Project) -> Lab {
+    let (number, edit) = match project.failed_start {
+        None => (1, ""),
+        Some((number, Mishap::NoPort)) => (number, "/^leader/s/[^|]*$//"),
+        Some((number, Mishap::DeadPort)) => (number, "/^leader/s/:[0-9]*->/:1->/"),
+    };
+    let script = format!(
+        r#"#!/bin/sh
+here=$(dirname "$0") PATH=${{PATH#*:}}
+case "$*" in
+    "pause "*)
+        shift
+        if docker inspect --format '{{{{json .Config.Healthcheck}}}}' "$@" | grep CMD >>"$here/refused"; then exit 1; fi
+        touch "$here/paused"
+        exec docker pause "$@" ;;
+    "ps --all --no-trunc "*)
+        grep -sqx "$5" "$here/projects" || echo "$5" >>"$here/projects"
+        if [ "$(sed -n {number}p "$here/projects")" = "$5" ]; then docker "$@" | sed '{edit}'; exit; fi ;;
+esac
+exec docker "$@"
+"#
+    );
+    let tools = Lab::new("");
+    std::fs::write(tools.path("script"), script).unwrap();
+    tools.shell("install script docker; touch refused");
+    tools
+}
+
 /// Checks one project, and returns whether it was graded. Every third project has the faulty node.
 fn check(seed: u64) -> bool {
     let (project, is_faulty) = (Project::draw(seed), seed % 3 == 2);
@@ -86,7 +115,12 @@ fn check(seed: u64) -> bool {
     referee.start();
     let containers = referee.state();
     let before = files(&lab.path(""));
-    let ended = lab.run(&["conformance", "--only", "replication,one-leader", "--seed", "1"]);
+    let tools = unreliable_docker(&project);
+    let path = format!("{}:{}", tools.path("").display(), std::env::var("PATH").unwrap());
+    // `slow-follower` pauses a node.
+    let checks = if project.health == Health::None { "replication,one-leader" } else { "slow-follower,one-leader" };
+    let mut command = lab.command(&["conformance", "--only", checks, "--seed", "1"]);
+    let ended = Ended::from(command.env("PATH", path).output().unwrap());
     let shown = format!("seed {seed}, faulty: {is_faulty}, {project:?}\n{}{}", ended.stderr, ended.stdout);
     if project.cache == Cache::Hidden {
         assert!(matches!(ended.code, Some(2 | 4)) && shown.contains("ran without the service"), "{shown}");
@@ -94,7 +128,10 @@ fn check(seed: u64) -> bool {
         assert_eq!(ended.code, Some(is_faulty.into()), "{shown}");
         let verdict = if is_faulty { "\nmine: fails, 1 of 2 checks" } else { "\nmine: passes, 2 of 2 checks" };
         assert!(ended.stdout.contains(verdict), "{shown}");
+        assert_eq!(tools.path("paused").exists(), project.health != Health::None, "{shown}");
+        assert!(project.failed_start.is_none() || ended.stderr.contains("starting them again"), "{shown}");
     }
+    assert_eq!(tools.read("refused"), "", "{shown}");
     assert_eq!(ended.stderr.contains("no node depends on them: benchmark"), project.has_benchmark, "{shown}");
     assert!(files(&lab.path("")) == before, "the files have changed: {shown}");
     assert_eq!(referee.state(), containers, "seed {seed}, {project:?}");

@@ -86,6 +86,7 @@ fn run_error(lab: &Lab, arguments: &[&str]) -> String {
         line.contains(", backend ")
             || line.ends_with(" s so far)")
             || line.contains("add `isolate = true`")
+            || line.ends_with("starting them again")
             || line.starts_with(" WARN an empty network ")
     };
     let relevant = ended.stderr.lines().filter(|line| !is_progress(line) && !line.starts_with("    "));
@@ -159,7 +160,7 @@ fn services_that_fail_to_start_give_a_one_line_error() {
     let elsewhere = "[system.mine.environment]\nLISTEN_ADDR = \"0.0.0.0:7000\"\n";
     let elsewhere = lab(&format!("{}{elsewhere}", start.replace("120", "2")), COMPOSE);
     let silent = run_error(&elsewhere, &["run", "all"]);
-    assert!(silent.contains("leader: "), "{silent}");
+    assert!(silent.contains("the nodes did not become ready") && silent.contains("leader: "), "{silent}");
     let command = validation_error(&lab(&start, COMPOSE), "backend = \"process\"");
     assert!(command.contains("add command = [...], which runs one node, to [system.mine.start]"), "{command}");
 }

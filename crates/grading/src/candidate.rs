@@ -43,10 +43,16 @@ pub struct Candidate {
     pub(crate) obstacle: Option<Finding>,
     /// The ways in which the submission's configuration differs from the assignment.
     pub(crate) notes: Vec<String>,
-    /// Whether labctl found the mapping by itself.
-    pub(crate) is_discovered: bool,
+    /// The mapping that labctl found by itself, if any, with one line per fact.
+    pub(crate) discovered: Vec<String>,
     /// The nodes that discovery left running, until the checks take them over.
     pub(crate) leftover: Mutex<Option<Leftover>>,
+}
+
+impl Candidate {
+    pub(crate) const fn is_discovered(&self) -> bool {
+        !self.discovered.is_empty()
+    }
 }
 
 impl Assignment<'_> {
@@ -103,7 +109,7 @@ impl Assignment<'_> {
             experiment,
             obstacle: None,
             notes: Vec::new(),
-            is_discovered: false,
+            discovered: Vec::new(),
             leftover: Mutex::default(),
         })
     }

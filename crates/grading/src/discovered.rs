@@ -8,6 +8,7 @@ use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
 use labctl_run::discovery::{DiscoveryError, Hints, Scope, discover_for, find_lab};
+use labctl_run::start::StartTimeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::candidate::{Assignment, Candidate};
@@ -85,18 +86,19 @@ impl Assignment<'_> {
             candidate.notes.push(format!("the number of followers is {followers} instead of {expected}"));
         }
         candidate.experiment = Experiment { system, followers, quorums, backend, ..candidate.experiment };
-        Ok(Candidate { leftover: Mutex::new(Some(leftover)), ..candidate })
+        Ok(Candidate { discovered: found.summary, leftover: Mutex::new(Some(leftover)), ..candidate })
     }
 }
 
-/// Only a failed build or a crash counts against the submission. Any other failure, such as a port that does not
-/// respond, may be due to a wrong guess by labctl.
+/// Withholds the grade if labctl may have guessed the Compose file or the port wrongly.
 fn failed_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
-    let is_conclusive = matches!(error.downcast_ref(), Some(ClusterError::Failed { .. }))
-        || error.downcast_ref() == Some(&NodeFailure::Exited);
-    match diagnose(error, experiment) {
-        finding if finding.is_failure() && !is_conclusive => Finding::NotJudged(truncate_lines(&format!("{error:#}"))),
-        finding => finding,
+    let output = truncate_lines(&format!("{error:#}"));
+    if error.downcast_ref::<StartTimeout>().is_some_and(|timeout| timeout.failure == Some(NodeFailure::OtherPort)) {
+        return Finding::NotJudged(format!("{output}\nname the port with `labctl init --container-port PORT`"));
+    }
+    match error.downcast_ref() {
+        Some(ClusterError::Setup(_)) => Finding::NotJudged(output),
+        _ => diagnose(error, experiment),
     }
 }
 
@@ -105,9 +107,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_crash_fails_but_a_node_that_labctl_cannot_reach_is_not_graded() {
+    fn a_node_that_crashes_or_never_listens_fails_but_one_on_another_port_is_not_graded() {
         let error = || anyhow::Error::from(ClusterError::of_node("leader", "any reason", b"log"));
-        assert!(failed_start(&error().context(NodeFailure::Exited), &Experiment::default()).is_failure());
-        assert!(!failed_start(&error(), &Experiment::default()).is_failure());
+        let timeout = |failure| error().context(StartTimeout { failure, ..StartTimeout::default() });
+        let errors = [error(), timeout(None), timeout(Some(NodeFailure::OtherPort))];
+        assert_eq!(errors.map(|error| failed_start(&error, &Experiment::default()).is_failure()), [true, true, false]);
     }
 }

@@ -4,6 +4,7 @@
 //! nothing. A verdict that still awaits its replacement is marked as outdated, which lets `--resume` finish the regrading.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use labctl_core::config::{CheckName, Marking};
 use serde::{Deserialize, Serialize};
@@ -20,6 +21,9 @@ pub struct Grade {
     /// The ways in which the submission's configuration differs from the assignment.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<String>,
+    /// The mapping that discovery found in the latest grading, with one line per fact.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) discovered: Vec<String>,
     /// The checks whose verdict comes from an earlier grading, each with the reason why it has not been replaced.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) outdated: BTreeMap<CheckName, String>,
@@ -28,11 +32,31 @@ pub struct Grade {
     pub(crate) source: Option<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unlisted: bool,
+    #[serde(skip)]
+    pub(crate) record_folder: RecordFolder,
+}
+
+/// The directory of the record from which a grade was read. It does not affect whether two grades are equal.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RecordFolder(pub(crate) Option<PathBuf>);
+
+impl PartialEq for RecordFolder {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 impl From<NodeReport> for Grade {
     fn from(report: NodeReport) -> Self {
-        Self { report, notes: Vec::new(), outdated: BTreeMap::new(), source: None, unlisted: false }
+        Self {
+            report,
+            notes: Vec::new(),
+            discovered: Vec::new(),
+            outdated: BTreeMap::new(),
+            source: None,
+            unlisted: false,
+            record_folder: RecordFolder::default(),
+        }
     }
 }
 
@@ -96,10 +120,24 @@ impl Grade {
         self.record_check(CheckReport { verdict: CheckVerdict::not_judged(PENDING), ..check.clone() });
     }
 
+    /// Adds the checks that this grade lacks, without a verdict, so that it has no total until they have run.
+    pub(crate) fn require(&mut self, checks: &[CheckReport]) {
+        for check in checks {
+            if self.report.check(check.check).is_none() {
+                self.reopen(check);
+            }
+        }
+    }
+
     /// Merges newer results for the same student.
     pub(crate) fn record(&mut self, newer: Self) {
-        if newer.has_verdicts() {
+        let has_verdicts = newer.has_verdicts();
+        if has_verdicts {
             self.notes = newer.notes;
+        }
+        // The mapping belongs to the verdicts, so an attempt without any does not replace it.
+        if has_verdicts || !self.has_verdicts() {
+            self.discovered = newer.discovered;
         }
         for check in newer.report.checks {
             self.record_check(check);

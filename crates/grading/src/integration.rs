@@ -253,7 +253,7 @@ impl<'a> IntegrationRun<'a> {
         }
         let cluster = match &mut self.cluster {
             Some(cluster) => cluster,
-            None => match LiveCluster::start(self.backend, self.name, settings.clone(), self.cancel).await {
+            None => match LiveCluster::start(self.backend, self.name, settings.clone(), true, self.cancel).await {
                 Ok(cluster) => self.cluster.insert(cluster),
                 Err(error) => return Ok(failed_start(test, diagnose(&error, settings))),
             },

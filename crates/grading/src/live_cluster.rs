@@ -37,13 +37,23 @@ pub(crate) struct LiveCluster {
 
 impl LiveCluster {
     /// Starts the nodes at the experiment's only W, and waits until they respond. After an error, no node is left running.
+    ///
+    /// `has_started` excuses a timeout, except at a W above N, where a correct node may refuse to listen.
     pub(crate) async fn start(
         backend: &dyn Backend,
         name: &ExperimentName,
         experiment: Experiment,
+        has_started: bool,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        Self::new(Trial::start(backend, name, &experiment, cancel).await?, experiment, false, cancel)
+        let should_start =
+            has_started && experiment.quorums.iter().all(|quorum| quorum.get() <= experiment.followers.get());
+        Self::new(
+            Trial::start_knowing(should_start, backend, name, &experiment, cancel).await?,
+            experiment,
+            false,
+            cancel,
+        )
     }
 
     /// Takes over running nodes. Returns `None`, and stops them, if they no longer respond.

@@ -6,6 +6,7 @@ use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project};
 use labctl_core::config::Experiment;
 use labctl_core::input::{MIB, read_file};
 use labctl_core::model::Quorum;
+use labctl_run::start::StartTimeout;
 use labctl_run::systems::{SessionError, system_of};
 use labctl_text::truncated;
 
@@ -14,6 +15,7 @@ use crate::finding::{Finding, START_REQUEST};
 use crate::mapping::setting;
 
 const MAX_LINE_CHARS: usize = 300;
+const START_RULE: &str = "every node must start and respond to requests";
 
 /// The text that precedes a module's name when Python or Node.js cannot import it.
 const IMPORT_ERRORS: [&str; 3] = ["No module named ", "Cannot find module ", "Cannot find package "];
@@ -42,14 +44,20 @@ const INFRASTRUCTURE_ERRORS: [&str; 13] = [
 /// Classifies an error from building or starting the nodes.
 pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Finding {
     let output = truncate_lines(&format!("{error:#}"));
-    let failure = |got: &str| Finding::suspected(START_REQUEST, got, "every node must start and respond to requests");
+    let timeout = error.downcast_ref::<StartTimeout>();
+    let failure = |got: &str| match timeout {
+        // The start has been repeated already.
+        Some(_) => Finding::proven(START_REQUEST, got, START_RULE),
+        None => Finding::suspected(START_REQUEST, got, START_RULE),
+    };
+    let is_docker = matches!(error.downcast_ref(), Some(ClusterError::Failed { .. }));
     let text = |key| setting(&experiment.system, key).as_str().map(PathBuf::from);
     let root = Path::new(".").join(experiment.system.settings.folder());
     let working_dir = root.join(text("/start/folder").unwrap_or_default());
     let dockerfile = text("/start/dockerfile").map(|file| root.join(file));
     let script = text("/start/command/0").filter(|path| path.is_relative() && path.components().count() > 1);
 
-    if error.is::<Omissions>() {
+    if error.is::<Omissions>() || timeout.is_some_and(|timeout| timeout.is_excused()) {
         return Finding::NotJudged(output);
     }
     if let Some(module) = missing_module(&output) {
@@ -60,7 +68,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         }
         return failure(&output).hint("a source file was not submitted, or a dependency is not declared");
     }
-    if is_port_conflict(&output) || error.downcast_ref() == Some(&NodeFailure::WrongPort) {
+    if is_port_conflict(&output) && !is_docker || error.downcast_ref() == Some(&NodeFailure::WrongPort) {
         // A fixed port is valid in a container. It conflicts only because labctl runs the Dockerfile's command directly.
         return match dockerfile {
             Some(_) => Finding::NotJudged(format!("the node has a fixed port, so it needs containers: {output}")),
@@ -78,8 +86,8 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         Some(ClusterError::Program(_)) => script.is_some(),
         _ => error.is::<SessionError>(),
     };
-    if is_submission && matches!(error.downcast_ref(), Some(ClusterError::Failed { .. })) {
-        return failure(&format!("the image does not build\n{output}"));
+    if is_submission && is_docker {
+        return failure(&format!("the image does not build: {output}"));
     }
     if is_submission {
         return failure(&output);
@@ -88,9 +96,11 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         [script.map(|script| working_dir.join(script)), Some(working_dir), dockerfile, compose_file(experiment)];
     match required.into_iter().flatten().find(|path| !path.exists()) {
         Some(path) => failure(&format!("{} is missing from the submission", path.display())),
-        // A grade book shows only the first line, which would otherwise be the command that failed.
+        // A grade book shows only the first line.
         None => Finding::NotJudged(match infrastructure {
             Some(cause) => format!("this machine could not build or start the nodes: {cause}\n{output}"),
+            // Docker's reason often ends a long line.
+            None if is_docker => format!("{error:#}"),
             None => output,
         }),
     }
@@ -164,11 +174,33 @@ mod tests {
     }
 
     #[test]
+    fn a_timeout_fails_only_new_nodes_on_a_quiet_machine() {
+        let quiet = StartTimeout::default();
+        for (timeout, fails) in [
+            (quiet, true),
+            (StartTimeout { was_busy: true, ..quiet }, false),
+            (StartTimeout { has_started: true, ..quiet }, false),
+            (StartTimeout { failure: Some(NodeFailure::NotForwarded), ..quiet }, false),
+        ] {
+            let error = anyhow::Error::from(ClusterError::of_node("f1", "no response", b"")).context(timeout);
+            assert_eq!(diagnose(&error, &Experiment::default()).is_failure(), fails, "{timeout:?}");
+        }
+    }
+
+    #[test]
     fn a_wrong_port_is_recognized_by_its_type() {
         let error = || anyhow::Error::from(ClusterError::of_node("f1", "exited", b"not on Monday, but on Friday"));
         let has_hint = |error| format!("{:?}", diagnose(&error, &Experiment::default())).contains("fixed address");
         assert!(!has_hint(error()));
         assert!(has_hint(error().context(NodeFailure::WrongPort)));
+    }
+
+    #[test]
+    fn a_port_conflict_of_docker_is_not_judged() {
+        let stderr = "listen tcp4 127.0.0.1:32768: bind: address already in use".to_owned();
+        let failed = ClusterError::Failed { command: "docker compose up".into(), status: "1".into(), stderr };
+        let finding = diagnose(&failed.into(), &Experiment::default());
+        assert!(matches!(&finding, Finding::NotJudged(why) if why.starts_with("listen tcp4")), "{finding:?}");
     }
 
     #[test]

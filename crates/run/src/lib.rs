@@ -22,6 +22,8 @@ pub mod nodes;
 pub mod probe;
 pub mod sim;
 mod sources;
+#[doc(hidden)]
+pub mod start;
 
 pub use labctl_systems as systems;
 

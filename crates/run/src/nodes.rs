@@ -23,7 +23,7 @@ use labctl_systems::{Presence, Session, SessionError, System, presence_of};
 const DEATH_NOTICE: Duration = Duration::from_secs(1);
 const DEATH_POLL: Duration = Duration::from_millis(20);
 const START_POLL: Duration = Duration::from_millis(500);
-/// The time allowed for a restarted or resumed node to respond.
+/// The least time allowed for a restarted or resumed node to respond.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 const RECOVERY_POLL: Duration = Duration::from_millis(5);
 
@@ -239,7 +239,7 @@ impl FaultInjector {
     }
 
     async fn await_response(&self, node: NodeId) -> Result<(), ClusterError> {
-        let deadline = Instant::now() + RECOVERY_TIMEOUT;
+        let deadline = Instant::now() + RECOVERY_TIMEOUT.max(self.session.ready_limit());
         while let Err(error) = self.session.ready(node).await {
             if Instant::now() > deadline {
                 return Err(recovery_error(node, &format!("the node does not respond after recovery: {error}")));
@@ -286,27 +286,6 @@ pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &Can
         // External nodes have no log.
         None => ClusterError::of_node(&node, reason, b"").into(),
     }
-}
-
-/// Explains a failed start. The error's context has a [`labctl_clusters::NodeFailure`] if the cause is evident, and
-/// [`labctl_clusters::Omissions`] if the nodes ran without a part of their project.
-pub(crate) async fn explain_start(
-    error: anyhow::Error,
-    backend: &dyn Backend,
-    cluster: &SharedCluster,
-    cancel: &CancellationToken,
-) -> anyhow::Error {
-    let mut error = if error.is::<ClusterError>() { error } else { explain(error, cluster, cancel).await };
-    if !matches!(error.downcast_ref(), Some(ClusterError::Node { .. })) {
-        return error;
-    }
-    if let Some(failure) = cluster.with(|cluster| cluster.failure()).await {
-        error = error.context(failure);
-    }
-    if let Some(omissions) = backend.omissions() {
-        error = error.context(omissions);
-    }
-    error
 }
 
 /// Resolves when a node exits unexpectedly, so that callers can stop waiting for it to become ready.

@@ -33,5 +33,8 @@ pub(crate) fn read_grades(file: &Path) -> anyhow::Result<Vec<Grade>> {
     };
     // An editor may have added a byte order mark.
     let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
-    serde_json::from_slice(json).context("the file was not written by --write json")
+    let mut grades: Vec<Grade> = serde_json::from_slice(json).context("the file was not written by --write json")?;
+    let folder = file.canonicalize().ok().and_then(|file| Some(file.parent()?.to_owned()));
+    grades.iter_mut().for_each(|grade| grade.record_folder.0.clone_from(&folder));
+    Ok(grades)
 }

@@ -171,7 +171,7 @@ impl<'a> Lane<'a> {
         match result {
             _ if is_used && !has_passed => Box::pin(self.attempt(check, setup)).await,
             Err(finding @ Finding::Unreadable(_)) if !self.overlap.has_occurred() => {
-                let finding = if candidate.is_discovered { finding.if_discovered() } else { finding };
+                let finding = if candidate.is_discovered() { finding.if_discovered() } else { finding };
                 Ok(Err(self.run.known().unreadable.insert(finding).clone()))
             }
             result => Ok(result),
@@ -245,7 +245,9 @@ impl<'a> Lane<'a> {
             self.run.notify(&progress);
             self.progress = progress;
         }
-        self.cluster = Some(LiveCluster::start(backend.as_ref(), &candidate.name, experiment, stop).await?);
+        let has_started = candidate.is_discovered() || self.run.known().starts.values().any(Result::is_ok);
+        self.cluster =
+            Some(LiveCluster::start(backend.as_ref(), &candidate.name, experiment, has_started, stop).await?);
         Ok(())
     }
 

@@ -84,7 +84,7 @@ impl Grader<'_> {
         let _ends_the_timer = stop.clone().drop_guard();
         let scope =
             if self.checks().all(|check| check.needs == Scope::Requests) { Scope::Requests } else { Scope::Everything };
-        Ok(Candidate { is_discovered: true, ..assignment.discover(lab, scope, self.notify, &stop).await? })
+        assignment.discover(lab, scope, self.notify, &stop).await
     }
 
     /// Checks one candidate.
@@ -108,7 +108,7 @@ impl Grader<'_> {
         let (mut checks, secrets) = (checks?, candidate.experiment.system.settings.secrets());
         checks.iter_mut().for_each(|check| check.verdict.redact(&secrets));
         let report = NodeReport { node: candidate.label.clone(), repeat: candidate.command.clone(), checks };
-        Ok(Grade { notes: candidate.notes.clone(), ..report.into() })
+        Ok(Grade { notes: candidate.notes.clone(), discovered: candidate.discovered.clone(), ..report.into() })
     }
 
     /// A token that is cancelled at the deadline, or when labctl is interrupted.

@@ -22,6 +22,8 @@ pub struct Discovered {
     pub warnings: Vec<String>,
     pub effects: Effects,
     pub(super) experiment: Experiment,
+    /// Whether writes succeeded at a long delay, which would take minutes if the nodes read milliseconds as seconds.
+    pub(super) completes_writes: bool,
 }
 
 impl Discovered {

@@ -13,7 +13,8 @@ use crate::nodes::{are_independent, choose_backend};
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
 use crate::probe::writes::Writes;
 use crate::probe::{Effects, Subject, Trial, Verdict};
-use labctl_clusters::Backend;
+use crate::start::StartTimeout;
+use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Quorum, ignore_poison};
 use labctl_systems::system_of;
@@ -39,11 +40,15 @@ impl Discovery<'_> {
         let nodes = system.nodes(experiment, Quorum::constant(1));
         let backend: Arc<dyn Backend> =
             choose_backend(system.as_ref(), experiment, &nodes, None, self.notify, self.cancel).await?;
-        // The full search explains any failure better.
-        if scope == Scope::Requests
-            && let Ok(Some((found, trial))) = self.search_requests(backend.as_ref(), &draft, experiment).await
-        {
-            return Ok((found, Leftover { backend, cluster: trial.cluster, is_intact: true }));
+        if scope == Scope::Requests {
+            match self.search_requests(backend.as_ref(), &draft, experiment).await {
+                Ok(Some((found, trial))) => {
+                    return Ok((found, Leftover { backend, cluster: trial.cluster, is_intact: true }));
+                }
+                Err(error) if error.is::<StartTimeout>() => return Err(error),
+                // The full search explains any other failure better.
+                _ => {}
+            }
         }
         let (found, trial) = self.search_both_units(backend.as_ref(), draft).await?;
         Ok((found, Leftover { backend, cluster: trial.cluster, is_intact: false }))
@@ -66,50 +71,53 @@ impl Discovery<'_> {
             return Ok(None);
         }
         let api = Outcomes::new(&requests.responses).api(requests, self.hints);
-        Ok(Some((self.discovered(draft, api, Effects::default(), Vec::new())?, trial)))
+        let mut found = self.discovered(draft, api, Effects::default(), Vec::new())?;
+        if draft.other_unit.is_some() {
+            found.summary.push("untested  the unit of the delay, which these checks do not need".to_owned());
+        }
+        Ok(Some((found, trial)))
     }
 
-    /// Searches with the likelier delay unit, and with the other unit if the delay does not work as expected.
+    /// Searches with the likelier delay unit, and with the other unit unless the delay works as expected.
     async fn search_both_units(&self, backend: &dyn Backend, draft: Draft) -> anyhow::Result<Found> {
-        let mut first = self.search(backend, &draft).await;
-        let may_be_wrong_unit = match &mut first {
-            Ok((found, _)) => found.ignores_delays() || found.effects.replicates_at.is_none() && !uses_delays(found),
-            Err(error) => match error.downcast_mut::<Incomplete>() {
-                Some(incomplete) => {
-                    incomplete.found.extend(backend.omissions().map(|omissions| omissions.to_string()));
-                    false
-                }
-                // A program that expects whole milliseconds cannot parse a fraction of a second.
-                None => !self.cancel.is_cancelled(),
-            },
-        };
+        let mut first = self.search(backend, &draft, false).await;
+        if let Some(incomplete) = first.as_mut().err().and_then(anyhow::Error::downcast_mut::<Incomplete>) {
+            incomplete.found.extend(backend.omissions().map(|omissions| omissions.to_string()));
+        }
+        // A program that expects whole milliseconds cannot parse a fraction of a second.
+        let may_be_wrong_unit = first.as_ref().map_or_else(is_crash, |(found, _)| !uses_delays(found));
         let (true, Some(delays)) = (may_be_wrong_unit, draft.other_unit.clone()) else { return first };
         if let Ok((_, trial)) = &first {
             trial.cluster.stop().await?;
         }
-        match self.search(backend, &Draft { description: Description { delays, ..draft.description }, ..draft }).await {
-            Ok(second) if first.is_err() || uses_delays(&second.0) => Ok(second),
-            Ok((_, trial)) => first.map(|(found, _)| (found, trial)),
-            Err(error) if self.cancel.is_cancelled() => Err(error),
-            Err(_) => first,
+        let draft = Draft { description: Description { delays, ..draft.description }, ..draft };
+        match self.search(backend, &draft, first.is_ok()).await {
+            Ok(second) if fits_milliseconds(&second.0, first.is_err()) => Ok(second),
+            Ok((_, trial)) => match first {
+                Ok((found, _)) => Ok((found, trial)),
+                Err(error) => trial.cluster.stop().await.map_err(anyhow::Error::from).and(Err(error)),
+            },
+            Err(error) if is_crash(&error) || first.is_ok() && error.is::<Incomplete>() => first,
+            // An attempt that the machine prevented is no evidence for the first unit.
+            Err(error) => Err(error),
         }
     }
 
     /// Finds the requests at a small W, and then tests the variables and a missed quorum at that W and at W = N.
-    async fn search(&self, backend: &dyn Backend, draft: &Draft) -> anyhow::Result<Found> {
+    async fn search(&self, backend: &dyn Backend, draft: &Draft, has_started: bool) -> anyhow::Result<Found> {
         let Description { name, followers, delays, .. } = &draft.description;
         let sets_delay = *delays != Delays::Fixed;
         let [first, second] = experiments(&self.configure(&draft.description)?.2, sets_delay)?;
         let writes = &Writes::default();
 
-        let trial = Trial::start(backend, name, &first, self.cancel).await?;
+        let trial = Trial::start_knowing(has_started, backend, name, &first, self.cancel).await?;
         let http = Http::new(&trial, &first)?;
         let requests = trial.run(self.requests(&trial, &http, writes, draft)).await?;
         let outcomes = Mutex::new(Outcomes::new(&requests.responses));
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
         let small = trial.run(at_small_quorum(&trial, &learner, writes)).await?;
 
-        let start = Trial::start(backend, name, &second, self.cancel);
+        let start = Trial::start_knowing(true, backend, name, &second, self.cancel);
         let trial = trial.cluster.stop_before(start, are_independent(&second, backend)).await??;
         let http = Http::new(&trial, &second)?;
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
@@ -118,7 +126,8 @@ impl Discovery<'_> {
         let effects = Effects::judge(*followers, &small, &full, sets_delay);
         let api = ignore_poison(outcomes.lock()).api(requests, self.hints);
         let warnings = warnings(&effects, sets_delay);
-        Ok((self.discovered(draft, api, effects, warnings)?, trial))
+        let found = self.discovered(draft, api, effects, warnings)?;
+        Ok((Discovered { completes_writes: small.completes_writes(), ..found }, trial))
     }
 
     async fn requests(
@@ -148,8 +157,19 @@ impl Discovery<'_> {
         let summary = describe_draft(draft).into_iter().chain(describe_api(&api)).collect();
         let description = Description { paths: Some(api), ..draft.description.clone() };
         let (text, config, experiment) = self.configure(&description)?;
-        Ok(Discovered { config, text, description, summary, warnings, effects, experiment })
+        Ok(Discovered { config, text, description, summary, warnings, effects, experiment, completes_writes: false })
     }
+}
+
+fn is_crash(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(ClusterError::Node { .. })) && !error.is::<StartTimeout>()
+}
+
+/// Whether the search with milliseconds, which follows the one with seconds, has shown that its unit is right. On a busy
+/// machine the delay may be measured without being confirmed.
+fn fits_milliseconds(found: &Discovered, crashed_with_seconds: bool) -> bool {
+    let is_delayed = found.effects.replicates_at.is_some() && !found.ignores_delays();
+    uses_delays(found) || found.completes_writes && (crashed_with_seconds || is_delayed)
 }
 
 fn uses_delays(found: &Discovered) -> bool {

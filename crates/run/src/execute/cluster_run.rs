@@ -16,6 +16,7 @@ use super::turns::Turn;
 use crate::load::Progress;
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
+use crate::start::{self, StartAttempts};
 use labctl_clusters::{Backend, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
 use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
@@ -75,8 +76,15 @@ impl ClusterRun<'_> {
     ) -> anyhow::Result<RunData> {
         let (started, wall) = (Timestamp::now(), Instant::now());
         observer.stage("starting the nodes");
-        let cluster = self.cluster()?;
-        let measurement = self.start_and_measure(&cluster, &turn, observer, cancel).await;
+        let mut attempts = StartAttempts::new(turn.turns().has_measured());
+        let (cluster, measurement) = loop {
+            let cluster = self.cluster()?;
+            let mut measurement = self.start_and_measure(&cluster, &turn, observer, cancel).await;
+            if !measurement.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
+                break (cluster, measurement);
+            }
+            cluster.stop().await?;
+        };
         let finished = Timestamp::now();
         let (turns, jobs) = (turn.turns(), turn.jobs());
         drop(turn);
@@ -119,7 +127,7 @@ impl ClusterRun<'_> {
         observer: &dyn RunObserver,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Measurement> {
-        let endpoints = cluster.up(cancel).await?;
+        let endpoints = start::up(cluster, cancel).await?;
         let (name, experiment) = (self.name.clone(), self.experiment.clone());
         let run = MeasuredRun { name, experiment, quorum: self.quorum, endpoints };
         let may_measure = async {

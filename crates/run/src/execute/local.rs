@@ -13,9 +13,10 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::watch::{Gaps, RunWatch};
-use crate::load::{Progress, RunRecord, await_ready, record, record_across_machines};
-use crate::machine;
-use crate::nodes::{FaultInjector, SharedCluster, end_of_a_node, explain};
+use crate::load::{Progress, RunRecord, record, record_across_machines};
+use crate::nodes::{FaultInjector, SharedCluster, explain};
+use crate::start::StartTimeout;
+use crate::{machine, start};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};
@@ -65,8 +66,8 @@ impl MeasuredRun {
                 biased;
                 () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
                 measured = self.record_when_ready(system, cluster, may_measure, cancel, progress, warn) => match measured {
-                    Ok(measured) => Ok(measured),
-                    Err(error) => Err(explain(error, cluster, cancel).await),
+                    Err(error) if !error.is::<StartTimeout>() => Err(explain(error, cluster, cancel).await),
+                    measured => measured,
                 },
             }
         })
@@ -84,11 +85,7 @@ impl MeasuredRun {
         let Self { ref experiment, quorum, ref endpoints, .. } = *self;
         let clock = Clock::monotonic();
         let session = system.connect(endpoints, experiment, quorum, clock)?;
-        tokio::select! {
-            biased;
-            ready = await_ready(session.as_ref(), experiment.followers, &clock) => ready?,
-            ended = end_of_a_node(cluster, cancel) => return Err(ended.into()),
-        }
+        start::ready(session.as_ref(), experiment.followers, &clock, cluster, cancel).await?;
         let version = session.version().await?;
         may_measure.await;
         let nodes = system.nodes(experiment, quorum);

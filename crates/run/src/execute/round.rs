@@ -116,7 +116,7 @@ impl Round {
             && self.plan.tests.is_some_and(|tests| tests.reuses_nodes(&self.experiment, backend))
     }
 
-    /// Idle nodes may still run health checks, which would disturb the other runs. Nodes that cannot be paused are stopped.
+    /// Idle nodes may still use CPU time, which would disturb the other runs. Nodes that cannot be paused are stopped.
     pub(super) async fn pause_kept_nodes(&self, cancel: &CancellationToken) -> Result<(), ClusterError> {
         match self.apply_to_kept_nodes(NodeAction::Freeze, cancel).await {
             Some(_) => Ok(()),

@@ -81,6 +81,10 @@ impl Turns {
         matches!(self.overlap, Overlap::Together(_))
     }
 
+    pub(super) fn has_measured(&self) -> bool {
+        *self.measured.borrow() > 0
+    }
+
     /// Whether this run should warn about CPU load. Runs that are all measured together share one warning.
     pub fn should_warn_about_load(&self) -> bool {
         !self.are_together() || !self.has_warned.swap(true, Ordering::Relaxed)

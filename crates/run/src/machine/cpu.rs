@@ -1,5 +1,8 @@
 //! Measures the CPU utilization of the whole machine.
 
+use std::process::Command;
+use std::thread::available_parallelism;
+
 use labctl_core::platform;
 use rustix::process::getpriority_process;
 
@@ -38,10 +41,31 @@ impl CpuTicks {
     }
 }
 
+/// Whether programs had to wait for a CPU or the disk during the last minute, or that cannot be determined.
+pub(crate) fn is_busy() -> bool {
+    let averages = platform::read_proc("loadavg").or_else(|_| {
+        let output = Command::new("/usr/sbin/sysctl").args(["-n", "vm.loadavg"]).env("LC_ALL", "C").output();
+        output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned())
+    });
+    is_overloaded(&averages.unwrap_or_default(), available_parallelism().map_or(1, usize::from))
+}
+
+fn is_overloaded(load_averages: &str, cpus: usize) -> bool {
+    let last_minute = load_averages.split_whitespace().find_map(|word| word.parse::<f64>().ok());
+    last_minute.is_none_or(|load| load >= cpus as f64)
+}
+
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_machine_is_quiet_only_if_its_load_is_known_to_be_below_its_cpus() {
+        let averages =
+            ["0.52 9.00 9.00 1/300 77", "{ 1.93 2.10 2.30 }", "2.01 0.10 0.10 1/300 77", "{ 25.0 1.0 1.0 }", ""];
+        assert_eq!(averages.map(|text| is_overloaded(text, 2)), [false, false, true, true, true]);
+    }
 
     #[test]
     fn cpu_utilization_excludes_idle_and_iowait_time() {

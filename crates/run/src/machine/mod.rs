@@ -12,6 +12,7 @@ use std::thread;
 use labctl_core::data::{BuildProfile, HostFacts};
 
 pub use self::cpu::CpuTicks;
+pub(crate) use self::cpu::is_busy;
 pub use self::error::{LimitError, MemoryError};
 pub use self::git::git;
 use self::memory::memory_mib;

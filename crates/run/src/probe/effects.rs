@@ -97,7 +97,7 @@ pub async fn test_effects(
     let ([first, second], writes) = (experiments(experiment, sets_delay)?, Writes::default());
     let trial = Trial::start(backend, name, &first, cancel).await?;
     let small = trial.finish(at_small_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
-    let trial = Trial::start(backend, name, &second, cancel).await?;
+    let trial = Trial::start_knowing(true, backend, name, &second, cancel).await?;
     let full = trial.finish(at_full_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
     Ok(Effects::judge(experiment.followers, &small, &full, sets_delay))
 }

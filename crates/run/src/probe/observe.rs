@@ -94,6 +94,12 @@ pub(crate) struct AtSmallQuorum {
     pub(super) degraded: Option<Reply>,
 }
 
+impl AtSmallQuorum {
+    pub(crate) const fn completes_writes(&self) -> bool {
+        self.fastest.is_ok()
+    }
+}
+
 /// The results at W = N and a short delay.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct AtFullQuorum {

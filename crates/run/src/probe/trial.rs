@@ -5,8 +5,8 @@ use std::sync::Arc;
 use anyhow::Context;
 use tokio_util::sync::CancellationToken;
 
-use crate::load::await_ready;
-use crate::nodes::{SharedCluster, end_of_a_node, explain_start};
+use crate::nodes::SharedCluster;
+use crate::start::{self, StartAttempts};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId, Quorum};
@@ -34,11 +34,30 @@ impl Trial {
         experiment: &Experiment,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
+        Self::start_knowing(false, backend, name, experiment, cancel).await
+    }
+
+    /// Like [`Self::start`]. `has_started` says that the same nodes have started before, which excuses a timeout.
+    #[doc(hidden)]
+    pub async fn start_knowing(
+        has_started: bool,
+        backend: &dyn Backend,
+        name: &ExperimentName,
+        experiment: &Experiment,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<Self> {
         let quorum = first_quorum(experiment)?;
         let system = system_of(experiment)?;
         let nodes = system.nodes(experiment, quorum);
         let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), system.capabilities().own_delays);
-        Self::connect(backend, SharedCluster::new(backend.cluster(spec)?), experiment, cancel).await
+        let mut attempts = StartAttempts::new(has_started);
+        loop {
+            let cluster = SharedCluster::new(backend.cluster(spec.clone())?);
+            let mut started = Self::connect(backend, cluster, experiment, cancel).await;
+            if !started.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
+                return started;
+            }
+        }
     }
 
     /// Like [`Self::start`], for a cluster that may be running already.
@@ -52,14 +71,9 @@ impl Trial {
         let clock = Clock::monotonic();
         let followers = experiment.followers;
         let connect = async {
-            let endpoints = cluster.up(cancel).await?;
+            let endpoints = start::up(&cluster, cancel).await?;
             let session = system_of(experiment)?.connect(&endpoints, experiment, first_quorum(experiment)?, clock)?;
-            tokio::select! {
-                biased;
-                () = cancel.cancelled() => return Err(ClusterError::Interrupted.into()),
-                ready = await_ready(session.as_ref(), followers, &clock) => ready?,
-                exited = end_of_a_node(&cluster, cancel) => return Err(exited.into()),
-            }
+            start::ready(session.as_ref(), followers, &clock, &cluster, cancel).await?;
             cluster.with(|cluster| cluster.start_epoch()).await?;
             anyhow::Ok((endpoints, session))
         };
@@ -68,10 +82,12 @@ impl Trial {
                 Ok(Self { session, clock, endpoints, followers, cluster, cancel: cancel.clone() })
             }
             Err(error) => {
-                let error = explain_start(error, backend, &cluster, cancel).await;
                 // The cause of the failed start matters more, and dropping the cluster logs a failed cleanup.
                 let _ = cluster.stop().await;
-                Err(error)
+                Err(match (error.downcast_ref(), backend.omissions()) {
+                    (Some(ClusterError::Node { .. }), Some(omissions)) => error.context(omissions),
+                    _ => error,
+                })
             }
         }
     }

@@ -260,6 +260,10 @@ impl Session for AdapterSession {
         prepared.boxed()
     }
 
+    fn ready_limit(&self) -> Duration {
+        self.settings.start.start_limit()
+    }
+
     fn restarted(&self, node: NodeId) -> SessionFuture<'_, ()> {
         let reconfigure = async move {
             if self.settings.quorum != QuorumControl::ByRequest {

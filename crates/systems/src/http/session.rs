@@ -164,7 +164,7 @@ impl Session for HttpSession {
     }
 
     fn ready_limit(&self) -> Duration {
-        self.settings.start.start_limit_s.duration()
+        self.settings.start.start_limit()
     }
 
     fn settle_limits(&self) -> SettleLimits {

@@ -14,6 +14,7 @@ use std::fmt;
 use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use toml::de::{DeTable, DeValue};
@@ -52,9 +53,14 @@ settings! {
         #[serde(default, skip_serializing_if = "is_default")]
         roles: Roles = Roles::default();
         /// How long a node may take to become ready.
-        start_limit_s: Timeout = Timeout::constant(30.0);
+        start_limit_s: Timeout = START_LIMIT;
     }
 }
+
+const START_LIMIT: Timeout = Timeout::constant(30.0);
+/// Replaces the default limit for containers, which start slowly on a busy laptop. The default itself cannot change, because
+/// saved runs include it in the checksum of their configuration.
+const CONTAINER_START_LIMIT: Timeout = Timeout::constant(120.0);
 
 /// The start methods, for error messages.
 const START_METHODS: &str = "command (starts one node), dockerfile (defines that command), compose (a Compose file \
@@ -67,6 +73,11 @@ impl StartSettings {
     /// Whether any start method is configured.
     pub(crate) fn is_given(&self) -> bool {
         self.runs_processes() || self.compose.is_some() || self.urls.is_some()
+    }
+
+    pub(crate) fn start_limit(&self) -> Duration {
+        let is_extended = self.compose.is_some() && self.start_limit_s == START_LIMIT;
+        if is_extended { CONTAINER_START_LIMIT } else { self.start_limit_s }.duration()
     }
 
     pub(crate) fn isolates_project(&self) -> bool {

@@ -30,7 +30,7 @@ impl StartSettings {
                 arguments: start.command.iter().skip(1).map(|argument| argument.text(text)).collect(),
                 environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(other).collect_btree(),
                 start_in: Some(folder.clone()),
-                ..server_node(node, start.program(node).unwrap_or_default(), self.start_limit_s.duration())
+                ..server_node(node, start.program(node).unwrap_or_default(), self.start_limit())
             }
         };
         NodeId::followers(experiment.followers).chain([NodeId::Leader]).map(spec).collect()
