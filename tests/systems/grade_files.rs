@@ -1,6 +1,6 @@
 //! Grade files across several gradings. Every submission fails to start, so it gets its verdicts at once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::process::{Child, Stdio};
@@ -222,7 +222,8 @@ fn a_record_of_the_previous_release_merges_by_source() {
     let record = json(&lab, "class.json");
     let checks =
         record.as_array().unwrap().iter().map(|grade| (folder_of(grade), grade["checks"].as_array().unwrap().len()));
-    assert_eq!(checks.collect::<Vec<_>>(), [("c", 1), ("b", 2), ("a", 2)]);
+    assert_eq!(checks.collect::<Vec<_>>(), [("c", 2), ("b", 2), ("a", 2)]);
+    assert_eq!(record[0]["checks"][1]["why"], "not graded yet");
     assert!(!lab.path("class.json.1").exists() && !lab.path("grades.csv.1").exists());
 }
 
@@ -262,4 +263,79 @@ fn the_results_of_one_node_are_copied_unless_they_are_superseded() {
         assert!(conformance(&lab, &format!("{arguments} {check}")).stderr.contains(copy));
         assert_eq!(lab.read(copy), earlier);
     }
+}
+
+/// Grades the class of a course with absolute paths. Returns for each student the points that the total is out of, if there
+/// is a total, and whether any result is outdated.
+fn totals(lab: &Lab, course: &str, options: &str) -> BTreeMap<String, (Option<u32>, bool)> {
+    let root = lab.path(course).display().to_string();
+    let outputs = OUTPUTS.replace('=', &format!("={root}/"));
+    conformance(lab, &format!("--config {root}/experiments.toml --class {root}/list.csv {options} {outputs}"));
+    let mut totals = BTreeMap::new();
+    for row in lab.read(&format!("{course}/grades.csv")).lines().skip(1) {
+        let cells: Vec<&str> = row.split(',').collect();
+        let max_points = if cells[2].is_empty() { None } else { cells[3].parse().ok() };
+        totals.insert(cells[0].replace('"', ""), (max_points, row.contains("earlier result kept")));
+    }
+    totals
+}
+
+#[test]
+fn a_total_covers_all_checks_of_the_class_for_late_resubmitted_and_moved_students() {
+    const POINTS: [u32; 3] = [2, 20, 6];
+    for sequence in 0..std::env::var("GRADING_SEQUENCES").map_or(2, |count| count.parse().unwrap()) {
+        let (lab, mut rng) = (course(), named_stream(sequence, "late students"));
+        lab.shell("mkdir course0 && mv experiments.toml course0");
+        let mut course = "course0".to_owned();
+        // The folder of each student, and the checks that have run on it.
+        let mut students = BTreeMap::from([("first".to_owned(), ("subs/first".to_owned(), BTreeSet::new()))]);
+        let (mut class_checks, mut log) = (BTreeSet::new(), format!("sequence {sequence}\n"));
+        for step in 0..STEPS {
+            let event = if step == 0 {
+                "nothing"
+            } else {
+                ["late", "resubmitted", "mv", "cp -r", "resumed"][rng.random_range(0..5)]
+            };
+            match event {
+                "late" => drop(students.insert(format!("s{step}"), (format!("subs/s{step}"), BTreeSet::new()))),
+                "resubmitted" => drop(students.insert("first".to_owned(), (format!("v{step}/first"), BTreeSet::new()))),
+                "mv" | "cp -r" => {
+                    lab.shell(&format!("{event} {course} course{step}"));
+                    course = format!("course{step}");
+                }
+                _ => {}
+            }
+            let mut list = "student,folder\n".to_owned();
+            for (name, (folder, _)) in &students {
+                fs::create_dir_all(lab.path(&course).join(folder)).unwrap();
+                list += &format!("{name},{folder}\n");
+            }
+            fs::write(lab.path(&course).join("list.csv"), list).unwrap();
+            let checks =
+                if event == "resumed" { class_checks.clone() } else { [rng.random_range(0..CHECKS.len())].into() };
+            class_checks.extend(&checks);
+            let names: Vec<&str> = checks.iter().map(|check| CHECKS[*check]).collect();
+            let options = format!("--only {}{}", names.join(","), if event == "resumed" { " --resume" } else { "" });
+            log += &format!("{event}; {options}\n");
+
+            let mut expected = BTreeMap::new();
+            for (name, (_, done)) in &mut students {
+                done.extend(checks.iter().copied());
+                let max_points =
+                    if *done == class_checks { Some(done.iter().map(|check| POINTS[*check]).sum()) } else { None };
+                expected.insert(name.clone(), (max_points, false));
+            }
+            assert_eq!(totals(&lab, &course, &options), expected, "{log}");
+        }
+        assert!(!lab.path(&course).join("grades.csv.1").exists(), "{log}");
+    }
+}
+
+#[test]
+fn a_late_student_who_is_checked_alone_gets_no_total_from_one_check() {
+    let lab = course();
+    conformance(&lab, &format!("--class subs --only replication,not-late {OUTPUTS}"));
+    lab.shell("mkdir subs/late");
+    conformance(&lab, &format!("--in subs/late --only not-late {OUTPUTS}"));
+    assert!(lab.read("feedback/late.md").starts_with("## late: fails, not graded"));
 }

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use super::identity::{pair, recover_sources};
+use super::identity::{checks_of_class, is_same_command, pair, recover_sources};
 use crate::grade::Grade;
 
 /// Saving takes time in proportion to the size of the class. Waiting this many times as long between two saves keeps the
@@ -50,28 +50,30 @@ impl<'a> Book<'a> {
 }
 
 /// Pairs each new entry with the student's earlier grade. The entries list the selected checks, and all of those are
-/// reopened unless `resume` is set. If the submission has changed, so are all earlier checks.
+/// reopened unless `resume` is set. If the submission has changed, so are all earlier checks. Every student also
+/// awaits the checks that the others have.
 ///
 /// Returns the grades in the order of `entries`, and the earlier grades of students who are no longer listed.
 pub(super) fn carry_over(entries: Vec<Grade>, mut earlier: Vec<Grade>, resume: bool) -> (Vec<Grade>, Vec<Grade>) {
     recover_sources(&mut earlier);
+    let required = checks_of_class(&earlier);
     let (paired, mut unlisted) = pair(&entries, earlier);
     let mut grades = Vec::new();
     for (entry, earlier) in entries.into_iter().zip(paired) {
         let earlier = earlier.unwrap_or_else(|| entry.clone());
         let mut grade = Grade { source: entry.source, unlisted: false, ..earlier };
         grade.report.node = entry.report.node;
-        if grade.report.repeat != entry.report.repeat {
-            grade.report.repeat = entry.report.repeat;
+        if !is_same_command(&grade, &entry.report.repeat) {
             for check in grade.report.checks.clone() {
                 grade.reopen(&check);
             }
         }
-        for check in &entry.report.checks {
-            if !resume || grade.report.check(check.check).is_none() {
-                grade.reopen(check);
-            }
+        grade.report.repeat = entry.report.repeat;
+        if !resume {
+            entry.report.checks.iter().for_each(|check| grade.reopen(check));
         }
+        grade.require(&entry.report.checks);
+        grade.require(&required);
         grades.push(grade);
     }
     unlisted.retain(Grade::has_verdicts);

@@ -4,7 +4,9 @@
 use std::path::{Component, Path, PathBuf};
 
 use super::repository::is_url;
-use crate::grade::Grade;
+use crate::checks::CHECKS;
+use crate::grade::{Grade, PENDING};
+use crate::verdict::{CheckReport, CheckVerdict};
 
 /// The source of a submission, in a form that does not depend on its spelling.
 enum Origin {
@@ -17,7 +19,10 @@ enum Origin {
 
 impl Origin {
     fn of(grade: &Grade) -> Self {
-        let Some(source) = &grade.source else { return Self::Unknown };
+        grade.source.as_deref().map_or(Self::Unknown, Self::at)
+    }
+
+    fn at(source: &str) -> Self {
         if is_url(source) {
             return Self::Repository(source.trim_end_matches('/').trim_end_matches(".git").to_owned());
         }
@@ -32,15 +37,49 @@ impl Origin {
         }
     }
 
-    fn is_now(&self, current: &Self) -> bool {
+    /// Whether this source, which is in the record of `grade`, is now at `current`.
+    fn is_now(&self, current: &Self, grade: &Grade) -> bool {
         match (self, current) {
             (Self::Repository(earlier), Self::Repository(url)) => earlier == url,
+            (Self::Folder(earlier) | Self::Missing(earlier), Self::Folder(folder))
+                if grade.record_folder.0.as_ref().is_some_and(|record| has_moved(earlier, folder, record)) =>
+            {
+                true
+            }
             (Self::Folder(earlier), Self::Folder(folder)) => earlier == folder,
             // The earlier grading may have had another working directory.
             (Self::Missing(earlier), Self::Folder(folder) | Self::Missing(folder)) => folder.ends_with(earlier),
             _ => false,
         }
     }
+}
+
+/// Whether `folder` was at `earlier` before the course was moved or copied. The course is the directory that contains both
+/// the record and the folder. Another folder within the same course is a new submission.
+fn has_moved(earlier: &Path, folder: &Path, record: &Path) -> bool {
+    let Some((course, within)) =
+        record.ancestors().find_map(|course| Some((course, folder.strip_prefix(course).ok()?)))
+    else {
+        return false;
+    };
+    !within.as_os_str().is_empty()
+        && earlier.ends_with(within)
+        && std::path::absolute(earlier).is_ok_and(|earlier| !earlier.starts_with(course))
+}
+
+/// Whether `command` checks the same submission with the same settings as the command of `earlier`, wherever the files are now.
+pub(super) fn is_same_command(earlier: &Grade, command: &str) -> bool {
+    let [before, now] = [&earlier.report.repeat, command].map(|line| shlex::split(line).unwrap_or_default());
+    let is_same =
+        |(before, now): (&String, &String)| before == now || Origin::at(before).is_now(&Origin::at(now), earlier);
+    before.len() == now.len() && before.iter().zip(&now).all(is_same)
+}
+
+/// The checks that any student of the class has, without verdicts.
+pub(super) fn checks_of_class(record: &[Grade]) -> Vec<CheckReport> {
+    let is_used = |name| record.iter().any(|grade| grade.is_listed() && grade.report.check(name).is_some());
+    let checks = CHECKS.iter().filter(|check| is_used(check.name));
+    checks.map(|check| check.report(CheckVerdict::not_judged(PENDING))).collect()
 }
 
 /// Returns the earlier grade of each entry, and the earlier grades that belong to no entry.
@@ -59,7 +98,7 @@ pub(super) fn pair(entries: &[Grade], earlier: Vec<Grade>) -> (Vec<Option<Grade>
                 *partner = candidate.take_if(|grade| match earlier_origin {
                     _ if needs_name && grade.report.node != entry.report.node => false,
                     Origin::Unknown => needs_name,
-                    known => known.is_now(origin),
+                    known => known.is_now(origin, grade),
                 });
             }
         }
@@ -75,7 +114,7 @@ pub(crate) fn merge_into_class(class: &mut Vec<Grade>, checked: Grade) -> Vec<us
     for (position, grade) in class.iter_mut().enumerate() {
         let is_same = match (&grade.source, &checked.source) {
             (None, None) => grade.unlisted && grade.report.node == checked.report.node,
-            _ => Origin::of(grade).is_now(&origin),
+            _ => Origin::of(grade).is_now(&origin, grade),
         };
         if is_same {
             grade.record(checked.clone());
@@ -89,6 +128,10 @@ pub(crate) fn merge_into_class(class: &mut Vec<Grade>, checked: Grade) -> Vec<us
         }
         positions.push(class.len());
         class.push(grade);
+    }
+    let required = checks_of_class(class);
+    for position in &positions {
+        class[*position].require(&required);
     }
     positions
 }
