@@ -9,12 +9,15 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::Manifest;
 
 /// Manifest fields that describe an individual run rather than its conditions.
-const PER_RUN_FIELDS: [&str; 16] = [
+const PER_RUN_FIELDS: [&str; 19] = [
     "argv",
     "clocks",
     "config_sha256",
     "finished",
+    "gaps",
     "held_before",
+    "integration_tests",
+    "leader_changes",
     "load_cost",
     "load_us",
     "quorum",
