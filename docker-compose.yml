@@ -1,4 +1,5 @@
-# The lab's cluster, for starting it by hand: one leader and five followers. `labctl run` generates an equivalent file.
+# The lab's cluster, for starting it by hand: one leader and five followers.
+# `labctl run` does not read this file. To change the experiment, edit experiments.toml.
 #
 #   WRITE_QUORUM=3 docker compose up -d
 #   curl -X PUT -H 'content-type: application/json' -d '{"value":"1"}' 127.0.0.1:8080/kv/k0

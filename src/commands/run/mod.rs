@@ -6,6 +6,7 @@ mod plan;
 mod progress;
 mod quick_build;
 mod terminal;
+mod unused_compose;
 
 use std::path::{Path, PathBuf};
 
@@ -48,6 +49,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         output::hide(plan.experiment.system.settings.secrets());
         plan::warn_of_impossible_quorums(plan);
     }
+    unused_compose::note_edit(&paths.config, &plans);
     let presentation = report::presentation(&args.presentation)?;
     if args.dry_run {
         print_schedule(&schedule, &config, paths, args)?;

@@ -1,0 +1,48 @@
+//! Points out an edit of the repository's `docker-compose.yml`, which `labctl run` does not read.
+
+use std::fs;
+use std::path::Path;
+
+use labctl_core::model::{SystemName, sha256};
+use labctl_run::execute::Plan;
+
+use crate::commands::output::note;
+
+/// Only the repository's own file contains this variable.
+const MARKER: &str = "LABNODE_IMAGE";
+
+/// The checksum of the unedited file. An embedded copy would not do, because `cargo run` would embed the user's edit.
+const UNEDITED: &str = "8e5332451543d1a047743349fe6e6a1508223d9416e3d134a9f714a8600df834";
+
+pub(super) fn note_edit(config: &Path, plans: &[Plan]) {
+    let file = config.with_file_name("docker-compose.yml");
+    let uses_labnode = plans.iter().any(|plan| plan.experiment.system.kind.as_str() == SystemName::LABNODE);
+    if uses_labnode && fs::read_to_string(&file).is_ok_and(|text| text.contains(MARKER) && checksum(&text) != UNEDITED)
+    {
+        note!(
+            "{} was edited, but `labctl run` does not use it; make the change in {}",
+            file.display(),
+            config.display()
+        );
+    }
+}
+
+/// Ignores comments, line endings and other white space.
+fn checksum(text: &str) -> String {
+    let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.trim_start().starts_with('#'));
+    sha256(lines.flat_map(str::split_whitespace).collect::<String>().as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_changed_setting_counts_as_an_edit() {
+        let text = include_str!("../../../docker-compose.yml");
+        assert!(text.contains(MARKER));
+        assert_eq!(checksum(text), UNEDITED, "update UNEDITED after a change of docker-compose.yml");
+        assert_eq!(checksum(&format!("\u{feff}# Saved on Windows\n{text}").replace('\n', "\r\n")), UNEDITED);
+        assert_ne!(checksum(&text.replace("${MAX_DELAY_MS:-1000}", "200")), UNEDITED);
+    }
+}
