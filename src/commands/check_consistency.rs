@@ -139,16 +139,25 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
 const LEGEND: &str = "A divergent value is older than the leader's, missing, or foreign\n(the leader never had it). \
     \"at last ack\" is when the last write was acknowledged, and \"settled\" is\nafter replication has finished.";
 
+/// The verdict if only some followers could be read. It does not meet an expectation of consistency.
+const PARTIAL: &str = "consistent where readable";
+
 /// The verdict on one experiment.
 fn verdict(runs: &[CheckedRun]) -> String {
     let mut parts = Vec::new();
-    for verdict in [Verdict::Inconsistent, Verdict::Consistent, Verdict::Unknown] {
-        let quorums = listed(runs.iter().filter(|run| run.finding.verdict() == verdict).map(|run| run.finding.quorum));
+    let [divergent, consistent, unknown] =
+        [Verdict::Inconsistent, Verdict::Consistent, Verdict::Unknown].map(labels::verdict);
+    for label in [divergent, consistent, PARTIAL, unknown] {
+        let quorums = listed(runs.iter().filter(|run| label_of(&run.finding) == label).map(|run| run.finding.quorum));
         if !quorums.is_empty() {
-            parts.push(format!("{} at W = {quorums}", labels::verdict(verdict)));
+            parts.push(format!("{label} at W = {quorums}"));
         }
     }
     parts.join("; ")
+}
+
+fn label_of(finding: &Convergence) -> &'static str {
+    if finding.has_matched() && !finding.absent.is_empty() { PARTIAL } else { labels::verdict(finding.verdict()) }
 }
 
 /// Counts of keys by state, with one row per quorum and follower.
@@ -215,5 +224,5 @@ fn sentence(run: &CheckedRun) -> String {
         let acknowledged = run.survival.acknowledged;
         format!("; {} of {acknowledged} acknowledged writes were lost", bounds(lost, |n| n.to_string()))
     });
-    format!("W={quorum}  {}: {counts}; {behind}{lost}{expected}", labels::verdict(finding.verdict()))
+    format!("W={quorum}  {}: {counts}; {behind}{lost}{expected}", label_of(finding))
 }
