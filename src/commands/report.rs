@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use labctl_core::suggestion::Suggestion;
+use labctl_run::discovery;
 
 use super::cover::ChosenCover;
 use super::experiments;
@@ -119,6 +120,9 @@ pub(super) fn write(
         .chain(old_schema_warning(&runs))
         .collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
+    if config.is_some_and(|config| config.system.name.as_str() == discovery::NAME) {
+        presentation.project = project_name();
+    }
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
     let current = experiments::current_definition(paths, &name);
     let extras = Extras { notes: &notes, none_lost_from: promise, today: current.as_ref() };
@@ -132,6 +136,11 @@ pub(super) fn write(
         note!("archived the previous report in {}; `{list}` shows the reason", aside.display());
     }
     Ok((rendered, files.paths().map(Path::to_owned).collect()))
+}
+
+/// The name of the working directory, which says more than the default name of a user's system.
+fn project_name() -> Option<String> {
+    Some(std::env::current_dir().ok()?.file_name()?.to_string_lossy().into_owned())
 }
 
 /// Warns about runs saved with an older schema.

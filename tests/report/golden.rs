@@ -6,8 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use labctl::config::{Experiment, Workload};
-use labctl::data::{DataFolder, RunData};
-use labctl::report;
+use labctl::data::{DataFolder, ExperimentTests, RunData};
+use labctl::report::{self, AnalysedRun, Extras, ReportedRuns};
 
 use crate::sample;
 
@@ -57,6 +57,24 @@ fn untraced_runs_match_the_golden_report() {
     compare("report-without-trace", &report::render(&runs, &[]).unwrap());
 }
 
+#[test]
+fn a_users_node_matches_the_golden_report() {
+    compare_files("report-python-node", &[("report.md", &saved_report("python-node").markdown)]);
+}
+
+/// The report on runs of a real system that are saved in `tests/golden/saved`.
+pub(crate) fn saved_report(experiment: &str) -> report::Rendered {
+    let folder = DataFolder::at(golden().join("saved").join(experiment));
+    let one_key = ExperimentTests::read(&folder).unwrap().and_then(|tests| tests.one_key);
+    let mut all = ReportedRuns::default();
+    for (_, path) in folder.runs().unwrap() {
+        let mut run = AnalysedRun::of(&RunData::load(&path).unwrap());
+        run.set_one_key(one_key);
+        all.runs.push(run);
+    }
+    report::render_analysed(all, Extras::default()).unwrap()
+}
+
 /// Compares a report with the committed one in this folder.
 fn compare(folder: &str, rendered: &report::Rendered) {
     let files = [
@@ -65,7 +83,11 @@ fn compare(folder: &str, rendered: &report::Rendered) {
         ("summary.json", &rendered.json),
         ("summary.csv", &rendered.csv),
     ];
-    for (name, text) in files {
+    compare_files(folder, &files);
+}
+
+fn compare_files(folder: &str, files: &[(&str, &String)]) {
+    for &(name, text) in files {
         let path = golden().join(folder).join(name);
         if is_update() {
             fs::create_dir_all(path.parent().unwrap()).unwrap();

@@ -26,14 +26,16 @@ fn the_order_and_the_simulations_of_labnode_are_not_attributed_to_another_node()
         for assumption in ["simulated run", "arrival order", "by chance", "seem to", "arrived out of order"] {
             assert!(!text.contains(assumption), "`{assumption}` in {text}");
         }
-        assert!(text.contains("not show whether the followers compare versions"), "{text}");
+        let doubts = ["the recorded data do not show the cause", "nothing in these runs shows that they had to"];
+        assert!(text.contains(doubts[usize::from(order == ReplicationOrder::Version)]), "{text}");
     }
 }
 
 #[test]
 fn the_one_key_test_names_the_cause_for_an_untraced_node() {
     for (order, result, expected) in [
-        (ReplicationOrder::Arrival, OneKey::Diverged, "by cause: probably out-of-order arrival ("),
+        (ReplicationOrder::Arrival, OneKey::Diverged, "Followers probably diverged because writes to a key"),
+        (ReplicationOrder::Version, OneKey::Diverged, "matched by chance: the `one-key` test shows"),
         (ReplicationOrder::Arrival, OneKey::Converged, "so out-of-order arrival is unlikely"),
         (ReplicationOrder::Arrival, OneKey::Inconclusive, "by cause: unknown ("),
         (ReplicationOrder::Version, OneKey::Converged, "probably because they keep the newest write"),

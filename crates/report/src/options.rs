@@ -11,6 +11,8 @@ pub struct Presentation {
     /// Replaces the default title. Markup in it is escaped.
     pub title: Option<String>,
     pub author: Option<String>,
+    /// Replaces the name of a user's system in the subtitle.
+    pub project: Option<String>,
     pub templates: Templates,
     /// The directory that contains `W1`, `W2` and so on, relative to the report. Enables links to the node dumps.
     pub data_dir: Option<PathBuf>,

@@ -17,7 +17,7 @@ use crate::layout::templates::{HTML, MARKDOWN};
 use crate::model::{Report, ReportedRuns};
 use crate::options::Presentation;
 use crate::prose::method;
-use crate::prose::warnings::{total_failures, warnings};
+use crate::prose::warnings::{failures, total_failures, warnings};
 use crate::recipe::{RECIPE, recipe};
 use crate::summary::answer::Answer;
 use crate::summary::{SummaryRow, SummaryTable, answer_csv, check_limits, summarize, terminal_reads, terminal_text};
@@ -126,8 +126,8 @@ pub fn render_with(
     }
     let first_round = FirstRound::new(&report, presentation);
     let run_warnings = warnings(&report);
-    let mut all_warnings: Vec<String> = extras.notes.iter().map(|note| format!("{note}.")).collect();
-    all_warnings.extend_from_slice(&run_warnings);
+    let notes: Vec<String> = extras.notes.iter().map(|note| format!("{note}.")).collect();
+    let all_warnings = [notes.as_slice(), &run_warnings].concat();
     let reads: Vec<_> = details.iter().flat_map(|run| &run.reads).collect();
     let facts = Facts::new(&report, &summary, &details, &reads, &first_round).ok_or(ReportError::NoRuns)?;
     let prose = Prose::render(&presentation.templates.prose()?, &facts)?;
@@ -139,7 +139,7 @@ pub fn render_with(
         Inputs { summary: &summary, details: &details, reads: &reads, presentation, recipe: recipe.as_deref() },
         &mut figures,
     )?;
-    let mut document = front_matter(&report, &all_warnings, presentation);
+    let mut document = front_matter(&report, notes, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
     let appendices = document.split_off_details();
     let templates = &presentation.templates;
@@ -174,12 +174,12 @@ fn link(text: &str, file: &str) -> Link {
     Link { text: text.to_owned(), href: Some(file.to_owned()) }
 }
 
-fn front_matter(report: &Report, warnings: &[String], presentation: &Presentation) -> Document {
+fn front_matter(report: &Report, notes: Vec<String>, presentation: &Presentation) -> Document {
     Document {
         title: presentation.title.clone().unwrap_or_else(|| DEFAULT_TITLE.to_owned()),
         author: presentation.author.clone(),
-        subtitle: method::subtitle(report),
-        warnings: total_failures(report, presentation).chain(warnings.iter().cloned()).collect(),
+        subtitle: method::subtitle(report, presentation.project.as_deref()),
+        warnings: total_failures(report, presentation).chain(notes).chain(failures(report)).collect(),
         ..Document::default()
     }
 }

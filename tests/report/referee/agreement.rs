@@ -10,9 +10,9 @@ pub(super) fn check(results: &Results, pages: &Pages) {
     let json: Value = serde_json::from_str(&pages.json).unwrap();
     let hypotheses = text::table(text::section(&pages.details, "The lab's hypotheses"));
     check_terminal(pages, &json);
-    check_latency(pages, hypotheses[1][1]);
+    check_latency(pages, hypotheses[0].cell("Verdict"));
     check_rows(pages, &json);
-    check_guarantees(results, pages, &json, hypotheses[5][1]);
+    check_guarantees(results, pages, &json, hypotheses[4].cell("Verdict"));
     check_warnings(results, pages);
 }
 
@@ -53,14 +53,19 @@ fn check_rows(pages: &Pages, json: &Value) {
     let summary = text::table(text::section(&pages.report, "Summary"));
     let consistency = text::section(&pages.report, "Consistency");
     let counts = text::table(consistency.split("\n### ").next().unwrap());
-    for (cells, row) in summary[1..].iter().zip(json["rows"].as_array().unwrap()) {
-        assert_eq!([cells[0], cells[5]], [row["quorum"].to_string(), row["failed_writes"].to_string()]);
+    for (cells, row) in summary.iter().zip(json["rows"].as_array().unwrap()) {
+        let quorum = cells.cell("W");
+        assert_eq!(
+            [quorum, cells.cell("Failed writes")],
+            [row["quorum"].to_string(), row["failed_writes"].to_string()]
+        );
         let values = &row["divergence"]["value"];
         let in_json = integers(&format!("{} {}", values["divergent"], values["compared"]));
-        let in_body = counts.iter().find(|line| line[0] == cells[0]).map(|line| format!("{} {}", line[3], line[1]));
-        assert_eq!(integers(cells[6]), in_json, "{cells:?}");
+        let in_body = counts.iter().find(|line| line.cell("W") == quorum);
+        let in_body = in_body.map(|line| format!("{} {}", line.cell("Divergent"), line.cell("Values compared")));
+        assert_eq!(integers(cells.cell("Divergent values")), in_json, "{cells:?}");
         assert_eq!(integers(&in_body.unwrap_or_default()), in_json, "{cells:?}");
-        let caption = consistency.lines().find(|line| line.starts_with(&format!("W = {}", cells[0])));
+        let caption = consistency.lines().find(|line| line.starts_with(&format!("W = {quorum}")));
         if in_json.first() > Some(&0) {
             assert!(!caption.unwrap().contains(": 0 of"), "{cells:?}: {caption:?}");
         }
@@ -97,7 +102,9 @@ fn quorums_in_state(json: &Value, state: &str) -> Vec<usize> {
 fn check_warnings(results: &Results, pages: &Pages) {
     let runs = results.levels.iter().flat_map(|level| &level.runs);
     let is_busy = results.case.is_machine_busy && runs.clone().any(Run::took_time);
-    assert_eq!(pages.report.matches("CPU utilization").count(), usize::from(is_busy));
+    assert_eq!(pages.report.matches("was busy").count(), usize::from(is_busy));
+    assert_eq!(one_line(&pages.terminal).matches("Close other programs").count(), usize::from(is_busy));
+    assert!(!pages.report.contains("Close other programs"));
     let is_late = runs.clone().any(Run::is_behind_schedule);
     assert_eq!(pages.report.matches("writes were sent late").count(), usize::from(is_late));
 }

@@ -4,8 +4,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use labctl::config;
-use labctl::data::{LoadCost, RunData};
-use labctl::model::TimeSpan;
+use labctl::data::{LoadCost, OneKey, RunData, without_trace};
+use labctl::model::{ReplicationOrder, TimeSpan};
 use labctl::report::{self, AnalysedRun, Extras, Rendered, ReportedRuns};
 use labctl::sim::simulate;
 use rand::rngs::ChaCha8Rng;
@@ -45,6 +45,9 @@ pub(super) struct Case {
     pub(super) order: &'static str,
     pub(super) link: &'static str,
     pub(super) fault: Option<Fault>,
+    /// Whether the report gets only what a user's node provides. The referee still reads the traces.
+    pub(super) is_users_node: bool,
+    pub(super) one_key: Option<OneKey>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -98,6 +101,8 @@ impl Case {
             order: "arrival",
             link: "independent",
             fault: None,
+            is_users_node: false,
+            one_key: None,
         }
     }
 
@@ -142,6 +147,23 @@ impl Case {
         case
     }
 
+    /// The same workload on a user's node, which has uniform delays, no faults and no timeouts. Some cases lack the `one-key` test.
+    pub(super) fn on_users_node(self) -> Self {
+        let can_race = self.order == "arrival";
+        let result = if can_race { OneKey::Diverged } else { OneKey::Converged };
+        Self {
+            is_users_node: true,
+            one_key: if self.seed.is_multiple_of(3) { None } else { Some(result) },
+            delay: if self.delay.contains("uniform") { self.delay } else { UNIFORM },
+            has_graded_delays: false,
+            fault: None,
+            link: "independent",
+            timeout_s: 3000.0,
+            request_timeout_s: 3000.0,
+            ..self
+        }
+    }
+
     pub(super) fn toml(&self) -> String {
         let Self { seed, followers, quorums, writes, keys, concurrency, pacing, delay, timeout_s, order, link, .. } =
             self;
@@ -178,11 +200,25 @@ impl Case {
                     data.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::ZERO, machine_busy });
                 }
                 data.save(&dir).unwrap();
-                let run = AnalysedRun::of(&RunData { round, ..RunData::load(&dir).unwrap() });
+                let mut data = RunData { round, ..RunData::load(&dir).unwrap() };
+                if self.is_users_node {
+                    data = as_users_node(data);
+                }
+                let mut run = AnalysedRun::of(&data);
+                run.set_one_key(self.one_key);
                 if round == 1 { &mut all.runs } else { &mut all.rounds }.push(run);
             }
             experiment.seed += 1;
         }
         report::render_analysed(all, Extras::default()).unwrap()
     }
+}
+
+/// Keeps only the client's measurements and the dumps. A user's node does not declare how it orders writes.
+fn as_users_node(run: RunData) -> RunData {
+    let mut run = without_trace(run);
+    run.manifest.config.network.order = ReplicationOrder::Arrival;
+    run.manifest.config.system.kind = "http".to_owned().try_into().unwrap();
+    run.manifest.system.as_mut().unwrap().capabilities.own_delays = true;
+    run
 }

@@ -1,16 +1,24 @@
 //! Checks that every match and every failed write has a stated cause, and that the raw files support it.
 
+use labctl::data::OneKey;
+
 use super::raw::{Level, Results, Run};
 use super::text::{self, assert_number, fields, integers};
+
+const MATCHED: &str = "At W = {}, the follower{} matched{}";
 
 /// Checks a sentence that explains a match. Returns false for any other sentence.
 pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
     const CHANCE: &str =
         " by chance: {} of {} messages arrived out of order, but later writes replaced the stale values";
-    let Some([quorums, cause]) = fields(sentence, "At W = {}, the followers matched{}") else { return false };
+    let Some([quorums, readable, cause]) = fields(sentence, MATCHED) else { return false };
     let case = &results.case;
     let levels: Vec<&Level> = integers(quorums).iter().map(|quorum| results.at(&quorum.to_string())).collect();
     assert!(levels.iter().all(|level| level.has_matched()), "{sentence}");
+    assert!(
+        levels.iter().all(|level| level.has_absent_follower() == (readable == "s that could be read")),
+        "{sentence}"
+    );
     let overtaken: usize = levels.iter().map(|level| level.overtaken()).sum();
     let is_supported = match cause {
         " because they ignore a write that is older than the stored one" => case.order == "version",
@@ -21,6 +29,13 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
         }
         " because no message arrived after a newer write to its key" => overtaken == 0,
         " because no node held any data at the end" => levels.iter().all(|level| level.divergence() == Some((0, 0))),
+        ", probably because they keep the newest write, as they did in the `one-key` test" => {
+            case.one_key == Some(OneKey::Converged)
+        }
+        " by chance: the `one-key` test shows that an older write can overwrite a newer one" => {
+            case.one_key == Some(OneKey::Diverged)
+        }
+        ", but nothing in these runs shows that they had to" => case.is_users_node && case.one_key.is_none(),
         _ => {
             let [late, all] = fields(cause, CHANCE).unwrap_or_else(|| panic!("no check recognizes: {sentence}"));
             let messages = levels.iter().map(|level| level.sum(|run| run.arrivals.len())).sum();
@@ -37,8 +52,7 @@ pub(super) fn with_quorums(conclusions: &str) -> String {
     for line in conclusions.lines() {
         let quorums = integers(line.split(". ").next().unwrap());
         let quorums: Vec<String> = quorums.iter().map(usize::to_string).collect();
-        text +=
-            &line.replace("The followers matched", &format!("At W = {}, the followers matched", quorums.join(", ")));
+        text += &line.replace(". The followers ", &format!(". At W = {}, the followers ", quorums.join(", ")));
         text.push('\n');
     }
     text
@@ -48,7 +62,7 @@ pub(super) fn with_quorums(conclusions: &str) -> String {
 pub(super) fn check_matches(results: &Results, summary: &str, body: &str) {
     let mut explained = Vec::new();
     for sentence in text::sentences(summary) {
-        let Some([quorums, _]) = fields(sentence, "At W = {}, the followers matched{}") else { continue };
+        let Some([quorums, _, _]) = fields(sentence, MATCHED) else { continue };
         explained.extend(integers(quorums));
         let paragraph = body.lines().find(|line| line.starts_with(sentence));
         check_gap(results, quorums, paragraph.unwrap_or_else(|| panic!("the body does not explain: {sentence}")));
@@ -71,11 +85,11 @@ pub(super) fn check_failures(results: &Results, summary: &str, body: &str) {
     let Some((_, section)) = body.split_once("### Failed writes\n") else { return assert_eq!(failing, [0; 0]) };
     assert!(section.contains("A failed write is not rolled back"), "{section}");
     let table = text::table(section);
-    assert_eq!(table[1..].iter().flat_map(|row| integers(row[0])).collect::<Vec<_>>(), failing);
-    for row in &table[1..] {
-        let level = results.at(row[0]);
-        assert_eq!(integers(row[1]), [level.failed(), level.writes()], "{row:?}");
-        check_failure_causes(results, &[level], row[2]);
+    assert_eq!(table.iter().flat_map(|row| integers(row.cell("W"))).collect::<Vec<_>>(), failing);
+    for row in &table {
+        let level = results.at(row.cell("W"));
+        assert_eq!(integers(row.cell("Failed writes")), [level.failed(), level.writes()], "{row:?}");
+        check_failure_causes(results, &[level], row.cell("Cause"));
     }
     let stored: usize = results.levels.iter().map(|level| level.sum(Run::stored_failures)).sum();
     let printed = section.split_once("still held the value of ").map_or(0, |(_, rest)| integers(rest)[0]);

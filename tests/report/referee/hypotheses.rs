@@ -2,15 +2,14 @@
 
 use super::intervals::half_widths;
 use super::raw::{Level, Results};
-use super::text::{assert_number, fields, integers, sentences};
+use super::text::{Row, assert_number, fields, integers, sentences};
 
 /// Differences below this are floating-point error.
 const ROUNDING_MS: f64 = 1e-6;
 
-pub(super) fn check(results: &Results, table: &[Vec<&str>]) {
-    let rows = &table[1..];
+pub(super) fn check(results: &Results, rows: &[Row<'_>]) {
     assert_eq!(rows.len(), 6 + usize::from(results.case.link == "ordered"));
-    for sentence in rows.iter().flat_map(|row| sentences(row[2])) {
+    for sentence in rows.iter().flat_map(|row| sentences(row.cell("Evidence"))) {
         let is_known = check_latency(results, sentence) || check_consistency(results, sentence);
         assert!(is_known || is_explanation(results, sentence), "no check recognizes: {sentence}");
     }
@@ -39,32 +38,34 @@ fn extreme_steps<'a>(results: &Results, levels: &[&'a Level]) -> Vec<(&'a Level,
     }
 }
 
-fn check_rises(results: &Results, row: &[&str], steps: &[(&Level, &Level)]) {
+fn check_rises(results: &Results, row: &Row<'_>, steps: &[(&Level, &Level)]) {
     let rises = || steps.iter().map(|(low, high)| high.mean_ms() - low.mean_ms());
     // The last pair is the whole range, which must rise. The others may be tied.
     let rose = rises().next_back().is_some_and(|rise| rise > ROUNDING_MS) && rises().all(|rise| rise > -ROUNDING_MS);
     let is_evident = rose && steps.iter().all(|(low, high)| high.is_wholly_slower_than(low));
-    let is_right = match row[1] {
+    let is_right = match row.cell("Verdict") {
         "confirmed" => rose,
-        "refuted" => !steps.is_empty() && (!rose || row[2].contains("whereas the injected delays predict")),
+        "refuted" => {
+            !steps.is_empty() && (!rose || row.cell("Evidence").contains("whereas the injected delays predict"))
+        }
         "observed but inconclusive" => rose && !(is_evident && results.is_separation_conclusive()),
         "inconclusive" => !rose,
         _ => false,
     };
     assert!(is_right, "{row:?}");
-    assert_eq!(steps.is_empty(), !row[2].contains("rom W = "), "{row:?}");
+    assert_eq!(steps.is_empty(), !row.cell("Evidence").contains("rom W = "), "{row:?}");
 }
 
 fn median_to_p95(level: &Level) -> f64 {
     level.quantile_ms(0.5) / level.quantile_ms(0.95)
 }
 
-fn check_tails(row: &[&str], levels: &[&Level]) {
+fn check_tails(row: &Row<'_>, levels: &[&Level]) {
     let change = match levels {
         [low, .., high] => median_to_p95(high) - median_to_p95(low),
         _ => 0.0,
     };
-    let is_right = match row[1] {
+    let is_right = match row.cell("Verdict") {
         "confirmed" | "observed but inconclusive" => change > 0.0,
         "refuted" => change < 0.0,
         "inconclusive" => change < ROUNDING_MS || change.is_nan(),
@@ -81,18 +82,20 @@ fn can_diverge(level: &Level) -> bool {
     level.has_diverged() || (level.has_matched() && level.overwritten() > 0)
 }
 
-fn check_convergence(results: &Results, rows: &[Vec<&str>]) {
+fn check_convergence(results: &Results, rows: &[Row<'_>]) {
     let (below, at_n): (Vec<&Level>, Vec<&Level>) =
         results.levels.iter().partition(|level| level.quorum < results.case.followers as usize);
     let has_counterexample = below.iter().any(|level| can_diverge(level));
-    let is_right = match rows[3][1] {
-        "confirmed" => has_counterexample || rows[3][2].contains("simulated runs with other delays diverged"),
-        "refuted" => !has_counterexample && rows[3][2].contains("This is guaranteed"),
+    let is_right = match rows[3].cell("Verdict") {
+        "confirmed" => {
+            has_counterexample || rows[3].cell("Evidence").contains("simulated runs with other delays diverged")
+        }
+        "refuted" => !has_counterexample && rows[3].cell("Evidence").contains("This is guaranteed"),
         "inconclusive" => !has_counterexample,
         _ => false,
     };
     assert!(is_right, "{:?}", rows[3]);
-    let is_right = match (rows[4][1], at_n.first()) {
+    let is_right = match (rows[4].cell("Verdict"), at_n.first()) {
         ("refuted", Some(level)) => level.has_diverged() || (can_diverge(level) && level.has_absent_follower()),
         ("observed but not guaranteed", Some(level)) => has_fully_matched(level),
         ("confirmed" | "observed but inconclusive", Some(level)) => has_fully_matched(level) && !can_diverge(level),
@@ -101,11 +104,15 @@ fn check_convergence(results: &Results, rows: &[Vec<&str>]) {
     };
     assert!(is_right, "{:?}", rows[4]);
     // W = N is unnecessary exactly if a smaller W is enough, whatever happens at W = N.
-    assert_eq!(rows[5][1] == "refuted", rows[3][1] == "refuted", "{:?}", rows[5]);
+    assert_eq!(rows[5].cell("Verdict") == "refuted", rows[3].cell("Verdict") == "refuted", "{:?}", rows[5]);
     let is_complete = (1..results.case.followers as usize).all(|w| below.iter().any(|level| level.quorum == w));
     let is_shown = is_complete && !below.is_empty() && below.iter().all(|level| can_diverge(level));
     assert!(
-        if rows[5][1] == "confirmed" { is_complete && rows[3][1] == "confirmed" } else { !is_shown },
+        if rows[5].cell("Verdict").starts_with("necessary") {
+            is_complete && rows[3].cell("Verdict") == "confirmed"
+        } else {
+            !is_shown
+        },
         "{:?}",
         rows[5]
     );
@@ -113,7 +120,7 @@ fn check_convergence(results: &Results, rows: &[Vec<&str>]) {
         let all_matched = results.levels.iter().all(has_fully_matched);
         let verdicts: &[&str] =
             if all_matched { &["confirmed", "observed but inconclusive"] } else { &["inconclusive"] };
-        assert!(verdicts.contains(&row[1]), "{row:?}");
+        assert!(verdicts.contains(&row.cell("Verdict")), "{row:?}");
     }
 }
 

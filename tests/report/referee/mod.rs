@@ -5,11 +5,14 @@
 //! sentence needs a new check. Predictions and simulated probabilities cannot be recomputed from the files, so only the
 //! conditions under which they appear are checked.
 //!
+//! Each case also runs as a user's node, whose report has no trace but must still contain every explanation.
+//!
 //! `LABCTL_REFEREE_CASES=0..2000` selects a range of cases.
 
 mod agreement;
 mod cases;
 mod causes;
+mod explanations;
 mod hypotheses;
 mod intervals;
 mod losses;
@@ -62,19 +65,32 @@ fn check(results: &Results, pages: &Pages) {
         text::sentences(section).iter().for_each(|sentence| sentences::check(results, sentence));
     }
     sentences::check_omissions(results, summary);
+    causes::check_matches(results, summary, text::section(&pages.report, "Consistency"));
+    causes::check_failures(results, summary, text::section(&pages.report, "Write latency"));
+    explanations::check(results, &pages.report);
+    if results.case.is_users_node {
+        return;
+    }
     let both = format!("{}\n{}", pages.report, pages.details);
     sentences::check_estimates(results, &text::table(text::section(&both, "Durability and stale reads")));
     hypotheses::check(results, &text::table(text::section(&pages.details, "The lab's hypotheses")));
-    causes::check_matches(results, summary, text::section(&pages.report, "Consistency"));
-    causes::check_failures(results, summary, text::section(&pages.report, "Write latency"));
     agreement::check(results, pages);
 }
 
 #[test]
 fn every_statement_agrees_with_the_raw_files() {
+    check_cases(Case::draw);
+}
+
+#[test]
+fn a_report_on_a_users_node_has_every_explanation() {
+    check_cases(|number| Case::draw(number).on_users_node());
+}
+
+fn check_cases(draw: fn(u64) -> Case) {
     let mut failures = Vec::new();
     for number in selected_cases() {
-        let case = Case::draw(number);
+        let case = draw(number);
         let outcome = catch_unwind(|| {
             let (results, pages) = run(&case);
             check(&results, &pages);
@@ -137,4 +153,21 @@ fn the_referee_rejects_disagreement_and_a_missing_or_wrong_cause() {
     assert!(rejects(&report, "request timeouts (", "replication timeouts ("));
     assert!(rejects(&report, "### Failed writes", "### Other writes"));
     assert!(rejects(&report, "each additional acknowledgement", "every other acknowledgement"));
+}
+
+#[test]
+fn the_referee_rejects_a_missing_explanation() {
+    let report = run(&Case { seed: 43, is_machine_busy: true, ..Case::small_lab() }.on_users_node());
+    check(&report.0, &report.1);
+    for explanation in [
+        "the W-th fastest",
+        "The median was",
+        "which the slowest 5%",
+        "overwrote it",
+        "For example, at W",
+        "The write rate was",
+        "Slower writes overlap less often",
+    ] {
+        assert!(rejects(&report, explanation, ""), "{explanation}");
+    }
 }

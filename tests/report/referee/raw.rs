@@ -12,9 +12,10 @@ use super::cases::Case;
 
 #[derive(Deserialize)]
 pub(super) struct Write {
+    pub(super) write: usize,
     pub(super) key: String,
     pub(super) version: Option<u64>,
-    value: String,
+    pub(super) value: String,
     start_us: i64,
     #[serde(default)]
     sent_us: Option<i64>,
@@ -48,7 +49,7 @@ pub(super) struct FaultEvent {
 
 #[derive(Deserialize)]
 pub(super) struct Dump {
-    store: BTreeMap<String, String>,
+    pub(super) store: BTreeMap<String, String>,
     pub(super) versions: BTreeMap<String, u64>,
 }
 
@@ -57,7 +58,7 @@ pub(super) struct Run {
     pub(super) messages: Vec<Message>,
     pub(super) arrivals: Vec<Arrival>,
     pub(super) faults: Vec<FaultEvent>,
-    leader: Option<Dump>,
+    pub(super) leader: Option<Dump>,
     /// The name and the final dump of every follower.
     pub(super) followers: Vec<(String, Option<Dump>)>,
     is_settled: bool,
@@ -92,6 +93,10 @@ pub(super) fn mean(values: &[f64]) -> f64 {
 impl Write {
     pub(super) fn end_us(&self) -> i64 {
         self.start_us + self.latency_us
+    }
+
+    pub(super) fn sent_us(&self) -> i64 {
+        self.sent_us.unwrap_or(self.start_us)
     }
 
     pub(super) fn latency_ms(&self) -> f64 {
@@ -131,8 +136,7 @@ impl Run {
 
     /// The times between consecutive writes to one key.
     pub(super) fn gaps_ms(&self) -> Vec<f64> {
-        let mut sent: Vec<_> =
-            self.writes.iter().map(|write| (&write.key, write.sent_us.unwrap_or(write.start_us))).collect();
+        let mut sent: Vec<_> = self.writes.iter().map(|write| (&write.key, write.sent_us())).collect();
         sent.sort();
         let pairs = sent.windows(2).filter(|pair| pair[0].0 == pair[1].0);
         pairs.map(|pair| (pair[1].1 - pair[0].1) as f64 / 1000.0).collect()
@@ -247,6 +251,11 @@ impl Level {
         let rank = p * (sorted.len() - 1) as f64;
         let (below, above) = (sorted[rank.floor() as usize], sorted[rank.ceil() as usize]);
         below + (above - below) * rank.fract()
+    }
+
+    /// The mean time between writes to one key. It is NaN if no key was written twice.
+    pub(super) fn mean_gap_ms(&self) -> f64 {
+        mean(&self.runs.iter().flat_map(Run::gaps_ms).collect::<Vec<_>>())
     }
 
     /// Why this W has a latency but may not be used for a trend.

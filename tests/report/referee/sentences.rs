@@ -2,10 +2,12 @@
 
 use super::causes::{check_failure_causes, check_match};
 use super::raw::{Level, Results, Run};
-use super::text::{assert_number, fields, integers};
+use super::text::{Row, assert_number, fields, integers};
 
 /// The beginnings of sentences that define a term or state general knowledge.
-const GENERAL: [&str; 11] = [
+const GENERAL: [&str; 13] = [
+    "Their latency includes this wait",
+    "The cluster or labctl cannot sustain",
     "W is the write quorum: the number of followers",
     "Divergent values: follower values that differ",
     "Follower failures tolerated: derived from the quorum size",
@@ -19,24 +21,26 @@ const GENERAL: [&str; 11] = [
     "No W makes followers converge by itself",
 ];
 
-pub(super) fn check_table(results: &Results, table: &[Vec<&str>]) {
-    assert_eq!(table.len(), results.levels.len() + 1);
-    for (level, row) in results.levels.iter().zip(&table[1..]) {
+pub(super) fn check_table(results: &Results, table: &[Row<'_>]) {
+    assert_eq!(table.len(), results.levels.len());
+    for (level, row) in results.levels.iter().zip(table) {
         let context = format!("{row:?}");
-        assert_eq!([row[0], row[5]], [level.quorum.to_string(), level.failed().to_string()]);
+        assert_eq!([row.cell("W"), row.cell("Failed writes")], [level.quorum.to_string(), level.failed().to_string()]);
         if level.latencies_ms().is_empty() {
-            assert_eq!(row[1..5], ["n/a"; 4]);
+            assert_eq!(["mean", "median", "p95", "p99"].map(|name| row.cell(name)), ["n/a"; 4]);
         } else {
-            assert_number(row[1], level.mean_ms(), &context);
-            for (cell, p) in row[2..5].iter().zip([0.5, 0.95, 0.99]) {
-                assert_number(cell, level.quantile_ms(p), &context);
+            assert_number(row.cell("mean"), level.mean_ms(), &context);
+            for (name, p) in [("median", 0.5), ("p95", 0.95), ("p99", 0.99)] {
+                assert_number(row.cell(name), level.quantile_ms(p), &context);
             }
         }
         let divergence = level.divergence().map_or_else(Vec::new, |(divergent, compared)| vec![divergent, compared]);
-        assert_eq!(integers(row[6]), divergence, "{context}");
-        assert!(row[7] == "n/a" || integers(row[7]) == [results.case.followers as usize - level.quorum], "{context}");
+        assert_eq!(integers(row.cell("Divergent values")), divergence, "{context}");
+        let tolerated = row.cell("Follower failures tolerated");
+        let spare = results.case.followers as usize - level.quorum;
+        assert!(tolerated == "n/a" || integers(tolerated) == [spare], "{context}");
         let loss = level.measured_loss().map_or_else(Vec::new, |lost| vec![lost, level.acknowledged()]);
-        assert_eq!(integers(row.get(8).unwrap_or(&"")), loss, "{context}");
+        assert_eq!(integers(row.get("Lost writes").unwrap_or_default()), loss, "{context}");
     }
 }
 
@@ -44,7 +48,7 @@ pub(super) fn check_table(results: &Results, table: &[Vec<&str>]) {
 pub(super) fn check_omissions(results: &Results, summary: &str) {
     let has_lost = results.levels.iter().any(|level| level.measured_loss() > Some(0));
     assert_eq!(summary.contains("Acknowledged writes were lost"), has_lost, "{summary}");
-    let names_cause = summary.contains("Divergent values by cause: ") || summary.contains("Followers diverged because");
+    let names_cause = summary.contains("Divergent values by cause: ") || summary.contains(" diverged because writes");
     assert_eq!(names_cause, !results.causes().is_empty(), "{summary}");
     let has_timeouts = timeouts(results)[0] > 0 && results.case.fault.is_none();
     assert!(!has_timeouts || summary.contains("exceeded the replication timeout"), "{summary}");
@@ -178,11 +182,15 @@ fn divergence(results: &Results, sentence: &str) -> bool {
         "With ordered replication, every follower matched the leader at W = {}",
     ];
     if let Some([list]) = fields(sentence, "Divergent values fell from {}") {
-        let known: Vec<[usize; 2]> =
-            results.levels.iter().filter_map(|level| Some([level.divergence()?.0, level.quorum])).collect();
+        let known = shares(results, Level::divergence);
+        let known: Vec<&[usize]> = known.chunks(3).collect();
         let (first, last) = (known[0], known[known.len() - 1]);
         assert_eq!(integers(list), [first, last].concat(), "{sentence}");
-        assert!(first[0] > last[0] && known.is_sorted_by(|a, b| a[0] >= b[0]), "{sentence}");
+        let is_highest = known.iter().all(|other| other[0] * first[1] <= first[0] * other[1]);
+        assert!(is_highest && last[0] * first[1] < first[0] * last[1], "{sentence}");
+    } else if sentence == "Divergence fell because a larger W slows the client, so fewer writes overlap" {
+        let [first, .., last] = &results.levels[..] else { panic!("{sentence}") };
+        assert!(first.has_diverged() && last.mean_gap_ms() > first.mean_gap_ms(), "{sentence}");
     } else if let Some([list]) = fields(sentence, "Follower values diverged from the leader's: {}") {
         let expected = shares(results, |level| level.divergence().filter(|_| level.has_diverged()));
         assert_eq!(integers(list), expected, "{sentence}");
@@ -216,13 +224,17 @@ fn divergence(results: &Results, sentence: &str) -> bool {
 }
 
 fn causes(results: &Results, sentence: &str) -> bool {
-    const ONLY_REORDERING: [&str; 2] = [
+    const ONLY_REORDERING: [&str; 4] = [
+        "Followers probably diverged because writes to a key arrived out of order",
+        "The likely cause was out-of-order arrival, which version checks or ordered replication prevent",
         "Followers diverged because writes to a key arrived out of order",
         "The cause was out-of-order arrival, which version checks or ordered replication prevent",
     ];
     let counts = results.causes();
     if ONLY_REORDERING.contains(&sentence) {
         assert_eq!(counts.into_keys().collect::<Vec<_>>(), ["out-of-order arrival"], "{sentence}");
+    } else if let Some([count]) = fields(sentence, "Divergent values by cause: unknown ({})") {
+        assert!(results.case.is_users_node && integers(count) == [counts.values().sum::<usize>()], "{sentence}");
     } else if let Some([list]) = fields(sentence, "Divergent values by cause: {}") {
         assert!(
             counts.iter().all(|(cause, count)| list.contains(&format!("{cause} ({count})"))),
@@ -244,9 +256,10 @@ fn has_leader_failed(level: &Level) -> bool {
 }
 
 /// Checks the estimates in the table on durability.
-pub(super) fn check_estimates(results: &Results, table: &[Vec<&str>]) {
-    for row in table.iter().skip(1) {
-        let (level, Some(printed)) = (results.at(row[0]), row[2].strip_suffix(" (estimated)")) else { continue };
+pub(super) fn check_estimates(results: &Results, table: &[Row<'_>]) {
+    for row in table {
+        let level = results.at(row.cell("W"));
+        let Some(printed) = row.cell("Lost writes").strip_suffix(" (estimated)") else { continue };
         match level.estimated_loss() {
             Some(loss) => assert_number(printed, loss, &format!("{row:?}")),
             None => assert!(integers(printed)[0] <= level.acknowledged(), "{row:?}"),
@@ -294,6 +307,11 @@ fn notes(results: &Results, sentence: &str) -> bool {
         let mut expected = vec![sizes.clone().min().unwrap(), sizes.max().unwrap()];
         expected.dedup();
         assert_eq!(integers(range), expected, "{sentence}");
+    } else if fields::<1>(sentence, "At W = {}, the machine was busy, so latency may be inflated").is_some() {
+        assert!(results.case.is_machine_busy, "{sentence}");
+    } else if let Some([quorums, _]) = fields(sentence, "At W = {}, writes were sent late: {}") {
+        let is_late = |level: &Level| level.runs.iter().any(Run::is_behind_schedule);
+        assert_eq!(integers(quorums), results.quorums(is_late), "{sentence}");
     } else if let Some([quorums]) = fields(sentence, "Most writes failed at W = {}") {
         assert_eq!(integers(quorums), results.quorums(|level| level.exclusion() == Some("most writes failed")));
     } else if let Some([quorums, _]) =

@@ -6,10 +6,26 @@ pub(super) fn section<'a>(markdown: &'a str, title: &str) -> &'a str {
     rest.split("\n## ").next().unwrap()
 }
 
-/// The cells of a section's table, starting with its header.
-pub(super) fn table(section: &str) -> Vec<Vec<&str>> {
-    let rows = section.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| ---"));
-    rows.map(|line| line.trim_matches(['|', ' ']).split(" | ").collect()).collect()
+/// A row of a table, whose cells are found by the beginning of their column's heading.
+#[derive(Debug)]
+pub(super) struct Row<'a>(Vec<(&'a str, &'a str)>);
+
+impl<'a> Row<'a> {
+    pub(super) fn get(&self, heading: &str) -> Option<&'a str> {
+        self.0.iter().find(|(name, _)| name.starts_with(heading)).map(|(_, cell)| *cell)
+    }
+
+    pub(super) fn cell(&self, heading: &str) -> &'a str {
+        self.get(heading).unwrap_or_else(|| panic!("no column `{heading}` in {self:?}"))
+    }
+}
+
+/// The rows of a section's first table.
+pub(super) fn table(section: &str) -> Vec<Row<'_>> {
+    let lines = section.lines().skip_while(|line| !line.starts_with("| ")).take_while(|line| line.starts_with("| "));
+    let mut lines = lines.map(|line| line.trim_matches('|').split(" | ").map(str::trim));
+    let headings: Vec<&str> = lines.next().into_iter().flatten().collect();
+    lines.skip(1).map(|cells| Row(headings.iter().copied().zip(cells).collect())).collect()
 }
 
 /// The sentences of the paragraphs and lists, without their full stops.
@@ -31,6 +47,11 @@ pub(super) fn fields<'a, const N: usize>(sentence: &'a str, pattern: &str) -> Op
     }
     found.push(rest);
     found.try_into().ok()
+}
+
+/// Finds the sentence of a text that matches a pattern.
+pub(super) fn find<'a, const N: usize>(text: &'a str, pattern: &str) -> Option<[&'a str; N]> {
+    sentences(text).into_iter().find_map(|sentence| fields(sentence, pattern))
 }
 
 /// The integers in a text, such as `[1, 1200, 3]` for `1 of 1,200 at W = 3`.

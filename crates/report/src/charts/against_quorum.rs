@@ -125,15 +125,21 @@ impl Chart {
 
     pub(crate) fn scene_of_width(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
         let (height, label_space) = if width < WIDE { (450, 140.0) } else { (550, 160.0) };
-        self.draw((width, height), label_space, title)
+        self.draw((width, height), label_space, true, title)
     }
 
-    /// Draws a lower chart, with room for longer names.
+    /// Draws a lower chart, whose lines are labelled with their names alone.
     pub(crate) fn low_scene(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
-        self.draw((width, 350), 165.0, title)
+        self.draw((width, 320), 130.0, false, title)
     }
 
-    fn draw(&self, (width, height): (u32, u32), label_space: f64, title: Option<(&str, &str)>) -> Scene {
+    fn draw(
+        &self,
+        (width, height): (u32, u32),
+        label_space: f64,
+        has_values: bool,
+        title: Option<(&str, &str)>,
+    ) -> Scene {
         let measured = self.series.iter().flat_map(|series| series.measured.iter().map(|point| point.quorum));
         let predicted = self.series.iter().flat_map(|series| series.predicted.iter().map(|(quorum, _)| *quorum));
         let quorums: BTreeSet<u32> = measured.chain(predicted).collect();
@@ -158,12 +164,12 @@ impl Chart {
         for (series, offset) in self.series.iter().zip(offsets.into_iter().cycle()) {
             series.draw(&mut scene, offset, (2.25, 4.5), (x, y));
         }
-        self.draw_labels(&mut scene, frame, (x, y));
+        self.draw_labels(&mut scene, frame, (x, y), has_values);
         scene
     }
 
-    /// Labels the right end of each series with its name and last value.
-    fn draw_labels(&self, scene: &mut Scene, frame: Frame, (x, y): (Scale, Scale)) {
+    /// Labels the right end of each series with its name, and optionally its last value.
+    fn draw_labels(&self, scene: &mut Scene, frame: Frame, (x, y): (Scale, Scale), has_values: bool) {
         let decimals = match self.highest() {
             high if high < 3.0 => 2,
             high if high < 100.0 => 1,
@@ -177,7 +183,10 @@ impl Chart {
             let end = frame.right + 8.0;
             let leader = vec![(start, *wanted), (frame.right - 6.0, *wanted), (end, place)];
             scene.path(leader, Stroke::solid(Colour::Grid, 1.0));
-            let label = format!("{}: {value:.decimals$} {}", series.name, self.unit);
+            let mut label = series.name.clone();
+            if has_values {
+                label += &format!(": {value:.decimals$} {}", self.unit);
+            }
             scene.text((end + 5.0, place), label.trim_end(), LABEL_SIZE, series.text(), Anchor::Start);
         }
     }

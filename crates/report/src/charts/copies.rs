@@ -1,4 +1,4 @@
-//! Timelines of replication messages: all messages of one write, or two messages that cross.
+//! Timelines of the replication messages of one write.
 
 use super::axis::{Frame, Scale, draw_title};
 use super::colour::{Colour, Hue};
@@ -126,63 +126,5 @@ fn draw_mark(scene: &mut Scene, mark: &LaneMark, y: f64, hue: Hue, x: Scale) {
     }
     if let Some(label) = &mark.label {
         scene.text((end + 4.0, y), label, SMALL, Colour::Muted, Anchor::Start);
-    }
-}
-
-/// Two messages between the same nodes that arrive in the reverse of the order in which they were sent.
-pub(crate) struct Crossing {
-    pub(crate) x_title: &'static str,
-    /// The names of the sender and the receiver.
-    pub(crate) places: [String; 2],
-    pub(crate) copies: [CrossingCopy; 2],
-}
-
-/// A message with its departure and arrival times.
-pub(crate) struct CrossingCopy {
-    pub(crate) name: &'static str,
-    pub(crate) hue: Hue,
-    pub(crate) times: [f64; 2],
-}
-
-impl Crossing {
-    /// Draws each node as a bar in the colour of its current value, and each message as a line between the bars.
-    pub(crate) fn scene(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
-        const LEFT: f64 = 64.0;
-
-        /// The vertical distance between the two nodes.
-        const NODE_GAP: f64 = 96.0;
-        const LABEL_SIZE: f64 = 14.0;
-        let right = f64::from(width) - 24.0;
-        let top = if title.is_some() { 118.0 } else { 50.0 };
-        let mut scene = Scene::new(width, (top + NODE_GAP + 92.0).ceil() as u32);
-        draw_title(&mut scene, title);
-        let times = self.copies.iter().flat_map(|copy| copy.times);
-        let (low, high) = times.fold((f64::MAX, f64::MIN), |(low, high), time| (low.min(time), high.max(time)));
-        let end = high + (high - low) * 0.22;
-        let x = Scale::new((0.0, end - low), (LEFT, right));
-        let at = |time: f64| x.at(time - low);
-        let frame = Frame { left: LEFT, right, top: top - 16.0, bottom: top + NODE_GAP + 26.0 };
-        frame.x_axis_with_grid(&mut scene, x, (0.0, end - low), (width / 80).min(8), self.x_title);
-        for copy in &self.copies {
-            let [from, to] = copy.times.map(at);
-            scene.line((from, top), (to, top + NODE_GAP), Stroke::solid(Colour::Hue(copy.hue), 1.75));
-        }
-        // Use a legend, because labels on the lines would overlap when the messages are close.
-        for (copy, left) in self.copies.iter().zip([LEFT, LEFT + 160.0]) {
-            scene.disc((left + 6.0, top - 34.0), 6.0, Colour::Hue(copy.hue));
-            scene.text((left + 18.0, top - 34.0), copy.name, LABEL_SIZE, Colour::Text(copy.hue), Anchor::Start);
-        }
-        for (row, place) in self.places.iter().enumerate() {
-            let y = top + NODE_GAP * row as f64;
-            scene.text((LEFT - 12.0, y), place, LABEL_SIZE, Colour::Ink, Anchor::End);
-            let mut held: Vec<(f64, Hue)> = self.copies.iter().map(|copy| (copy.times[row], copy.hue)).collect();
-            held.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-            for (i, (from, hue)) in held.iter().enumerate() {
-                let until = held.get(i + 1).map_or(right, |(next, _)| at(*next));
-                scene.line((at(*from), y), (until, y), Stroke::solid(Colour::Hue(*hue), 7.0));
-                scene.disc((at(*from), y), 6.0, Colour::Hue(*hue));
-            }
-        }
-        scene
     }
 }

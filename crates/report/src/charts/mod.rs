@@ -6,6 +6,7 @@ mod axis;
 mod canvas;
 mod colour;
 pub(crate) mod copies;
+pub(crate) mod crossing;
 pub(crate) mod grid;
 pub(crate) mod heat_map;
 pub(crate) mod intervals;

@@ -17,8 +17,6 @@ pub(crate) struct Lane {
     pub(crate) label: String,
     /// For a response, its W. For an acknowledgement, the W that it completes.
     pub(crate) quorum: u32,
-    /// Whether the time was computed instead of measured.
-    pub(crate) is_computed: bool,
 }
 
 pub(crate) struct QuorumTimeline {
@@ -49,7 +47,7 @@ impl QuorumTimeline {
             scene.line(from, to, Stroke::solid(Colour::Grid, 1.5));
         }
         draw_lanes(&mut scene, "Acknowledgement reaches the leader", &self.acknowledgements, top, x, 1.5);
-        draw_lanes(&mut scene, "Response reaches the client", &self.responses, responses_top, x, 5.0);
+        draw_lanes(&mut scene, "Leader can respond to the client", &self.responses, responses_top, x, 5.0);
         scene
     }
 }
@@ -63,13 +61,8 @@ fn draw_lanes(scene: &mut Scene, heading: &str, lanes: &[Lane], top: f64, x: Sca
     for (row, lane) in lanes.iter().enumerate() {
         let y = lane_y(top, row);
         let hue = Hue::of_quorum(lane.quorum);
-        let stroke = if lane.is_computed {
-            Stroke::dashed(Colour::Hue(hue), 2.0)
-        } else {
-            Stroke::solid(Colour::Hue(hue), thickness)
-        };
         scene.text((LEFT - 10.0, y), &lane.name, LABEL_SIZE, Colour::Muted, Anchor::End);
-        scene.line((x.at(0.0), y), (x.at(lane.at), y), stroke);
+        scene.line((x.at(0.0), y), (x.at(lane.at), y), Stroke::solid(Colour::Hue(hue), thickness));
         scene.disc((x.at(lane.at), y), 4.5, Colour::Hue(hue));
         scene.text((x.at(lane.at) + 10.0, y), &lane.label, LABEL_SIZE, Colour::Text(hue), Anchor::Start);
     }

@@ -3,21 +3,27 @@
 use std::cmp::Reverse;
 
 use labctl_core::data::OneKey;
-use labctl_metrics::{CauseCounts, ConvergenceState, LeaderDefect, Mechanism, Overtaking, SteadyLoad};
+use labctl_metrics::{CauseCounts, Convergence, ConvergenceState, LeaderDefect, Mechanism, SteadyLoad};
 use serde::Serialize;
 
 use super::lists::{extremes, per_quorum, quorums};
 use super::matches::{Match, matches};
-use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, percent};
-use crate::model::{FollowerOrder, Report, RunReport};
-use crate::summary::{Divergence, SummaryRow};
+use super::race::RaceFacts;
+use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, per_second, percent};
+use crate::model::{FollowerOrder, Report, decline};
+use crate::summary::SummaryRow;
 
 #[derive(Serialize)]
 pub(super) struct Consistency {
     /// For example, `18 of 50 at W = 1 and 11 of 50 at W = 2`.
     divergent: String,
-    /// For example, `18 at W = 1 to 0 at W = 5`. Present only if divergence fell and never rose as W increased.
+    /// For example, `18 of 50 at W = 1 to 0 of 50 at W = 5`. Present only if the lowest W had the most divergence, and
+    /// the highest W had less.
     decline: Option<String>,
+    /// How closely writes followed each other. `None` unless keys were rewritten at two quorums.
+    pace: Option<Pace>,
+    /// Whether divergence fell, was mostly due to reordering, and writes were slower at the highest W.
+    fell_with_rate: bool,
     matched_at: String,
     /// Why the followers matched, with one entry per reason.
     matches: Vec<Match>,
@@ -28,8 +34,10 @@ pub(super) struct Consistency {
     mechanism: Option<Mechanism>,
     /// The highest W, if it ended consistent without a guarantee and some simulated runs at that W diverge.
     lucky: Option<LuckyRun>,
-    /// One example of reordering. It does not imply that reordering is the main cause; see `main_cause`.
-    race: Option<Race>,
+    /// One divergent value with its two writes. It does not imply that reordering is the main cause; see `main_cause`.
+    example: Option<RaceFacts>,
+    /// The same example, if a trace recorded its arrivals.
+    race: Option<RaceFacts>,
     /// For example, `replication timeouts (90) and out-of-order arrival (4)`, most frequent first.
     causes: String,
     /// `reordering`, `timeouts`, `failures`, `restarts` or `unknown`. Empty if no value diverged.
@@ -40,15 +48,17 @@ pub(super) struct Consistency {
     only_reordering: bool,
     /// Whether no divergent value has a recorded cause, but the leader was found to cancel replication.
     probably_cancelled: bool,
-    /// Whether the values without a recorded cause are explained by a failed `one-key` test.
+    /// Whether the values without a recorded cause are explained by the `one-key` test or by other values.
     probably_reordered: bool,
     /// Whether a user's node passed the `one-key` test.
     keeps_newest: bool,
+    /// `converged`, `diverged` or `inconclusive`. `None` if that test was not run.
+    one_key: Option<OneKey>,
     /// `arrival`, `version`, `log` or `unknown`.
     ordering: FollowerOrder,
     /// `measured`, `declared` or `unknown`.
     ordering_source: &'static str,
-    /// Present only if reordering caused all divergence.
+    /// Present only if reordering caused all divergence, and divergence fell.
     constant_rate: Option<ConstantRate>,
     has_dumps: bool,
     /// The results at every W that has a verdict.
@@ -58,6 +68,8 @@ pub(super) struct Consistency {
 #[derive(Serialize)]
 struct ConsistencyRow {
     quorum: u32,
+    /// Acknowledged writes per second.
+    rate: String,
     compared: String,
     /// The values that differed when the last write completed.
     behind: String,
@@ -72,16 +84,14 @@ struct LuckyRun {
     trials: String,
 }
 
-/// Two writes that reached a follower out of order. Times are milliseconds since the first of them was sent.
+/// The results at the lowest and the highest W, such as `47 writes/s at W = 1 and 11 writes/s at W = 5`.
 #[derive(Serialize)]
-struct Race {
-    quorum: u32,
-    key: String,
-    follower: String,
-    older: String,
-    newer: String,
-    older_arrived: String,
-    newer_arrived: String,
+struct Pace {
+    rates: String,
+    /// The mean time between writes to one key.
+    gaps: String,
+    /// Whether that time was at least a fifth longer at the highest W.
+    slows: bool,
 }
 
 /// The simulated divergence if the write rate did not depend on W.
@@ -97,13 +107,20 @@ impl Consistency {
         let only_reordering = by_cause.reordered > 0 && by_cause.reordered == by_cause.total();
         let cancels = report.diagnoses.iter().any(|found| found.fault == LeaderDefect::CancelsAtQuorum);
         let has_faults = report.all_rounds().any(|run| run.faults.is_some());
-        let probably_reordered =
-            by_cause.unknown > 0 && report.one_key == Some(OneKey::Diverged) && !cancels && !has_faults;
+        let probably_reordered = by_cause.unknown > 0 && report.has_observed_reordering() && !cancels && !has_faults;
         let unrecorded = if probably_reordered { PROBABLY_REORDERED } else { UNKNOWN };
+        let example = report.race.as_ref().map(RaceFacts::new);
+        let decline = decline(&report.convergence).map(|ends| ends.map(describe_share).join(" to "));
+        let pace = Pace::new(rows);
+        let main_cause = ranked_causes(by_cause, unrecorded).first().map_or("", |(_, (name, _))| name);
         let mechanism = rows.first().and_then(|row| row.convergence);
         Self {
             divergent: listed(per_quorum(rows, divergent_share)),
-            decline: decline(rows),
+            fell_with_rate: decline.is_some()
+                && main_cause == "reordering"
+                && pace.as_ref().is_some_and(|pace| pace.slows),
+            decline,
+            pace,
             matched_at: quorums(rows, |row| row.consistency.has_matched()),
             matches: matches(rows),
             has_absent_followers: report
@@ -113,14 +130,16 @@ impl Consistency {
             unknown_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Unknown),
             mechanism: if rows.iter().all(|row| row.convergence == mechanism) { mechanism } else { None },
             lucky: rows.last().and_then(LuckyRun::new),
-            race: report.all_rounds().find_map(Race::new),
+            race: example.clone().filter(RaceFacts::has_arrivals),
+            example,
             causes: describe_causes(by_cause, unrecorded),
-            main_cause: ranked_causes(by_cause, unrecorded).first().map_or("", |(_, (name, _))| name),
+            main_cause,
             by_cause,
             only_reordering,
             probably_cancelled: cancels && by_cause.unknown > 0 && by_cause.unknown == by_cause.total(),
             probably_reordered,
             keeps_newest: report.one_key == Some(OneKey::Converged),
+            one_key: report.one_key,
             ordering: report.ordering(),
             ordering_source: match report.ordering() {
                 FollowerOrder::Unknown => "unknown",
@@ -128,7 +147,7 @@ impl Consistency {
                 _ => "declared",
             },
             table: rows.iter().filter_map(|row| ConsistencyRow::new(row, unrecorded)).collect(),
-            constant_rate: if only_reordering { report.steady.map(ConstantRate::new) } else { None },
+            constant_rate: report.steady.map(ConstantRate::new),
             has_dumps: report.runs.iter().any(|run| run.has_stores),
         }
     }
@@ -139,13 +158,18 @@ fn divergent_share(row: &SummaryRow) -> Option<String> {
     Some(format!("{} of {}", grouped(values.divergent), grouped(values.compared)))
 }
 
-fn decline(rows: &[SummaryRow]) -> Option<String> {
-    let counts: Vec<&Divergence> = rows.iter().filter_map(|row| row.divergence.value()).collect();
-    let never_rises = counts.is_sorted_by(|a, b| a.compared == b.compared && a.divergent >= b.divergent);
-    if !never_rises || counts.first() == counts.last() {
-        return None;
+fn describe_share(finding: &Convergence) -> String {
+    format!("{} of {} at W = {}", grouped(finding.divergent), grouped(finding.compared), finding.quorum)
+}
+
+impl Pace {
+    fn new(rows: &[SummaryRow]) -> Option<Self> {
+        let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| row.spacing.mean_gap_ms()).collect();
+        let [first_ms, .., last_ms] = gaps_ms[..] else { return None };
+        let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(row.spacing.mean_gap_ms()?))));
+        let rates = per_quorum(rows, |row| Some(format!("{} writes/s", per_second(row.writes_per_s?))));
+        Some(Self { rates: extremes(&rates, "and"), gaps: extremes(&gaps, "and"), slows: last_ms > 1.2 * first_ms })
     }
-    Some(extremes(&per_quorum(rows, |row| Some(grouped(row.divergence.value()?.divergent))), "to"))
 }
 
 /// A cause's name in the templates, and its description.
@@ -156,7 +180,10 @@ const PROBABLY_REORDERED: CauseName = ("reordering", "probably out-of-order arri
 
 /// Returns each cause that occurred with its count, most frequent first. `unrecorded` names the values whose cause
 /// the runs do not show.
-fn ranked_causes(counts: CauseCounts, unrecorded: CauseName) -> Vec<(u64, CauseName)> {
+fn ranked_causes(mut counts: CauseCounts, unrecorded: CauseName) -> Vec<(u64, CauseName)> {
+    if unrecorded == PROBABLY_REORDERED {
+        counts.unknown += std::mem::take(&mut counts.reordered);
+    }
     let mut causes = vec![
         (counts.reordered, ("reordering", "out-of-order arrival")),
         (counts.timed_out, ("timeouts", "replication timeouts")),
@@ -179,6 +206,7 @@ impl ConsistencyRow {
         let values = row.divergence.value()?;
         Some(Self {
             quorum: row.quorum,
+            rate: maybe(row.writes_per_s, per_second),
             compared: grouped(values.compared),
             behind: maybe(row.behind_at_last_ack, grouped),
             divergent: grouped(values.divergent),
@@ -203,22 +231,6 @@ impl LuckyRun {
             quorum: row.quorum,
             probability: percent(finding.simulated_probability?),
             trials: grouped(finding.simulated_runs?.into()),
-        })
-    }
-}
-
-impl Race {
-    fn new(run: &RunReport) -> Option<Self> {
-        let Overtaking { follower, key, older, newer } = run.overtaking.as_ref()?;
-        let start_ms = older.written_ms.min(newer.written_ms);
-        Some(Self {
-            quorum: run.quorum,
-            key: key.clone(),
-            follower: follower.to_string(),
-            older: older.write.to_string(),
-            newer: newer.write.to_string(),
-            older_arrived: compact_ms(older.arrived_ms - start_ms),
-            newer_arrived: compact_ms(newer.arrived_ms - start_ms),
         })
     }
 }

@@ -61,7 +61,7 @@ impl Deployment {
         let variables = if manifest.system_name() == SystemName::LABNODE {
             of_labnode(report, manifest)
         } else if settings["start"]["urls"].is_null() {
-            of_mapping(report, manifest, &settings["environment"])
+            of_mapping(report, manifest, &settings)
         } else {
             Vec::new()
         };

@@ -4,7 +4,7 @@ use labctl_metrics::Bounds;
 use serde::Serialize;
 
 use super::lists::{extremes, per_quorum, quorums};
-use crate::layout::number::{NONE, bounds, fixed, grouped, listed, maybe, share};
+use crate::layout::number::{NONE, bounds, fixed, grouped, listed, maybe, per_second, share};
 use crate::summary::{LostWrites, Sourced, SummaryRow};
 
 /// An estimate of the share of stale reads is omitted if its bounds are further apart than this.
@@ -80,10 +80,7 @@ impl DurabilityRow {
     fn new(row: &SummaryRow) -> Self {
         Self {
             quorum: row.quorum,
-            rate: maybe(
-                row.writes_per_s,
-                |rate| if rate < 10.0 { fixed(rate, 1) } else { grouped(rate.round() as u64) },
-            ),
+            rate: maybe(row.writes_per_s, per_second),
             lost: loss_cell(&row.lost_writes),
             lost_at_random: loss_cell(&row.lost_with_random_successor),
             stale: maybe(stale_reads(row), |stale| stale),

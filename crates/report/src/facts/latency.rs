@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::StoreModel;
-use labctl_metrics::{ClaimFinding, Direction, Evidence, Exclusion, LatencyChange, LatencyTrend, PooledLatency};
+use labctl_metrics::{Direction, Exclusion, LatencyChange, LatencyTrend, PooledLatency};
 use serde::Serialize;
 
 use super::lists::total_share;
-use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe};
+use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, percent};
 use crate::model::{Report, RunReport};
 use crate::summary::SummaryRow;
 
@@ -35,7 +35,7 @@ pub(super) struct Latency {
     largest_step: Option<String>,
     /// The change per acknowledgement that the injected delays and the timeouts predict.
     predicted_step_ms: Option<String>,
-    /// Whether the hypothesis that the median approaches the tail was confirmed.
+    /// Whether the median is at least five percentage points closer to p95 at `last` than at `first`.
     tail_narrows: bool,
     /// Whether a fault interrupted writes at any W.
     is_before_fault: bool,
@@ -60,6 +60,8 @@ struct LatencyAt {
     median: String,
     p95: String,
     p99: String,
+    /// The median as a percentage of p95.
+    median_share: String,
     /// The 95% confidence interval of the mean.
     interval: String,
     predicted_mean: String,
@@ -82,7 +84,6 @@ impl Latency {
         let predicted_ms = if run.has_delays() { change.and_then(|change| change.predicted_rise_ms) } else { None };
         let uneven_steps = trend.map(uneven_steps).unwrap_or_default();
         let late = report.all_rounds().filter(|run| run.late_writes().is_some());
-        let mut tails = report.claims.iter().filter(|claim| matches!(claim.evidence, Evidence::Tails { .. }));
         let store = StoreModel::named(run.manifest.config.system.kind.as_str());
         Some(Self {
             first: LatencyAt::new(first),
@@ -99,7 +100,7 @@ impl Latency {
             change_ms: compact_ms(change_ms),
             step_ms: compact_ms(change_ms / acknowledgements),
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
-            tail_narrows: tails.any(|claim| claim.finding == ClaimFinding::Confirmed),
+            tail_narrows: median_share(last) >= median_share(first) + 0.05,
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),
             machine_was_busy: report.all_rounds().any(RunReport::was_machine_busy),
             blocked: total_share(rows, |row| (row.blocked_writes, row.writes)),
@@ -121,6 +122,10 @@ fn uneven_steps(trend: &LatencyTrend) -> Vec<LatencyChange> {
     steps
 }
 
+fn median_share(latency: &PooledLatency) -> f64 {
+    if latency.p95.value_ms > 0.0 { latency.median.value_ms / latency.p95.value_ms } else { 1.0 }
+}
+
 fn describe_step(step: &LatencyChange) -> String {
     format!("{} ms from W = {} to {}", compact_ms(step.rise.value_ms), step.from, step.to)
 }
@@ -139,6 +144,7 @@ impl LatencyAt {
             median: compact_ms(median.value_ms),
             p95: compact_ms(p95.value_ms),
             p99: compact_ms(p99.value_ms),
+            median_share: percent(median_share(latency)),
             interval,
             predicted_mean: maybe(latency.predicted, |predicted| compact_ms(predicted.mean_ms)),
         }

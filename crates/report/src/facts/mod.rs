@@ -12,6 +12,7 @@ mod integration;
 mod latency;
 mod lists;
 mod matches;
+mod race;
 mod reads;
 mod setup;
 mod user_text;

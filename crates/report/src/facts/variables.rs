@@ -58,6 +58,9 @@ const PLACEHOLDERS: [(&str, &str); 11] = [
 /// Placeholders for a node's identity or address. Their values differ between nodes and runs, and explain nothing.
 const PER_NODE: [&str; 7] = ["{host}", "{port}", "{name}", "{index}", "{folder}", "{leader}", "{leader_url}"];
 
+/// The `lab` preset passes these variables to every node, but a node works without reading them.
+const OPTIONAL_IN_PRESET: [&str; 3] = ["REPLICATION_TIMEOUT_S", "GLOBAL_REQUEST_TIMEOUT_S", "DELAY_SEED"];
+
 /// A row of the table of variables. The name and the value are already formatted.
 #[derive(Serialize)]
 pub(super) struct Variable {
@@ -90,11 +93,12 @@ pub(super) fn of_labnode(report: &Report, manifest: &Manifest) -> Vec<Variable> 
 }
 
 /// The variables in the `environment` table of a user's mapping.
-pub(super) fn of_mapping(report: &Report, manifest: &Manifest, environment: &Value) -> Vec<Variable> {
+pub(super) fn of_mapping(report: &Report, manifest: &Manifest, settings: &Value) -> Vec<Variable> {
     let mut variables = Vec::new();
-    for (name, template) in environment.as_object().into_iter().flatten() {
+    for (name, template) in settings["environment"].as_object().into_iter().flatten() {
         let Some(template) = template.as_str() else { continue };
-        if PER_NODE.iter().any(|placeholder| template.contains(placeholder)) {
+        let may_be_unused = settings["preset"] == "lab" && OPTIONAL_IN_PRESET.contains(&name.as_str());
+        if may_be_unused || PER_NODE.iter().any(|placeholder| template.contains(placeholder)) {
             continue;
         }
         let position = PLACEHOLDERS.iter().position(|(placeholder, _)| template.contains(placeholder));

@@ -23,6 +23,11 @@ pub fn compact_ms(value: f64) -> String {
     fixed(value, usize::from(value.abs() < 99.95) + usize::from(value.abs() < 9.995))
 }
 
+/// Formats a rate without its unit, with one decimal below 10.
+pub(crate) fn per_second(rate: f64) -> String {
+    if rate < 10.0 { fixed(rate, 1) } else { grouped(rate.round() as u64) }
+}
+
 /// Formats a number with a fixed number of decimals, avoiding negative zero.
 pub fn fixed(value: f64, decimals: usize) -> String {
     let text = format!("{value:.decimals$}");

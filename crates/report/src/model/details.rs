@@ -10,6 +10,7 @@ use labctl_metrics::{ClientReads, Consistency, RunFigures, Spacing, WriteFailure
 use labctl_text::truncated;
 
 use super::listings::Listings;
+use super::race::Race;
 use super::traced_write::TracedWrite;
 
 /// Size limits of a value table. The node dumps contain the rest.
@@ -27,6 +28,7 @@ pub(crate) struct RunDetails {
     /// Writes that started while an earlier write to their key was in flight. Counted only if such writes wait for a lock.
     pub(crate) blocked_writes: u64,
     pub(crate) values: FinalValues,
+    pub(crate) race: Option<Race>,
     pub(crate) first_writes: Vec<TracedWrite>,
     pub(crate) listings: Listings,
     pub(crate) one_key: Option<OneKey>,
@@ -61,6 +63,7 @@ impl RunDetails {
             timed_out_messages: timed_out.count() as u64,
             blocked_writes: if has_row_locks(&run.manifest) { overlapping_writes(&run.writes) } else { 0 },
             values: FinalValues::new(run, settled),
+            race: Race::of(run, settled),
             first_writes: TracedWrite::first_of(run),
             listings: Listings::of(run),
             one_key: None,

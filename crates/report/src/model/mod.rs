@@ -16,12 +16,14 @@ mod excerpts;
 mod listings;
 pub(crate) mod metrics;
 mod ordering;
+mod race;
 mod run;
 mod traced_write;
 
 pub(crate) use details::{FinalValues, RunDetails};
 pub use excerpts::{ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries};
 pub(crate) use ordering::FollowerOrder;
+pub(crate) use race::{Race, RacingWrite};
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 pub(crate) use traced_write::TracedWrite;
 
@@ -82,8 +84,8 @@ pub struct Report {
     /// The result of checking each W against the currently configured limits.
     #[serde(skip)]
     pub limits: JudgedQuorums,
-    /// The simulated divergence at a constant write rate. `None` if no write arrived out of order or the model does not
-    /// apply.
+    /// The simulated divergence at a constant write rate. `None` unless the model applies and divergence from
+    /// out-of-order arrival fell as W increased.
     #[serde(skip)]
     pub steady: Option<SteadyLoad>,
     /// The latency over all rounds, at each W that has one.
@@ -101,6 +103,9 @@ pub struct Report {
     /// Whether a user's node converged after concurrent writes to one key.
     #[serde(skip)]
     pub(crate) one_key: Option<OneKey>,
+    /// An example of divergence, from the earliest round and the lowest W that has the best evidence.
+    #[serde(skip)]
+    pub(crate) race: Option<Race>,
 }
 
 /// An experiment in the comparison table.
@@ -188,13 +193,17 @@ impl Report {
         let beside = if other_figures.is_empty() { None } else { Some(&figures) };
         let convergence = all_rounds.convergence();
         let has_reordering = runs.len() > 1 && convergence.iter().any(|finding| finding.causes.reordered > 0);
+        let only_reordering = convergence.iter().all(|finding| finding.causes.reordered == finding.causes.total());
+        let is_due_to_rate = only_reordering && decline(&convergence).is_some();
+        let races = details.iter().filter_map(|run| run.race.as_ref());
         let report = Self {
             paired: figures.steps().cloned().collect(),
             diagnoses: diagnoses(&figures, &runs),
             experiments: beside.into_iter().chain(&other_figures).map(ComparedExperiment::from_figures).collect(),
-            steady: if has_reordering { steady(&figures, &runs, &rounds) } else { None },
+            steady: if is_due_to_rate { steady(&figures, &runs, &rounds) } else { None },
             with_version_checks: if has_reordering { with_version_checks(&runs) } else { Vec::new() },
             one_key: details.iter().find_map(|run| run.one_key),
+            race: races.min_by_key(|race| !race.was_overwritten).cloned(),
             convergence,
             latencies: all_rounds.latencies().to_vec(),
             latency_trend: all_rounds.latency_trend(),
@@ -268,6 +277,16 @@ fn diagnoses(figures: &ExperimentFigures, runs: &[RunReport]) -> Vec<Diagnosis> 
         return Vec::new();
     }
     diagnose(&figures.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>())
+}
+
+/// Returns the findings at the lowest and the highest W if divergence fell: the lowest W has the largest share of
+/// divergent values, and the highest has a smaller one.
+pub(crate) fn decline(findings: &[Convergence]) -> Option<[&Convergence; 2]> {
+    let known: Vec<&Convergence> = findings.iter().filter(|finding| finding.missing.is_none()).collect();
+    let [first, .., last] = known[..] else { return None };
+    let is_highest = known.iter().all(|other| other.divergent * first.compared <= first.divergent * other.compared);
+    let is_above_last = last.divergent * first.compared < first.divergent * last.compared;
+    if is_highest && is_above_last { Some([first, last]) } else { None }
 }
 
 /// Simulates labnode at the mean write rate of the lowest W.

@@ -1,22 +1,19 @@
 //! The first writes of a run with their acknowledgements, from which the report chooses an example.
 
-use labctl_core::data::{RunData, WriteOutcome, WriteRow};
-use labctl_core::model::{Key, TimeSpan, WriteId};
+use labctl_core::data::{RunData, WriteOutcome};
+use labctl_core::model::{Key, WriteId};
 
 const MAX_WRITES: usize = 100;
 
 /// A timeline with more followers would not fit on a page.
 const MAX_FOLLOWERS: usize = 9;
 
-/// Times are in milliseconds since the client sent the write. The lists have one entry per follower.
+/// A write that succeeded and that every follower acknowledged.
 #[derive(Debug)]
 pub(crate) struct TracedWrite {
     pub(crate) write: WriteId,
     pub(crate) key: Key,
-    /// `None` if the write failed.
-    pub(crate) response_ms: Option<f64>,
-    pub(crate) delays: Vec<TimeSpan>,
-    /// Empty unless every follower acknowledged the write.
+    /// One entry per follower, in milliseconds since the client sent the write.
     pub(crate) acknowledgements_ms: Vec<f64>,
 }
 
@@ -34,18 +31,12 @@ impl TracedWrite {
             let sent_us = row.start_us + row.late_by();
             let acknowledgements_ms: Option<Vec<f64>> =
                 messages.iter().map(|message| Some((message.acked_us? - sent_us).as_ms())).collect();
-            traced.push(Self {
-                write: row.write,
-                key: row.key,
-                response_ms: response_ms(row),
-                delays: messages.iter().map(|message| message.delay_us).collect(),
-                acknowledgements_ms: acknowledgements_ms.unwrap_or_default(),
-            });
+            if let Some(acknowledgements_ms) = acknowledgements_ms
+                && row.outcome == WriteOutcome::Ok
+            {
+                traced.push(Self { write: row.write, key: row.key, acknowledgements_ms });
+            }
         }
         traced
     }
-}
-
-fn response_ms(row: &WriteRow) -> Option<f64> {
-    if row.outcome == WriteOutcome::Ok { Some(row.latency_us.as_ms() - row.late_by().as_ms()) } else { None }
 }

@@ -55,14 +55,17 @@ pub(crate) fn conditions(report: &Report) -> String {
 }
 
 /// Summarizes the conditions in one line.
-pub(crate) fn subtitle(report: &Report) -> String {
+pub(crate) fn subtitle(report: &Report, project: Option<&str>) -> String {
     let Some(run) = report.runs.first() else { return String::new() };
     let manifest = &run.manifest;
     let config = &manifest.config;
+    let subject = if config.system.kind.as_str() == "http" && report.experiment.as_str() == manifest.system_name() {
+        format!("Project `{}`: one leader and", project.unwrap_or(manifest.system_name()).replace('`', "'"))
+    } else {
+        format!("Experiment `{}`: {} with", report.experiment, manifest.system_name())
+    };
     format!(
-        "Experiment `{}`: {} with {}, {} per run, {}.",
-        report.experiment,
-        manifest.system_name(),
+        "{subject} {}, {} per run, {}.",
         followers(&report.runs),
         count(config.workload.writes.get().into(), "write"),
         run_on(manifest).unwrap_or_else(|| "simulated in virtual time".to_owned())

@@ -6,15 +6,11 @@ use labctl_metrics::{Need, Symptom, latency_mismatch};
 use crate::layout::number::{compact_ms, count};
 use crate::model::Report;
 
-/// Failed integration tests, defects found in the measurements, and latency that the delays do not explain.
+/// Failed integration tests, and defects found in the measurements.
 pub(crate) fn node_warnings(report: &Report) -> Vec<String> {
     let tests = Manifest::newest_tests(report.runs.iter().map(|run| &run.manifest));
     let mut warnings = Vec::from_iter(tests.and_then(failed_tests));
     warnings.extend(report.diagnoses.iter().map(|diagnosis| diagnosis.sentence.clone()));
-    // A diagnosed defect already explains the latency.
-    if report.diagnoses.is_empty() {
-        warnings.extend(unexpected_latency(report).map(describe_latency));
-    }
     warnings
 }
 
@@ -34,15 +30,16 @@ fn failed_tests(tests: &IntegrationTests) -> Option<String> {
     Some(text)
 }
 
-/// Only a user's node is checked. labctl controls the delays of the other systems, and reports their overhead.
-fn unexpected_latency(report: &Report) -> Option<Symptom> {
+/// Describes latency that neither the delays nor a diagnosed defect explain. Only a user's node is checked: labctl
+/// controls the delays of the other systems, and reports their overhead.
+pub(crate) fn unexpected_latency(report: &Report) -> Option<String> {
     let is_users_node = matches!(report.runs.first()?.manifest.config.system.kind.as_str(), "http" | "adapter");
     let is_predictable = report.runs.iter().all(|run| run.withheld(&[Need::IndependentWrites]).is_none());
-    if !is_users_node || !is_predictable {
+    if !is_users_node || !is_predictable || !report.diagnoses.is_empty() {
         return None;
     }
     let evidence: Vec<_> = report.runs.iter().map(|run| run.evidence).collect();
-    latency_mismatch(&evidence)
+    latency_mismatch(&evidence).map(describe_latency)
 }
 
 fn describe_latency(Symptom { quorum, measured, expected }: Symptom) -> String {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::layout::number::{count, grouped, listed, ms, percent, range};
 use crate::model::{Report, RunReport};
 use crate::options::Presentation;
-use crate::prose::node_warnings::node_warnings;
+use crate::prose::node_warnings::{node_warnings, unexpected_latency};
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
 use labctl_core::collections::CollectBTree as _;
@@ -23,18 +23,43 @@ const MAX_CONTRADICTIONS: usize = 3;
 pub fn warnings(report: &Report) -> Vec<String> {
     let runs: Vec<&RunReport> = report.all_rounds().collect();
     let mut warnings = Vec::from_iter(saturated(&runs));
-    warnings.extend(runs.iter().filter_map(|run| run.durability()?.breach).map(|breach| format!("{breach}.")));
+    warnings.extend(failures(report));
+    warnings.extend(pauses(&runs, GapKind::Stalled, "labctl stalled"));
+    warnings.extend(pauses(&runs, GapKind::Suspended, "the machine was suspended"));
+    warnings.extend(caveats(report));
+    warnings
+}
+
+/// The warnings about defects of the nodes and incomplete data, which precede the report's summary.
+pub(crate) fn failures(report: &Report) -> Vec<String> {
+    let breaches = report.all_rounds().filter_map(|run| run.durability()?.breach);
+    let mut warnings: Vec<String> = breaches.map(|breach| format!("{breach}.")).collect();
     warnings.extend(node_warnings(report));
-    let per_run = runs.iter().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
+    let per_run = report.all_rounds().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
     for (text, quorums) in group_quorums(per_run) {
         warnings.push(format!("{}, {text}", at_quorums(quorums)));
     }
-    warnings.extend(pauses(&runs, GapKind::Stalled, "labctl stalled"));
-    warnings.extend(pauses(&runs, GapKind::Suspended, "the machine was suspended"));
-    warnings.extend(late_writes(&runs));
-    warnings.extend(client_bound(&runs));
-    warnings.extend(mixed(&report.runs));
     warnings
+}
+
+/// The other warnings, as notes under the summary table. A reader cannot act on a remedy, so they contain none.
+pub(crate) fn table_notes(report: &Report) -> Vec<String> {
+    let disturbed: Vec<&RunReport> =
+        report.all_rounds().filter(|run| run.was_machine_busy() || !run.manifest.gaps.is_empty()).collect();
+    let mut notes = caveats(report);
+    if !disturbed.is_empty() {
+        let has_stalled = disturbed.iter().any(|run| !run.manifest.gaps.is_empty());
+        let state = if has_stalled { "busy or stalled" } else { "busy" };
+        let quorums = at_quorums(disturbed.iter().map(|run| run.quorum));
+        notes.insert(0, format!("{quorums}, the machine was {state}, so latency may be inflated."));
+    }
+    notes
+}
+
+fn caveats(report: &Report) -> Vec<String> {
+    let runs: Vec<&RunReport> = report.all_rounds().collect();
+    let caveats = [unexpected_latency(report), late_writes(&runs), client_bound(&runs), mixed(&report.runs)];
+    caveats.into_iter().flatten().collect()
 }
 
 /// `At W = 1 and 3`, naming each quorum once.

@@ -28,6 +28,10 @@ fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
 fn claim_row(claim: &Claim) -> Vec<String> {
     let is_guarantee = matches!(claim.evidence, Evidence::Divergence { .. });
     let verdict = match claim.finding {
+        // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
+        ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => {
+            "necessary, but not shown to be sufficient"
+        }
         ClaimFinding::Confirmed => "confirmed",
         ClaimFinding::Refuted if is_guarantee && was_observed(&claim.evidence) => "observed but not guaranteed",
         ClaimFinding::NotTestable if was_observed(&claim.evidence) => "observed but inconclusive",

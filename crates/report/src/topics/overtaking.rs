@@ -2,21 +2,17 @@
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, PHONE, WIDE};
-use crate::charts::copies::{Crossing, CrossingCopy};
+use crate::charts::crossing::{Crossing, CrossingWrite};
 use crate::layout::document::Table;
 use crate::layout::figures::with_phone_version;
-use crate::layout::number::{fixed, grouped, maybe, ms};
-use crate::model::Report;
+use crate::layout::number::{fixed, maybe};
+use crate::model::{Race, RacingWrite, Report};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{ConvergenceState, Need, Overtaking, RacingCopy, SteadyLoad};
+use labctl_metrics::ConvergenceState;
 
 pub(super) const REORDERING: Topic = Topic {
     file: Some("overtaking.png"),
-    needs: &[Need::Trace],
-    finding: Finding::IfAny(|report| {
-        let (quorum, Overtaking { follower, key, .. }) = example(report)?;
-        Some(format!("The older write to {key} reached {follower} last and overwrote the newer one (W = {quorum})"))
-    }),
+    finding: Finding::IfAny(|report| report.race.as_ref().map(race_caption)),
     ..Topic::new("overtaking", "A race between two writes", Chapter::Consistency, overtaking)
 };
 
@@ -26,37 +22,40 @@ pub(super) const CONSTANT_RATE: Topic = Topic {
     ..Topic::new("constant-rate", "Divergence against W", Chapter::Consistency, divergence)
 };
 
-/// Returns the example from the earliest round and the lowest W that has one.
-fn example(report: &Report) -> Option<(u32, &Overtaking)> {
-    report.all_rounds().find_map(|run| Some((run.quorum, run.overtaking.as_ref()?)))
+fn race_caption(race: &Race) -> String {
+    let Race { quorum, follower, key, .. } = race;
+    if race.was_overwritten {
+        format!("The older write to {key} reached {follower} last and overwrote the newer one (W = {quorum})")
+    } else {
+        format!("The leader kept the newer write to {key}, but {follower} kept the older one (W = {quorum})")
+    }
 }
 
 fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let Some((_, race)) = example(report) else { return Ok(Vec::new()) };
+    let Some(race) = &report.race else { return Ok(Vec::new()) };
     let crossing = Crossing {
-        x_title: "Time since the first write was sent (ms)",
-        places: ["leader".to_owned(), race.follower.to_string()],
-        copies: [
-            crossing_copy("older write", Hue::Vermillion, race.older),
-            crossing_copy("newer write", Hue::Blue, race.newer),
-        ],
+        follower: race.follower.to_string(),
+        writes: [crossing_write(race.older, Hue::Vermillion), crossing_write(race.newer, Hue::Blue)],
     };
-
-    let table = Table::new(format!("Writes to key {}. Times are in ms from the start of the run.", race.key))
-        .text(&["order"])
-        .numbers(&["write", "sent by the client", "arrived"])
-        .rows([race_row("older", race.older), race_row("newer", race.newer)]);
-    let subtitle = "Thick lines show which write each node holds. Thin lines are replication messages in transit.";
-    let figure = page.figure(subtitle, subtitle, table, |title| crossing.scene(WIDE, title))?;
+    let messages = match race.older.arrived_ms {
+        Some(_) => "Diagonal lines are replication messages.",
+        None => "The arrival times at the follower were not recorded.",
+    };
+    let reading =
+        format!("A ring marks a write's acknowledgement. Colours show the write that a node holds. {messages}");
+    let figure = page.figure(&reading, &reading, Table::default(), |title| crossing.scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &crossing.scene(PHONE, None))?])
 }
 
-fn crossing_copy(name: &'static str, hue: Hue, copy: RacingCopy) -> CrossingCopy {
-    CrossingCopy { name, hue, times: [copy.written_ms, copy.arrived_ms] }
-}
-
-fn race_row(name: &str, copy: RacingCopy) -> Vec<String> {
-    vec![name.to_owned(), copy.write.to_string(), ms(copy.written_ms), ms(copy.arrived_ms)]
+fn crossing_write(write: RacingWrite, hue: Hue) -> CrossingWrite {
+    let RacingWrite { write, sent_ms, acknowledged_ms, arrived_ms } = write;
+    CrossingWrite {
+        name: format!("write {write}"),
+        hue,
+        sent: sent_ms,
+        acknowledged: acknowledged_ms,
+        arrived: arrived_ms,
+    }
 }
 
 /// Returns `None` unless followers diverged and there are at least two points to plot.
@@ -65,11 +64,7 @@ fn divergence_caption(report: &Report) -> Option<String> {
     if !has_diverged || measured(report).len() < 2 {
         return None;
     }
-    let Some(SteadyLoad { rate_per_s, wrong }) = report.steady else {
-        return Some("Divergent values at each W".to_owned());
-    };
-    let rate = grouped(rate_per_s.into());
-    Some(format!("At a constant {rate} writes/s, about {} values would diverge at every W", fixed(wrong, 0)))
+    Some("Divergent values at each W".to_owned())
 }
 
 /// The mean number of divergent values per run, at each W that could be compared.

@@ -13,6 +13,7 @@ use crate::layout::escape;
 use crate::layout::number::{grouped, listed};
 use crate::model::{FinalValues, Report, RunReport};
 use crate::prose::several_runs::evenly;
+use crate::prose::warnings::table_notes;
 use crate::summary::SummaryTable;
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
@@ -47,7 +48,8 @@ fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
         chart.scene_of_width(NARROW, Some((title, subtitle)))
     });
 
-    let SummaryTable { headings, rows, notes } = SummaryTable::new(report, page.inputs.summary);
+    let SummaryTable { headings, rows, mut notes } = SummaryTable::new(report, page.inputs.summary);
+    notes.extend(table_notes(report));
     let headings: Vec<String> = headings.iter().map(|heading| heading.replace('\n', " ")).collect();
     let group = ColumnGroup { name: SummaryTable::LATENCY_HEADING, unit: "ms", span: SummaryTable::STATISTICS.len() };
     Ok(vec![Block::Table(Table { group: Some(group), notes, ..Table::new("").numbers(&headings).rows(rows) })])

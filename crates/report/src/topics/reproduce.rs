@@ -71,9 +71,10 @@ fn variables_to_set(manifest: &Manifest) -> String {
 
 /// States which results are reproducible and which are not.
 fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
-    let has_per_write_delays = report.runs.iter().all(|run| run.withheld(&[Need::OwnDelays]).is_none());
-    let delays = if has_per_write_delays {
+    let delays = if report.runs.iter().all(|run| run.withheld(&[Need::Delays]).is_none()) {
         format!("the seed determines the keys, the values and every injected delay.{}", same_delays(report))
+    } else if manifest.capabilities().own_delays {
+        "the configuration determines the keys and the values. The nodes draw their own delays.".to_owned()
     } else {
         "the seed determines the keys, the values and each link's delays, but not which delay a given write \
          receives."

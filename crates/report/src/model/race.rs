@@ -1,0 +1,89 @@
+//! The example of divergence that the report shows: two writes to one key, of which a follower kept the older.
+
+use labctl_core::data::{RunData, WriteOutcome, WriteRow};
+use labctl_core::model::{Micros, NodeId, WriteId};
+use labctl_metrics::{Cause, Cell, Consistency};
+
+#[derive(Debug, Clone)]
+pub(crate) struct Race {
+    pub(crate) quorum: u32,
+    pub(crate) follower: NodeId,
+    pub(crate) key: String,
+    /// The write that the follower ended with.
+    pub(crate) older: RacingWrite,
+    /// The write that the leader ended with.
+    pub(crate) newer: RacingWrite,
+    /// Whether a trace or polling showed that the older write replaced the newer one.
+    pub(crate) was_overwritten: bool,
+}
+
+/// Times are in milliseconds since the client sent the first of the two writes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RacingWrite {
+    pub(crate) write: WriteId,
+    pub(crate) sent_ms: f64,
+    /// `None` if the write failed.
+    pub(crate) acknowledged_ms: Option<f64>,
+    /// When the write reached the follower. Only a trace records this.
+    pub(crate) arrived_ms: Option<f64>,
+}
+
+impl Race {
+    /// Prefers the observed overwrite with the largest gap between its arrivals. A value that is known to have another
+    /// cause is never chosen.
+    pub(super) fn of(run: &RunData, settled: &Consistency) -> Option<Self> {
+        if !run.manifest.settled {
+            return None;
+        }
+        let mut cells: Vec<&Cell> = settled.differing().collect();
+        cells.retain(|cell| matches!(cell.cause, Some(Cause::Overtaken { .. } | Cause::Unknown)));
+        cells.sort_by_key(|cell| overwrite_gap(cell));
+        cells.into_iter().rev().find_map(|cell| Self::of_cell(run, cell))
+    }
+
+    fn of_cell(run: &RunData, cell: &Cell) -> Option<Self> {
+        let older = find_write(run, cell.follower_write?)?;
+        let newer = find_write(run, cell.leader_write?)?;
+        let [older_at_us, newer_at_us] = match cell.cause {
+            Some(Cause::Overtaken { older_at_us, newer_at_us, seen_from_outside: false, .. }) => {
+                [Some(older_at_us), Some(newer_at_us)]
+            }
+            _ => [None, None],
+        };
+        let start_us = sent_us(older).min(sent_us(newer));
+        Some(Self {
+            quorum: run.manifest.quorum.get(),
+            follower: cell.follower,
+            key: cell.key.clone(),
+            older: RacingWrite::new(older, older_at_us, start_us),
+            newer: RacingWrite::new(newer, newer_at_us, start_us),
+            was_overwritten: overwrite_gap(cell).is_some(),
+        })
+    }
+}
+
+impl RacingWrite {
+    fn new(row: &WriteRow, arrived_us: Option<Micros>, start_us: Micros) -> Self {
+        Self {
+            write: row.write,
+            sent_ms: (sent_us(row) - start_us).as_ms(),
+            acknowledged_ms: if row.outcome == WriteOutcome::Ok { Some((row.end() - start_us).as_ms()) } else { None },
+            arrived_ms: arrived_us.map(|at_us| (at_us - start_us).as_ms()),
+        }
+    }
+}
+
+fn overwrite_gap(cell: &Cell) -> Option<Micros> {
+    match cell.cause? {
+        Cause::Overtaken { gap_us, .. } => Some(gap_us),
+        _ => None,
+    }
+}
+
+fn find_write(run: &RunData, write: WriteId) -> Option<&WriteRow> {
+    run.writes.iter().find(|row| row.write == write)
+}
+
+fn sent_us(row: &WriteRow) -> Micros {
+    row.start_us + row.late_by()
+}

@@ -1,0 +1,89 @@
+//! Checks that the report has each explanation that the assignment asks for, and that its numbers are right.
+
+use super::raw::{Level, Results, Run, Write};
+use super::text::{self, assert_number, fields, find, integers};
+
+pub(super) fn check(results: &Results, report: &str) {
+    check_latency(results, text::section(report, "Write latency"));
+    let consistency = text::section(report, "Consistency");
+    if !results.causes().is_empty() {
+        check_divergence(results, consistency);
+    }
+    if results.case.is_users_node {
+        for unobserved in ["did not arrive until", "Diagonal lines", "random seed", "simulated runs"] {
+            assert!(!report.contains(unobserved), "{unobserved}");
+        }
+        assert!(!consistency.contains("`one-key`") || results.case.one_key.is_some());
+    }
+}
+
+fn check_latency(results: &Results, section: &str) {
+    let mut levels = results.comparable();
+    if levels.is_empty() {
+        levels = results.levels.iter().filter(|level| !level.latencies_ms().is_empty()).collect();
+    }
+    let (Some(low), Some(high)) = (levels.first(), levels.last()) else { return };
+    let waits = results.levels.iter().any(|level| level.quorum > 0);
+    assert_eq!(section.contains("a write completes when the W-th fastest one responds"), waits, "{section}");
+    assert!(section.contains("(p95 and p99), which the slowest 5% and 1% exceed"), "{section}");
+    let [share, rest] = find(section, "The median was {}% of p95 at W = {}").expect(section);
+    let ends = fields(rest, "{} and {}% at W = {}").unwrap_or([rest, share, rest]);
+    for (level, quorum, share) in [(low, ends[0], share), (high, ends[2], ends[1])] {
+        assert_eq!(integers(quorum), [level.quorum], "{section}");
+        let p95_ms = level.quantile_ms(0.95);
+        assert_number(share, if p95_ms > 0.0 { 100.0 * level.quantile_ms(0.5) / p95_ms } else { 100.0 }, section);
+    }
+}
+
+fn check_divergence(results: &Results, section: &str) {
+    let (_, explanation) = section.split_once("### Why followers diverged\n").expect(section);
+    if results.causes().into_keys().ne(["out-of-order arrival"]) {
+        return;
+    }
+    assert!(explanation.contains("overwrote it") || explanation.contains("overwrites it"), "{explanation}");
+    check_example(results, explanation);
+    assert!(explanation.contains("![overtaking figure]"), "{explanation}");
+    let [low, .., high] = &results.levels[..] else { return };
+    const PACE: &str = "The write rate was {}, and the mean time between writes to one key was {} ms at W = {} and {} \
+        ms at W = {}";
+    let [rates, low_gap, _, high_gap, _] = find(explanation, PACE).expect(explanation);
+    for row in text::table(section).iter().filter(|row| rates.contains(&format!("at W = {}", row.cell("W")))) {
+        let rate = format!("{} writes/s at W = {}", row.cell("Writes/s"), row.cell("W"));
+        assert!(rates.contains(&rate), "{rates}: {row:?}");
+    }
+    assert_number(low_gap, low.mean_gap_ms(), explanation);
+    assert_number(high_gap, high.mean_gap_ms(), explanation);
+    let has_slowed = high.mean_gap_ms() > 1.2 * low.mean_gap_ms();
+    assert_eq!(explanation.contains("Slower writes overlap less often"), has_slowed, "{explanation}");
+    assert_eq!(explanation.contains("did not space the writes further apart"), !has_slowed, "{explanation}");
+    assert_eq!(explanation.contains("In simulations"), section.contains("at a constant write rate"), "{section}");
+}
+
+/// The example must be a divergent value of some round, with the times of its two writes.
+fn check_example(results: &Results, explanation: &str) {
+    const SENT: &str =
+        "For example, at W = {} the client sent write {} to `{}` at {} ms ({}) and write {} at {} ms ({})";
+    const KEPT: &str = "The leader ended with write {}, but {} keeps write {} until the key is written again";
+    let [quorum, older, key, older_sent, older_end, newer, newer_sent, newer_end] =
+        find(explanation, SENT).expect(explanation);
+    let [in_leader, follower, in_follower] = find(explanation, KEPT).expect(explanation);
+    assert_eq!([in_follower, in_leader], [older, newer], "{explanation}");
+    let level: &Level = results.at(quorum);
+    let [older, newer] =
+        level.runs.iter().find_map(|run| final_writes(run, follower, key, [older, newer])).expect(explanation);
+    let start_us = older.sent_us().min(newer.sent_us());
+    for (write, sent, end) in [(older, older_sent, older_end), (newer, newer_sent, newer_end)] {
+        assert_number(sent, (write.sent_us() - start_us) as f64 / 1000.0, explanation);
+        if let Some([acknowledged]) = fields(end, "acknowledged at {} ms") {
+            assert_number(acknowledged, (write.end_us() - start_us) as f64 / 1000.0, explanation);
+        }
+    }
+}
+
+/// The two writes with these numbers, if the follower and the leader ended with them.
+fn final_writes<'a>(run: &'a Run, follower: &str, key: &str, numbers: [&str; 2]) -> Option<[&'a Write; 2]> {
+    let (_, dump) = run.followers.iter().find(|(name, _)| name == follower)?;
+    let [older, newer] = numbers.map(|number| run.writes.iter().find(|write| write.write.to_string() == number));
+    let is_final = dump.as_ref()?.store.get(key)? == &older?.value && run.leader.as_ref()?.store[key] == newer?.value;
+    if is_final { Some([older?, newer?]) } else { None }
+}
