@@ -1,4 +1,6 @@
 //! The fields of an X.509 certificate (RFC 5280, section 4.1) that webpki does not expose.
+//!
+//! A parser crate would add more than 2% to the time of the first build.
 
 use sha2::{Digest, Sha256, Sha384, Sha512};
 

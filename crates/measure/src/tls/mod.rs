@@ -5,6 +5,8 @@
 mod certificate;
 mod names;
 mod refusal;
+#[cfg(test)]
+mod tests;
 mod verifier;
 
 use std::path::Path;
