@@ -10,9 +10,11 @@ use crate::advisor::{Advisor, Plan, Undescribed};
 use crate::configuration::{Configuration, Store};
 use crate::current::{Audit, Current};
 use crate::fallback::Fallback;
+use crate::latency::describe;
 use crate::measurement::{Cluster, Measurement, Round};
-use crate::output::{FIXED_SETTING, describe};
 use crate::postgres::Scope;
+
+pub(crate) const FIXED_SETTING: &str = "The table assumes that the cluster's manager does not change the setting.";
 
 /// A measurement, checked against a set of limits.
 #[derive(Debug, Clone)]

@@ -53,10 +53,10 @@ impl Audit {
         let quorum = self.policy.quorum as usize;
         sort_slowest_first(measurement, question, &mut choices);
         choices.truncate(quorum);
-        let others = choices.iter().map(|replica| &replica.label);
-        let others =
-            listed(others.filter(|label| !self.policy.candidates.iter().take(quorum).any(|now| now == *label)));
-        if !others.is_empty() {
+        let awaited: Vec<String> = self.policy.candidates.iter().take(quorum).cloned().collect();
+        let is_blocked = working_replicas(question, &awaited).len() < quorum;
+        let others = listed(choices.iter().map(|replica| &replica.label).filter(|label| !awaited.contains(label)));
+        if !is_blocked && !others.is_empty() {
             let line =
                 format!("Latency is estimated for {others}, which can become synchronous at any restart and stay so.");
             self.policy.warnings.insert(0, line);
@@ -103,7 +103,7 @@ impl Current {
         };
         let mut active = working_replicas(question, &awaited);
         let is_blocked = active.len() < policy.quorum as usize;
-        if !is_blocked && !audit.worst_choice.is_empty() {
+        if !audit.worst_choice.is_empty() {
             active = audit.worst_choice.iter().collect();
         }
         let candidates = match policy.quorum {

@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
-use labctl_advice::{Delay, Question, QuorumRow, Replica, evaluate};
+use labctl_advice::{Delay, Estimate, Question, QuorumRow, Replica, WriteLatency, evaluate};
 use labctl_core::config::Expect;
-use labctl_metrics::{LimitVerdict, decisive};
+use labctl_metrics::{LimitVerdict, decisive, in_three_digits};
 
 use crate::measurement::Measurement;
 
@@ -50,4 +50,20 @@ pub(crate) fn sort_slowest_first(measurement: &Measurement, question: &Question,
 
 fn median_ms(question: &Question, replica: &Replica) -> f64 {
     evaluate(question, &[replica], 1).latency.median.lower_ms
+}
+
+/// A run that is too short for a p99 gives only the median.
+pub(crate) fn describe(latency: &WriteLatency) -> String {
+    let p99 = latency.p99.ms.map(|_| format!(", p99 {}", format_estimate(&latency.p99)));
+    format!("median {}{}", format_estimate(&latency.median), p99.unwrap_or_default())
+}
+
+pub(crate) fn format_estimate(estimate: &Estimate) -> String {
+    match (estimate.finite_ms(), estimate.lower_ms) {
+        (Some(ms), lower_ms) if lower_ms < ms => format!("{} to {}", in_three_digits(lower_ms), in_three_digits(ms)),
+        (Some(ms), _) => in_three_digits(ms),
+        (None, f64::INFINITY) => "timed out".to_owned(),
+        (None, 0.0) => "unknown".to_owned(),
+        (None, lower_ms) => format!("at least {}", in_three_digits(lower_ms)),
+    }
 }

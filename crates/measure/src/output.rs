@@ -1,17 +1,16 @@
 //! Formats an [`Assessment`] as text or JSON, with the verdict first.
 
-use labctl_advice::{Estimate, WriteLatency};
 use labctl_core::config::Survive;
 use labctl_metrics::{JudgedLimit, LimitKind, LimitVerdict, QuorumChoice, in_three_digits};
 use labctl_report::number::{count, listed};
 use serde_json::{Value, json};
 
-use crate::assessment::Assessment;
+use crate::assessment::{Assessment, FIXED_SETTING};
 use crate::current::Current;
 use crate::fallback::Fallback;
+use crate::latency::describe;
 use crate::measurement::Measurement;
 
-pub(crate) const FIXED_SETTING: &str = "The table assumes that the cluster's manager does not change the setting.";
 /// The most findings that a summary lists. With them, a pass takes eight lines.
 const MAX_FINDINGS: usize = 5;
 /// The most lines of a summary with advice.
@@ -231,7 +230,7 @@ impl Assessment<'_> {
 
     fn longest_wait_ms(&self) -> Option<f64> {
         let mut labels: Vec<String> = self.audit.worst_choice.iter().map(|replica| replica.label.clone()).collect();
-        if labels.is_empty() || self.current.is_blocked {
+        if labels.is_empty() {
             labels.clone_from(&self.current.awaited);
         }
         Some(self.measurement.longest_wait_ms(&labels, self.current.row.quorum)).filter(|ms| ms.is_finite())
@@ -293,20 +292,4 @@ fn shortened(mut items: Vec<String>, max: usize, noun: &str) -> Vec<String> {
 
 fn with_list(heading: &str, items: &[String]) -> String {
     items.iter().fold(heading.to_owned(), |text, item| format!("{text}\n- {item}"))
-}
-
-/// A run that is too short for a p99 gives only the median.
-pub(crate) fn describe(latency: &WriteLatency) -> String {
-    let p99 = latency.p99.ms.map(|_| format!(", p99 {}", format_estimate(&latency.p99)));
-    format!("median {}{}", format_estimate(&latency.median), p99.unwrap_or_default())
-}
-
-pub(crate) fn format_estimate(estimate: &Estimate) -> String {
-    match (estimate.finite_ms(), estimate.lower_ms) {
-        (Some(ms), lower_ms) if lower_ms < ms => format!("{} to {}", in_three_digits(lower_ms), in_three_digits(ms)),
-        (Some(ms), _) => in_three_digits(ms),
-        (None, f64::INFINITY) => "timed out".to_owned(),
-        (None, 0.0) => "unknown".to_owned(),
-        (None, lower_ms) => format!("at least {}", in_three_digits(lower_ms)),
-    }
 }

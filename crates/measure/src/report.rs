@@ -9,7 +9,7 @@ use labctl_report::number::listed;
 use labctl_report::{ReportError, files, page};
 
 use crate::assessment::Assessment;
-use crate::output::format_estimate;
+use crate::latency::format_estimate;
 
 impl Assessment<'_> {
     /// Writes `report.html` and `report.md`, and the table of latencies as the plot `latency.png`.

@@ -1,11 +1,14 @@
 //! Checks whether Patroni would promote a standby that has every commit, and how it responds to a failed standby.
 
-use labctl_advice::Question;
+use std::cmp::Reverse;
+
+use labctl_advice::{Question, Replica};
 use labctl_report::number::listed;
 
-use super::{Mode, Patroni};
+use super::{Member, Mode, Patroni};
 use crate::current::{Audit, failures};
 use crate::fallback::Fallback;
+use crate::latency::sort_slowest_first;
 use crate::measurement::Measurement;
 use crate::postgres::description::{Description, ServerSettings, Source, literal};
 use crate::postgres::names::WILDCARD;
@@ -89,6 +92,22 @@ fn check_choices(patroni: &Patroni, measurement: &Measurement, question: &Questi
 }
 
 impl Patroni {
+    /// The `replicas` that Patroni may choose, in the order of its worst choice. Latency, zones and spares are all judged
+    /// over this list. Patroni returns to a member that it prefers by its tags, but not to one that is merely faster.
+    pub(super) fn choices<'a>(
+        &self,
+        measurement: &Measurement,
+        question: &Question,
+        mut replicas: Vec<&'a Replica>,
+    ) -> Vec<(&'a Replica, &Member)> {
+        sort_slowest_first(measurement, question, &mut replicas);
+        let members =
+            replicas.into_iter().filter_map(|replica| Some((replica, self.member(replica.server_name.as_ref()?)?)));
+        let mut choices: Vec<_> = members.filter(|(_, member)| !member.nosync).collect();
+        choices.sort_by_key(|(_, member)| (member.nofailover, Reverse(member.sync_priority)));
+        choices
+    }
+
     /// The fallback in a synchronous mode. Strict mode has one only if a member that Patroni may choose remains.
     pub(in crate::postgres) fn fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
         let choices = self.choices(measurement, question, question.voters());

@@ -8,17 +8,13 @@ mod plan;
 #[cfg(test)]
 mod tests;
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use labctl_advice::{Question, Replica};
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::api::{Api, Identity};
 pub(super) use self::audit::check;
 pub(super) use self::plan::{candidates, instructions, slow_choices, unblocked};
-use crate::latency::sort_slowest_first;
-use crate::measurement::Measurement;
 
 const MODE: &str = "synchronous_mode";
 const STRICT: &str = "synchronous_mode_strict";
@@ -77,22 +73,6 @@ impl Patroni {
     /// Whether Patroni may choose this standby as a synchronous one.
     pub(super) fn may_choose(&self, name: &str) -> bool {
         self.member(name).is_some_and(|member| !member.nosync)
-    }
-
-    /// The `replicas` that Patroni may choose, in the order of its worst choice. Latency, zones and spares are all judged
-    /// over this list. Patroni returns to a member that it prefers by its tags, but not to one that is merely faster.
-    fn choices<'a>(
-        &self,
-        measurement: &Measurement,
-        question: &Question,
-        mut replicas: Vec<&'a Replica>,
-    ) -> Vec<(&'a Replica, &Member)> {
-        sort_slowest_first(measurement, question, &mut replicas);
-        let members =
-            replicas.into_iter().filter_map(|replica| Some((replica, self.member(replica.server_name.as_ref()?)?)));
-        let mut choices: Vec<_> = members.filter(|(_, member)| !member.nosync).collect();
-        choices.sort_by_key(|(_, member)| (member.nofailover, Reverse(member.sync_priority)));
-        choices
     }
 
     fn may_promote(&self, name: &str) -> bool {

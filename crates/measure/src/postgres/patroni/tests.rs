@@ -185,6 +185,7 @@ fn blocked_writes_get_a_step_whatever_patroni_reports() {
     ] {
         let measurement = Measurement { down: vec!["a".to_owned()], ..managed("a", Source::File, &responses) };
         let assessment = assess(&measurement, &survive_one());
+        assert!(!assessment.summary().contains("Latency is estimated"));
         assert!(
             commands(&assessment)[0].ends_with(step) && assessment.summary().contains(caveat),
             "{}",
