@@ -48,8 +48,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     run_with(cli, &Additions::default())
 }
 
-/// Like [`run()`], with the arguments that have no field in [`Cli`].
-#[doc(hidden)]
+/// Like [`run()`], with all arguments from [`Cli::from_env_with_additions`].
 pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
     match cli.command {
         Command::Node => return Ok(program::run()),

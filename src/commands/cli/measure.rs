@@ -66,7 +66,7 @@ pub struct Measure {
 }
 
 /// More arguments of `labctl measure`. Programs construct [`Measure`], so that struct cannot gain fields.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Default, PartialEq, Args)]
 pub(crate) struct MeasureAdditions {
     /// Address of any member's Patroni REST API; by default, port 8008 on the primary's host
     #[arg(long, value_name = "URL")]
@@ -90,7 +90,7 @@ impl MeasureAdditions {
 }
 
 /// A URL that may contain a password. It is validated later, because clap quotes a rejected value in its error.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub struct DatabaseUrl(pub String);
 
 impl FromStr for DatabaseUrl {

@@ -20,7 +20,8 @@ use std::process::ExitCode;
 use std::str::FromStr;
 use std::time::Duration;
 
-use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
+use clap::error::ErrorKind;
+use clap::{ArgMatches, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
 pub use self::advise::Advise;
@@ -51,18 +52,24 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// Parses the arguments of this process.
+    /// Parses the arguments of this process, for [`run`](super::run()).
+    ///
+    /// # Errors
+    /// As [`Self::from_env_with_additions`], or if an argument has no field in this struct.
+    pub fn from_env() -> Result<Self, clap::Error> {
+        Self::from_env_with_additions().and_then(without_additions)
+    }
+
+    /// Parses the arguments of this process, for [`run_with`](super::run_with). Unlike [`Parser::parse`], this also
+    /// returns the arguments that have no field in this struct.
     ///
     /// # Errors
     /// As [`Parser::try_parse`], whose help text does not group the commands.
-    pub fn from_env() -> Result<Self, clap::Error> {
-        Ok(Self::from_env_with_additions()?.0)
+    pub fn from_env_with_additions() -> Result<(Self, Additions), clap::Error> {
+        Self::with_additions(help::with_groups(Self::command()).try_get_matches()?)
     }
 
-    /// Like [`Self::from_env`], and also returns the arguments that have no field in this struct.
-    #[doc(hidden)]
-    pub fn from_env_with_additions() -> Result<(Self, Additions), clap::Error> {
-        let mut matches = help::with_groups(Self::command()).try_get_matches()?;
+    fn with_additions(mut matches: ArgMatches) -> Result<(Self, Additions), clap::Error> {
         let mut additions = Additions::default();
         if let Some(measure) = matches.subcommand_matches("measure") {
             additions.measure = MeasureAdditions::from_arg_matches(measure)?;
@@ -70,15 +77,25 @@ impl Cli {
         if let Some(check) = matches.subcommand_matches("check-history") {
             // `CheckHistory::time_limit` holds only whole seconds.
             let text = check.get_raw("time_limit").and_then(|mut values| values.next_back()?.to_str());
-            additions.history_time_limit = text.and_then(|text| time::seconds(text).ok());
+            additions.history_time_limit =
+                text.and_then(|text| time::seconds(text).ok()).filter(|limit| limit.subsec_nanos() > 0);
         }
         Ok((Self::from_arg_matches_mut(&mut matches)?, additions))
     }
 }
 
+fn without_additions((cli, additions): (Cli, Additions)) -> Result<Cli, clap::Error> {
+    if additions != Additions::default() {
+        let message = "this program would ignore a newer option, such as --patroni or a fraction in --time-limit; it must \
+                       call Cli::from_env_with_additions and commands::run_with\n";
+        return Err(clap::Error::raw(ErrorKind::UnknownArgument, message));
+    }
+    Ok(cli)
+}
+
 /// The arguments that were added after the release of a command's struct, which cannot gain fields.
-#[doc(hidden)]
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq)]
+#[non_exhaustive]
 pub struct Additions {
     pub(super) measure: MeasureAdditions,
     pub(super) history_time_limit: Option<Duration>,
@@ -291,6 +308,23 @@ mod tests {
     #[test]
     fn the_clap_definition_is_valid() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn an_argument_without_a_field_is_refused_unless_the_caller_takes_the_additions() {
+        for (line, is_newer) in [
+            ("measure db --survive 1", false),
+            ("measure db --patroni db2", true),
+            ("measure db --manual-restart", true),
+            ("measure db --min-replicas-to-write 1", true),
+            ("measure db --details", true),
+            ("check-history file --time-limit 2m", false),
+            ("check-history file --time-limit 0.5", true),
+        ] {
+            let matches = Cli::command().get_matches_from(["labctl"].into_iter().chain(line.split(' ')));
+            let error = without_additions(Cli::with_additions(matches).unwrap()).err();
+            assert_eq!(error.is_some_and(|error| error.to_string().contains("run_with")), is_newer, "{line}");
+        }
     }
 
     #[test]
