@@ -130,22 +130,25 @@ impl<'a> Forms<'a> {
 
     /// Reads the map at the cursor in one pass. Returns false if the form is not a map of keys and values.
     ///
-    /// `visit` returns whether the exact value matters. If not, words after a keyword are skipped, because Clojure
-    /// prints `(keyword "connection refused")` with its space.
-    pub(crate) fn read_map(&mut self, mut visit: impl FnMut(Form<'a>, Form<'a>) -> bool) -> Result<bool, InputError> {
+    /// `visit` receives each key and its value. Clojure prints `(keyword "connection refused")` with its space, so
+    /// `visit` receives the key again, without a value, for each word that follows a keyword.
+    pub(crate) fn read_map(&mut self, mut visit: impl FnMut(Form<'a>, Option<Form<'a>>)) -> Result<bool, InputError> {
         if self.peek() != Some(b'{') {
             return Ok(false);
         }
         let (outer, mut is_paired) = (self.enclosing, true);
         self.enter(b'}');
-        let mut is_in_keyword = false;
-        while let Some(key) = self.next_form()? {
-            if is_in_keyword && !key.text.starts_with([':', '"']) {
-                continue;
-            }
-            match self.next_form()? {
-                Some(value) => is_in_keyword = !visit(key, value) && value.text.starts_with(':'),
-                None => is_paired = false,
+        let mut key_of_keyword = None;
+        while let Some(form) = self.next_form()? {
+            if let Some(key) = key_of_keyword
+                && !form.text.starts_with([':', '"'])
+            {
+                visit(key, None);
+            } else if let Some(value) = self.next_form()? {
+                visit(form, Some(value));
+                key_of_keyword = value.text.starts_with(':').then_some(form);
+            } else {
+                is_paired = false;
             }
         }
         self.leave(outer)?;

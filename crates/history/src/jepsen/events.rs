@@ -24,8 +24,7 @@ pub(super) struct Event<'a> {
 }
 
 impl<'a> Event<'a> {
-    /// Returns whether the field defines the operation.
-    fn set(&mut self, field: &str, value: Form<'a>) -> bool {
+    fn set(&mut self, field: &str, value: Form<'a>) {
         match field {
             "index" => self.index = value.text.parse().ok(),
             "process" => self.process = value.text,
@@ -33,13 +32,19 @@ impl<'a> Event<'a> {
             "f" => self.function = value.name(),
             "value" => self.value = Some(value),
             "key" => self.key = Some(value).filter(|key| !key.is_nil()),
-            "error" => {
-                self.error = value.text;
-                return false;
-            }
-            _ => return false,
+            "error" => self.error = value.text,
+            _ => {}
         }
-        true
+    }
+
+    /// Whether the exact value of a field defines this event.
+    fn depends_on(&self, field: &str) -> bool {
+        match field {
+            "index" | "process" | "type" => true,
+            "f" | "key" => !self.is_nemesis(),
+            "value" => !self.is_nemesis() && !matches!(self.event_type, "fail" | "info"),
+            _ => false,
+        }
     }
 
     pub(super) fn is_nemesis(&self) -> bool {
@@ -112,7 +117,12 @@ fn map_syntax(text: &str) -> Option<Syntax> {
 
 fn parse_map<'a>(forms: &mut Forms<'a>, line: usize) -> Result<Event<'a>, InputError> {
     let (mut event, rest) = (Event { line, ..Event::default() }, forms.rest());
-    if forms.read_map(|field, value| event.set(field.name(), value))? {
+    let mut with_spaces = Vec::new();
+    let is_map = forms.read_map(|field, value| match value {
+        Some(value) => event.set(field.name(), value),
+        None => with_spaces.push(field.name()),
+    })?;
+    if is_map && !with_spaces.iter().any(|field| event.depends_on(field)) {
         return Ok(event);
     }
     let text = rest.lines().next().unwrap_or_default();

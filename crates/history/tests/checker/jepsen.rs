@@ -26,6 +26,26 @@ fn pairs_events_and_skips_unrelated_data() {
 }
 
 #[test]
+fn a_keyword_may_have_spaces_only_in_an_unused_field() {
+    for (fields, is_accepted) in [
+        (":process :nemesis, :type :info, :f :stop, :value :not running", true),
+        (":value :not running, :f :stop node, :type :info, :process :nemesis", true),
+        (":process :nemesis, :type :info, :f :stop, :value {:n1 :not running}, :time 5", true),
+        (":process 0, :type :fail, :f :write, :value :not running", true),
+        (":process 0, :type :info, :value :no route to host, :f :write", true),
+        (":process 0, :type :ok, :f :write, :value :not running", false),
+        (":process 0, :type :ok, :f :write, :value :not running any more", false),
+        (":process 0, :type :ok, :f :write it now, :value :not", false),
+    ] {
+        let text = format!("{{:process 0, :type :invoke, :f :write, :value :not}}\n{{{fields}}}");
+        match jepsen::parse(&text) {
+            Ok(history) => assert!(is_accepted && history.operations().count() == 1, "{fields}"),
+            Err(error) => assert!(!is_accepted && error.message.starts_with("expected a map"), "{fields}: {error}"),
+        }
+    }
+}
+
+#[test]
 fn truncation_is_detected_at_every_position() {
     for (end, _) in HISTORY.char_indices().skip_while(|(_, character)| *character != '#') {
         assert!(jepsen::parse(&HISTORY[..end]).unwrap_err().message.contains("truncated"), "{end}");
