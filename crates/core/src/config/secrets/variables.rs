@@ -3,11 +3,15 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 
 use super::texts::{Text, texts};
 use crate::collections::CollectBTree as _;
 use crate::input::{credentials, is_secret_name};
+
+/// Everything but the unreserved characters of RFC 3986.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// The reason that `{env:NAME}` has no value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -86,21 +90,9 @@ pub(in crate::config) fn expand(
 /// Escapes a value for the syntax of the setting at `keys`.
 fn escaped(value: &str, keys: &[String]) -> String {
     match keys {
-        [_, key] if key == "request" => percent_encoded(value),
+        [_, key] if key == "request" => utf8_percent_encode(value, RESERVED).to_string(),
         // The settings at the top of a system's table, such as an adapter's command, have no placeholders.
         [_] => value.to_owned(),
         _ => value.replace('{', "{{").replace('}', "}}"),
     }
-}
-
-fn percent_encoded(value: &str) -> String {
-    let mut encoded = String::new();
-    for byte in value.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            encoded.push(byte.into());
-        } else {
-            encoded += &format!("%{byte:02X}");
-        }
-    }
-    encoded
 }
