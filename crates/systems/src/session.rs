@@ -18,6 +18,18 @@ use labctl_core::model::{
 pub(super) type SessionFuture<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 
 /// A client for the nodes of one cluster. Requests to different nodes may run concurrently.
+///
+/// Only the first row is required. Every other method has a default.
+///
+/// | Capability | Methods |
+/// |---|---|
+/// | Any run | `write`, `read`, `dump`, `ready`, `in_flight`, `settle_limits`, `redirect` |
+/// | Starts and restarts | `ready_limit`, `joined`, `prepare`, `warm_up`, `restarted`, `may_hold_earlier_data` |
+/// | Reads | `reads_many`, `read_many`, `holds`, `open_client`, `read_repair` |
+/// | Limited access to the nodes | `can_dump`, `dumps_by_reads`, `quiet` |
+/// | Traces | `trace`, `take_trace`, `compare_clock` |
+/// | Failover | `position`, `promote`, `leads`, `write_to`, `leader_changes` |
+/// | Probing and diagnosis | `write_at`, `explain`, `failure`, `version`, `notes` |
 pub trait Session: Send + Sync {
     /// Sends one write to the leader and waits for the response or the session's timeout.
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer>;

@@ -1,5 +1,5 @@
 //! A minimal CQL client that sends each statement to the node that the caller specifies. labctl does not use a
-//! Cassandra client library, because such a library may route a request to a different node.
+//! Cassandra client library, because the few messages that it needs do not justify the library's build time.
 
 use std::io;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! A minimal OP_MSG client that sends each command once, to one named member.
 //!
-//! A driver would select servers and retry, which would hide the behaviour being measured.
+//! The official driver can do this too, but the few commands that labctl needs do not justify its build time.
 
 use std::time::Duration;
 
