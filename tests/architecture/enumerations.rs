@@ -1,6 +1,6 @@
 //! Checks that every value that a released enum serializes still exists.
 //!
-//! Each line of `tests/released/ea6f5abe/enumerations` has the name of an enum in that release, and its values. Only the
+//! Each line of `tests/released/*/enumerations` has the name of an enum in that release, and its values. Only the
 //! values are compared, so the enum itself may be renamed or moved.
 
 use std::collections::BTreeSet;
@@ -75,9 +75,12 @@ fn option<'a>(arguments: &'a str, name: &str) -> Option<&'a str> {
 fn released_values_are_still_serialized() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let current = ["crates", "node/src", "src"].map(|folder| enumerations(&root.join(folder))).concat();
-    let released = fs::read_to_string(root.join("tests/released/ea6f5abe/enumerations")).expect("the list exists");
-    let lost: Vec<&str> = released.lines().filter(|line| !is_kept(line, &current)).collect();
-    assert!(lost.is_empty(), "no enum has all these values: {lost:#?}");
+    for release in ["ea6f5abe", "d888df5c", "9f5a7c8d"] {
+        let released =
+            fs::read_to_string(root.join(format!("tests/released/{release}/enumerations"))).expect("the list exists");
+        let lost: Vec<&str> = released.lines().filter(|line| !is_kept(line, &current)).collect();
+        assert!(lost.is_empty(), "no enum has all these values of {release}: {lost:#?}");
+    }
 }
 
 fn is_kept(line: &str, current: &[(String, BTreeSet<String>)]) -> bool {

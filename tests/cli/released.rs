@@ -1,5 +1,6 @@
 //! Compatibility with earlier releases. `tests/released` contains the commands and data of 4139a31, and its
-//! subdirectories `3f7e86c0` and `ea6f5abe` contain the additions of those releases. These files are never regenerated.
+//! subdirectories that are named after a commit contain the additions of that release: `d888df5c` is 0.2.0, and `9f5a7c8d`
+//! is 0.3.0. These files are never regenerated.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,6 +17,13 @@ use crate::lab::{Lab, copy, files};
 
 fn released(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(name)
+}
+
+/// The lines of a list to which each release since ea6f5abe has added.
+fn recorded(list: &str) -> String {
+    ["ea6f5abe", "d888df5c", "9f5a7c8d"]
+        .map(|release| fs::read_to_string(released(release).join(list)).unwrap())
+        .concat()
 }
 
 #[test]
@@ -45,14 +53,20 @@ fn configuration_hashes_are_unchanged() {
 }
 
 #[test]
-fn data_of_either_schema_is_checked_reported_and_compared() {
-    for schema in ["schema-1", "schema-2"] {
-        let lab = Lab::new(&fs::read_to_string(released("experiments.toml")).unwrap());
+fn data_of_every_release_is_checked_reported_and_compared() {
+    for (schema, config, codes) in [
+        ("schema-1", "experiments.toml", [0, 1]),
+        ("schema-2", "experiments.toml", [0, 1]),
+        // This is one of an experiment's five runs, so the data is incomplete.
+        ("d888df5c/data", "experiments.toml", [0, 4]),
+        ("9f5a7c8d/data", "9f5a7c8d/experiments.toml", [0, 1]),
+    ] {
+        let lab = Lab::new(&fs::read_to_string(released(config)).unwrap());
         copy(&released(schema), &lab.path("data"));
         let before = files(&lab.path("data"));
         for command in [&["check-consistency"][..], &["report"], &["staleness"], &["compare", "data", "data"]] {
             let ended = lab.run(command);
-            assert!([Some(0), Some(1)].contains(&ended.code), "{schema}: {command:?}: {}", ended.stderr);
+            assert!(codes.map(Some).contains(&ended.code), "{schema}: {command:?}: {}", ended.stderr);
         }
         for file in ["report.html", "report.md", "summary.csv", "summary.json", "quorum_vs_latency_full.png"] {
             assert!(lab.path(&format!("report/{file}")).is_file(), "{schema}: {file}");
@@ -140,12 +154,23 @@ fn columns_and_fields_of_ea6f5abe_are_kept() {
     assert_fields_are_kept("ea6f5abe");
 }
 
+#[test]
+fn columns_and_fields_of_9f5a7c8d_are_kept() {
+    assert_fields_are_kept("9f5a7c8d");
+}
+
+#[test]
+fn a_measurement_of_patroni_by_9f5a7c8d_is_assessed() {
+    let printed = Lab::new("").ok(&["advise", released("9f5a7c8d/patroni").to_str().unwrap(), "--survive", "1"]);
+    assert!(printed.starts_with("The current setting (W=1) meets your limits."), "{printed}");
+}
+
 /// Each line of `options` has a command, an option, and the option's short form, default and accepted values.
 #[test]
 fn options_keep_their_defaults_and_values() {
     let mut labctl = Cli::command();
     labctl.build();
-    for line in fs::read_to_string(released("ea6f5abe/options")).unwrap().lines() {
+    for line in recorded("options").lines() {
         let words: Vec<&str> = line.split(' ').collect();
         let mut options = labctl.find_subcommand(words[0]).unwrap().get_arguments();
         let option = options.find(|option| option.get_long() == Some(words[1])).ok_or(line).unwrap();
@@ -203,7 +228,7 @@ fn enumerated_values_of_the_summary_are_kept() {
     let schema = fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("schema/summary.schema.json")).unwrap();
     let (schema, mut current) = (serde_json::from_slice(&schema).unwrap(), BTreeSet::new());
     collect_values(&schema, &schema, "$", &mut current);
-    for line in fs::read_to_string(released("ea6f5abe/values")).unwrap().lines() {
+    for line in recorded("values").lines() {
         let (path, values) = line.split_once(' ').unwrap();
         for value in values.split(' ') {
             assert!(current.contains(&format!("{path} {value}")), "{path} lost the value {value}");

@@ -1,10 +1,12 @@
-//! Uses every public item of release 0.2.0 as a program could, so it stops compiling if the API changes.
+//! Uses every public item of release 0.2.0, and the documented items of 0.3.0, as a program could. It stops compiling if
+//! the API changes.
 //!
-//! `scripts/released-api` generates the modules. They import each path, destructure each struct, match each enum, and state the
+//! `scripts/released-api` generates the modules other than `documented`. They import each path, destructure each struct, match each enum, and state the
 //! types of fields and functions. Generic functions and the members of traits appear as links, which `cargo doc` checks.
 #![cfg(target_os = "linux")]
 #![allow(clippy::all, deprecated, non_snake_case, unused_imports, reason = "generated code that is never run")]
 
+pub mod documented;
 #[rustfmt::skip]
 pub mod labctl;
 #[rustfmt::skip]

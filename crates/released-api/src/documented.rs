@@ -1,0 +1,47 @@
+//! The items of `docs/library.md` that release 0.3.0 added or moved. The generated modules cover the others.
+
+use std::num::NonZeroU32;
+use std::path::{Path, PathBuf};
+
+use labctl::clusters::Backend;
+use labctl::config::{Experiment, ExperimentName, SwarmSettings};
+use labctl::data::{DataFolder, IntegrationTests, RunData};
+use labctl::history::{Guarantee, HistoryBuilder, check};
+use labctl::model::Quorum;
+use labctl::{AssignmentTests, FinishedRun, Observer, Plan, Round, Schedule, run_experiment};
+use labctl_run::execute::RunObserver;
+
+pub fn Plan(name: ExperimentName, experiment: Experiment) -> Plan {
+    let mut plan = Plan::new(name, experiment);
+    let _: (&ExperimentName, &Experiment, &Vec<Quorum>) = (&plan.name, &plan.experiment, &plan.quorums);
+    let _: (u32, Option<NonZeroU32>, bool) = (plan.rounds, plan.jobs, plan.resume);
+    let _: (&Option<DataFolder>, &Option<SwarmSettings>) = (&plan.data, &plan.swarm);
+    plan.tests = Some(&AssignmentTests);
+    plan
+}
+
+pub async fn Schedule(plans: &[Plan]) -> Option<()> {
+    let schedule: Schedule = Schedule::new(plans).ok()?;
+    let round: &Round = schedule.rounds().next()?;
+    let _: (&Plan, u32, &Experiment, &Option<DataFolder>) = (&round.plan, round.number, &round.experiment, &round.data);
+    round.check_saved_runs().ok()?;
+    schedule.run(&mut Vec::<RunData>::new(), crate::any()).await.ok()
+}
+
+/// Implements only the required method.
+pub struct Minimal;
+
+impl Observer for Minimal {
+    fn run_finished(&mut self, _: &Round, run: FinishedRun) {
+        let _: (RunData, Option<PathBuf>, bool) = (run.data, run.path, run.is_kept);
+    }
+}
+
+pub fn Observer() {
+    let _: [fn(&str); 2] = [Minimal::note, Minimal::backend_note];
+    let _: fn(&mut Minimal, &'static str) = Minimal::activity;
+    let _: fn(&mut Minimal, &Round, &dyn Backend) = Minimal::round_begins;
+    let _: fn(&mut Minimal, &Round, Quorum) -> Box<dyn RunObserver> = Minimal::progress;
+    let _: fn(&mut Minimal, &str, &Path) = Minimal::archived;
+    let _: fn(&mut Minimal, &Round, Option<IntegrationTests>) = Minimal::round_finished;
+}
