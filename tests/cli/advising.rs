@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::{env, fs};
 
+use labctl_test_support::results::column;
 use labctl_test_support::{program, require};
 use serde_json::Value;
 
@@ -146,7 +147,7 @@ fn saved_runs_are_checked_against_the_current_limits() {
     let result = lab.run(&["report"]);
     assert_eq!(result.code, Some(1), "{result:?}");
     assert!(result.stdout.contains("No W meets your limits."), "{}", result.stdout);
-    assert!(lab.read("report/answer.csv").lines().nth(1).unwrap().split(',').nth(7) == Some("fails"));
+    assert_eq!(column(&lab.read("report/answer.csv"), "limits")[0], "fails");
 }
 
 #[test]

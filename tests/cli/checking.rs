@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use labctl_test_support::results::column;
+
 use crate::lab::{Lab, SMALL, files};
 
 #[test]
@@ -176,7 +178,9 @@ fn dump_that_contradicts_the_trace_gives_no_verdict() {
     assert_eq!((&runs[0]["verdict"], &runs[0]["contradictions"][0]["file"]), (&"unknown".into(), &"f2.json".into()));
     assert_eq!(runs[1]["contradictions"].as_array().unwrap().len(), 0);
     let csv = lab.read("report/summary.csv");
-    assert!(csv.lines().nth(1).unwrap().contains(",,,"), "neither count of pairs is given: {csv}");
+    for count in ["behind_at_last_ack", "diverged"] {
+        assert_eq!(column(&csv, count)[0], "", "{csv}");
+    }
     let report = lab.read("report/report.md");
     assert!(report.contains("At W = 1, the files of the run contradict each other"), "{report}");
     assert!(!report.contains("did not respond at the end"), "{report}");
@@ -205,10 +209,13 @@ fn run_with_contradictory_writes_is_excluded() {
 fn early_acknowledgements_are_reported() {
     let lab = simulated();
     lab.edit("data/W3/writes.csv", |text| {
+        let headings: Vec<&str> = text.lines().next().unwrap().split(',').collect();
+        let [write, latency] =
+            ["write", "latency_us"].map(|name| headings.iter().position(|each| *each == name).unwrap());
         let line = |line: &str| {
             let mut fields: Vec<String> = line.split(',').map(str::to_owned).collect();
-            if fields[0] == "4" {
-                fields[4] = "1".to_owned();
+            if fields[write] == "4" {
+                fields[latency] = "1".to_owned();
             }
             fields.join(",")
         };
@@ -259,9 +266,7 @@ fn impossible_quorum_is_excluded_from_later_reports() {
     let ended = lab.run(&["run", "4", "--backend", "sim"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
     assert!(ended.stderr.contains("W = 4: every write failed, since 3 followers"), "{}", ended.stderr);
-    let summary = lab.read("report/summary.csv");
-    let quorums: Vec<&str> = summary.lines().skip(1).map(|line| line.split(',').next().unwrap()).collect();
-    assert_eq!(quorums, ["1", "3"]);
+    assert_eq!(column(&lab.read("report/summary.csv"), "quorum"), ["1", "3"]);
     assert!(lab.read("report/report.md").contains("W = 4 is excluded from the report: 3 followers cannot provide"));
     assert!(lab.ok(&["check-consistency"]).contains("W=4  "), "its databases are there to be compared");
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::broken::Row;
 use crate::lab::{Ended, Lab, SMALL, files};
 
 const GRID: [&str; 9] = ["explore", "--followers", "2,3", "--order", "arrival,version", "--seeds", "5", "--seed", "7"];
@@ -142,8 +143,12 @@ fn distributions_are_an_axis() {
     let first = lab.run(&args);
     assert_eq!(first.code, Some(0), "{}", first.stderr);
     let points = lab.read("explore/points.csv");
-    assert!(points.contains("\nsmall,3,1,,,\"lognormal(5,0.5)\",constant(2),arrival,"), "{points}");
-    assert!(points.contains("\nsmall,3,1,0,20,\"uniform(0,20)\",constant(2),arrival,"), "{points}");
+    let rows: Vec<Row> = csv::Reader::from_reader(points.as_bytes()).deserialize().map(Result::unwrap).collect();
+    let headings = ["followers", "quorum", "min_delay_ms", "max_delay_ms", "delay", "ack_delay", "order"];
+    let settings: Vec<String> = rows.iter().map(|row| headings.map(|heading| &*row[heading]).join("|")).collect();
+    for expected in ["3|1|||lognormal(5,0.5)|constant(2)|arrival", "3|1|0|20|uniform(0,20)|constant(2)|arrival"] {
+        assert!(settings.iter().any(|row| row == expected), "{points}");
+    }
     let report = lab.read("explore/report.md");
     assert!(
         report.contains("--delay 'lognormal(5,0.5)' --delay 'uniform(0,20)' --ack-delay 'constant(2)'"),

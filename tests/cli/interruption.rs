@@ -6,6 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
+use labctl_test_support::results::column;
 use labctl_test_support::wait::wait_until;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, prlimit};
 
@@ -193,7 +194,7 @@ fn stall_of_labctl_is_detected_and_reported() {
     assert!(gaps.iter().any(|gap| gap["length_us"].as_u64().unwrap() >= 800_000), "{gaps:?}");
     assert!(lab.read("report/report.md").contains("At W = 3, labctl stalled "));
     let summary = lab.read("report/summary.csv");
-    assert!(summary.lines().nth(1).unwrap().rsplit(',').next().unwrap().parse::<u64>().unwrap() >= 1, "{summary}");
+    assert!(column(&summary, "writes_in_gaps")[0].parse::<u64>().unwrap() >= 1, "{summary}");
 }
 
 #[test]

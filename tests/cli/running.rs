@@ -3,12 +3,21 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use labctl_test_support::results::column;
+
 use crate::lab::{Lab, SMALL, files};
 
 /// The `delay_us` column by write and follower.
 fn delays(lab: &Lab, run: &str) -> Vec<String> {
-    let csv = lab.read(&format!("{run}/replication.csv"));
-    csv.lines().skip(1).map(|line| line.split(',').nth(4).unwrap().to_owned()).collect()
+    column(&lab.read(&format!("{run}/replication.csv")), "delay_us")
+}
+
+/// The cell of the terminal's table that is right-aligned with the last line of a heading.
+fn cell<'a>(printed: &'a str, quorum: u32, heading: &str) -> &'a str {
+    let mut lines = printed.lines().skip_while(|line| !line.starts_with(" W "));
+    let end = lines.next().unwrap().find(heading).unwrap() + heading.len();
+    let row = lines.find(|line| line.starts_with(&format!(" {quorum} "))).unwrap();
+    row[..end].rsplit(' ').next().unwrap()
 }
 
 #[test]
@@ -28,8 +37,8 @@ fn run_all_saves_every_dump_and_a_report() {
         assert_eq!(lab.read(&format!("data/W{quorum}/arrivals.csv")).lines().count(), 61);
     }
     assert!(printed.contains("\nReport:  report/report.html\n"), "{printed}");
-    let last_row = printed.lines().rev().find(|line| line.starts_with(" 3 ")).unwrap();
-    assert!(last_row.split_whitespace().count() == 8 && last_row.ends_with(" 0"), "{printed}");
+    assert_eq!([cell(&printed, 1, "tolerated"), cell(&printed, 3, "tolerated")], ["2", "0"], "{printed}");
+    assert_eq!(cell(&printed, 3, "writes"), "0", "{printed}");
     for file in [
         "report.md",
         "report.html",

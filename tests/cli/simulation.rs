@@ -48,7 +48,12 @@ fn simulation_is_reproducible() {
 fn simulation_with_faults_is_reproducible() {
     let [data, _] = written_twice("partition");
     let faults = String::from_utf8(data[Path::new("partition/W3/faults.csv")].clone()).unwrap();
-    assert!(faults.contains(",f2,partition,from leader") && faults.contains(",f2,heal,"), "{faults}");
+    let rows = crate::broken::rows(&faults);
+    let events: Vec<_> = rows.iter().map(|row| ["node", "kind", "detail"].map(|heading| &*row[heading])).collect();
+    assert!(
+        events.contains(&["f2", "partition", "from leader"]) && events.contains(&["f2", "heal", "from leader"]),
+        "{faults}"
+    );
 }
 
 #[test]
