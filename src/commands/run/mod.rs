@@ -11,6 +11,7 @@ mod unused_compose;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use labctl_core::suggestion::Suggestion;
 use labctl_run::execute::{Plan, Schedule};
 use labctl_run::machine;
 use tokio::task::spawn_blocking;
@@ -96,6 +97,10 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     }
     if args.format == Format::Json {
         say_json(&rounds)?;
+    } else if plans.len() > 1 {
+        let folders = plans.iter().filter_map(|plan| plan.data.as_ref());
+        let compare = folders.fold(Suggestion::new("compare"), |command, folder| command.arg(folder.path().display()));
+        say!("\nCompare the experiments: {compare}");
     }
     discovered::note_built_in_node(&candidates);
     if rounds.iter().any(RoundResult::has_missed_expectations) {
