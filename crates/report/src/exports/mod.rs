@@ -4,5 +4,5 @@ pub mod files;
 pub(crate) mod first_round;
 pub(crate) mod metric_files;
 #[cfg(all(test, feature = "schema"))]
-pub(crate) mod schema;
+mod schema;
 pub(crate) mod summary_json;

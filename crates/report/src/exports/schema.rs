@@ -8,31 +8,9 @@ use std::fs;
 use std::path::Path;
 
 use schemars::generate::SchemaSettings;
-use schemars::{Schema, SchemaGenerator, json_schema};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use crate::exports::summary_json::{SCHEMA, SummaryFile};
-use crate::topics::topic::Finding;
-use crate::topics::{FORMER_TOPICS, TOPICS};
-
-/// The version of the format.
-pub(crate) fn version(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({ "const": SCHEMA })
-}
-
-/// One sentence per topic, or null if the topic does not apply.
-pub(crate) fn findings(_: &mut SchemaGenerator) -> Schema {
-    let sentence = |finding| match finding {
-        Finding::None => None,
-        Finding::Always(_) => Some(json!({ "type": "string" })),
-        Finding::IfAny(_) => Some(json!({ "type": ["string", "null"] })),
-    };
-    let former = FORMER_TOPICS.map(|id| (id.to_owned(), json!({ "type": ["string", "null"] })));
-    let topics = TOPICS.iter().filter_map(|topic| Some((topic.id.to_owned(), sentence(topic.finding)?)));
-    let topics: Map<String, Value> = topics.chain(former).collect();
-    let names: Vec<String> = topics.keys().cloned().collect();
-    json_schema!({ "type": "object", "properties": topics, "required": names })
-}
+use crate::exports::summary_json::SummaryFile;
 
 #[test]
 fn the_committed_schema_is_current() {

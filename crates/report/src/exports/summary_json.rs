@@ -8,8 +8,6 @@ use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
 use crate::exports::first_round::FirstRound;
-#[cfg(all(test, feature = "schema"))]
-use crate::exports::schema;
 use crate::model::Report;
 use crate::summary::SummaryRow;
 
@@ -25,7 +23,7 @@ const DIGITS: usize = 9;
 #[derive(Debug, Serialize)]
 pub(crate) struct SummaryFile<'a> {
     /// Version of this format.
-    #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "schema::version"))]
+    #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "version_schema"))]
     schema: u32,
     /// The result over all rounds, as the terminal and the report state it.
     headline: &'a str,
@@ -38,13 +36,38 @@ pub(crate) struct SummaryFile<'a> {
     /// Caveats that affect how the results should be read.
     warnings: &'a [String],
     /// Each topic's result in the first round, in one sentence.
-    #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "schema::findings"))]
+    #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "findings_schema"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
     #[serde(flatten)]
     report: &'a Report,
     /// The results of the workload's reads, per run and read quorum. Absent if there were none.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     client_reads: &'a [&'a ClientReads],
+}
+
+#[cfg(all(test, feature = "schema"))]
+fn version_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({ "const": SCHEMA })
+}
+
+/// One sentence per topic, or null if the topic does not apply.
+#[cfg(all(test, feature = "schema"))]
+fn findings_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    use serde_json::{Map, Value, json};
+
+    use crate::topics::topic::Finding;
+    use crate::topics::{FORMER_TOPICS, TOPICS};
+
+    let sentence = |finding| match finding {
+        Finding::None => None,
+        Finding::Always(_) => Some(json!({ "type": "string" })),
+        Finding::IfAny(_) => Some(json!({ "type": ["string", "null"] })),
+    };
+    let former = FORMER_TOPICS.map(|id| (id.to_owned(), json!({ "type": ["string", "null"] })));
+    let topics = TOPICS.iter().filter_map(|topic| Some((topic.id.to_owned(), sentence(topic.finding)?)));
+    let topics: Map<String, Value> = topics.chain(former).collect();
+    let names: Vec<String> = topics.keys().cloned().collect();
+    schemars::json_schema!({ "type": "object", "properties": topics, "required": names })
 }
 
 /// Returns the contents of `summary.json`, with fields in declaration order.
