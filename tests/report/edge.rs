@@ -24,8 +24,22 @@ pub(crate) fn render(runs: &[RunData]) -> Rendered {
 fn check(runs: &[RunData], rendered: Rendered) -> Rendered {
     for text in [&html(&rendered), &markdown(&rendered), &rendered.csv, &rendered.json] {
         for bad in [
-            "NaN", "inf,", "-inf", " inf ", " inf.", " inf)", " inf<", " inf%", " inf\n", "None", "Some(", "n/a ms",
-            "{{", "{%", "1 writes", "1 pairs",
+            "NaN",
+            "inf,",
+            "-inf",
+            " inf ",
+            " inf.",
+            " inf)",
+            " inf<",
+            " inf%",
+            " inf\n",
+            "None",
+            "Some(",
+            "n/a ms",
+            "{{",
+            "{%",
+            " 1 writes",
+            " 1 pairs",
         ] {
             assert!(!text.contains(bad), "`{bad}` in {}", around(text, bad));
         }
@@ -255,8 +269,8 @@ fn faults_and_their_effects_are_reported() {
     assert!(main_results.contains("Failed writes among those that overlapped a fault: 0 of "), "{main_results}");
     assert!(
         main_results.contains(
-            "At W = 5, the recovered followers caught up on the writes that they had missed. At W = 1, a recovered \
-             follower did not catch up on the writes that it had missed."
+            "At W = 5, nothing was sent again, but later writes to the same keys replaced any that the recovered \
+             followers had missed. At W = 1, a recovered follower did not catch up on the writes that it had missed."
         ),
         "{main_results}"
     );

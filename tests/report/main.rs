@@ -3,6 +3,7 @@
 
 mod browser;
 mod edge;
+mod experiments;
 mod fault_schedules;
 mod golden;
 mod lab_report;

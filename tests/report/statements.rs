@@ -62,7 +62,8 @@ fn row_locks_are_named_if_postgres_writers_share_keys() {
 #[test]
 fn the_summary_of_a_read_experiment_starts_with_the_reads() {
     let Rendered { answer, terminal, markdown, .. } = rendered("sticky-reads");
-    assert!(answer.sentence.starts_with("No read violated monotonic reads. Some "), "{}", answer.sentence);
+    assert!(answer.sentence.starts_with("Some reads "), "{}", answer.sentence);
+    assert!(answer.sentence.contains("read-your-writes. No read violated monotonic reads."), "{}", answer.sentence);
     assert!(terminal.find("Non-monotonic reads").unwrap() < terminal.find("Write latency").unwrap(), "{terminal}");
     assert!(markdown.find("| Non-monotonic reads |").unwrap() < markdown.find("| mean (ms) |").unwrap());
 }

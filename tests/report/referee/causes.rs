@@ -58,17 +58,21 @@ pub(super) fn with_quorums(conclusions: &str) -> String {
     text
 }
 
-/// The summary and the body must give the same cause for each W at which the followers matched.
+/// The body must give a cause for each W at which the followers matched, and the summary must give the same one.
 pub(super) fn check_matches(results: &Results, summary: &str, body: &str) {
     let mut explained = Vec::new();
-    for sentence in text::sentences(summary) {
-        let Some([quorums, _, _]) = fields(sentence, MATCHED) else { continue };
+    for paragraph in body.lines() {
+        let Some(sentence) = text::sentences(paragraph).into_iter().next() else { continue };
+        let Some([quorums, _, cause]) = fields(sentence, MATCHED) else { continue };
         explained.extend(integers(quorums));
-        let paragraph = body.lines().find(|line| line.starts_with(sentence));
-        check_gap(results, quorums, paragraph.unwrap_or_else(|| panic!("the body does not explain: {sentence}")));
+        check_match(results, sentence);
+        check_gap(results, quorums, paragraph);
+        let is_in_headline = (cause.contains("they ignore") && summary.contains("Version checks prevented"))
+            || (cause.contains("leader's order") && summary.contains("With ordered replication"));
+        assert!(is_in_headline != summary.contains(sentence), "{sentence}: {summary}");
     }
     explained.sort_unstable();
-    assert_eq!(explained, results.quorums(Level::has_matched), "{summary}");
+    assert_eq!(explained, results.quorums(Level::has_matched), "{body}");
 }
 
 fn check_gap(results: &Results, quorums: &str, paragraph: &str) {

@@ -18,7 +18,8 @@ mod intervals;
 mod losses;
 mod raw;
 mod sentences;
-mod text;
+pub(crate) mod tables;
+pub(crate) mod text;
 
 use std::ops::Range;
 use std::panic::catch_unwind;
@@ -67,6 +68,7 @@ fn check(results: &Results, pages: &Pages) {
     sentences::check_omissions(results, summary);
     causes::check_matches(results, summary, text::section(&pages.report, "Consistency"));
     causes::check_failures(results, summary, text::section(&pages.report, "Write latency"));
+    tables::check(&pages.report);
     explanations::check(results, &pages.report);
     if results.case.is_users_node {
         return;
@@ -148,7 +150,7 @@ fn the_referee_rejects_disagreement_and_a_missing_or_wrong_cause() {
         conclusion,
         "- These runs do not establish that a larger write quorum increases latency."
     ));
-    let explanation = report.1.report.lines().find(|line| line.starts_with("- At W = 1, 2 and 3, the f")).unwrap();
+    let explanation = report.1.report.lines().find(|line| line.starts_with("At W = 1, 2 and 3, the f")).unwrap();
     assert!(rejects(&report, explanation, ""));
     assert!(rejects(&report, "request timeouts (", "replication timeouts ("));
     assert!(rejects(&report, "### Failed writes", "### Other writes"));

@@ -142,6 +142,10 @@ impl Run {
         pairs.map(|pair| (pair[1].1 - pair[0].1) as f64 / 1000.0).collect()
     }
 
+    pub(super) fn lost_messages(&self) -> usize {
+        self.messages.iter().filter(|message| message.outcome != "acked").count()
+    }
+
     pub(super) fn took_time(&self) -> bool {
         self.writes.iter().any(|write| write.end_us() > 0)
     }
@@ -305,7 +309,7 @@ impl Level {
     }
 
     pub(super) fn has_lost_messages(&self) -> bool {
-        self.runs.iter().flat_map(|run| &run.messages).any(|message| message.outcome != "acked")
+        self.sum(Run::lost_messages) > 0
     }
 }
 

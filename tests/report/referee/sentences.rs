@@ -5,9 +5,8 @@ use super::raw::{Level, Results, Run};
 use super::text::{Row, assert_number, fields, integers};
 
 /// The beginnings of sentences that define a term or state general knowledge.
-const GENERAL: [&str; 13] = [
+const GENERAL: [&str; 12] = [
     "Their latency includes this wait",
-    "The cluster or labctl cannot sustain",
     "W is the write quorum: the number of followers",
     "Divergent values: follower values that differ",
     "Follower failures tolerated: derived from the quorum size",
@@ -64,6 +63,12 @@ pub(super) fn check(results: &Results, sentence: &str) {
 fn shares(results: &Results, share: fn(&Level) -> Option<(usize, usize)>) -> Vec<usize> {
     let items = results.levels.iter().filter_map(|level| share(level).map(|(part, all)| [part, all, level.quorum]));
     items.flatten().collect()
+}
+
+/// The numbers of such a list in a sentence, with `at every W` written out.
+fn printed_shares(results: &Results, list: &str) -> Vec<usize> {
+    let Some([share]) = fields(list, "{} at every W") else { return integers(list) };
+    results.levels.iter().flat_map(|level| [integers(share), vec![level.quorum]].concat()).collect()
 }
 
 /// The lowest and the highest W from which a trend may be stated.
@@ -131,6 +136,14 @@ fn latency(results: &Results, sentence: &str) -> bool {
         assert!(ends(results).is_some() && !is_evident, "{sentence}");
     } else if sentence == "Too few quorums can be compared to show how latency depends on W" {
         assert!(ends(results).is_none(), "{sentence}");
+    } else if let Some([quorums]) =
+        fields(sentence, "A fault interrupted writes at W = {}, so latency there is not compared")
+    {
+        assert_eq!(integers(quorums), results.quorums(|level| level.is_interrupted() && level.exclusion().is_some()));
+    } else if fields::<1>(sentence, "A write waits for the W-th nearest follower: the injected delays predict {}")
+        .is_some()
+    {
+        assert!(results.case.has_graded_delays || results.levels[0].quorum == 0, "{sentence}");
     } else if sentence == "A single quorum cannot show how latency depends on W" {
         assert_eq!(results.levels.len(), 1);
     } else {
@@ -151,7 +164,7 @@ fn partly_failed(level: &Level) -> Option<(usize, usize)> {
 
 fn availability(results: &Results, sentence: &str) -> bool {
     if let Some([list]) = fields(sentence, "Some writes failed: {}") {
-        assert_eq!(integers(list), shares(results, partly_failed), "{sentence}");
+        assert_eq!(printed_shares(results, list), shares(results, partly_failed), "{sentence}");
     } else if let Some([quorums]) = fields(sentence, "No write succeeded at W = {}") {
         assert_eq!(integers(quorums), results.quorums(|level| level.acknowledged() == 0), "{sentence}");
     } else if let Some([quorums]) = fields(sentence, "Every write succeeded at W = {}") {
@@ -193,7 +206,7 @@ fn divergence(results: &Results, sentence: &str) -> bool {
         assert!(first.has_diverged() && last.mean_gap_ms() > first.mean_gap_ms(), "{sentence}");
     } else if let Some([list]) = fields(sentence, "Follower values diverged from the leader's: {}") {
         let expected = shares(results, |level| level.divergence().filter(|_| level.has_diverged()));
-        assert_eq!(integers(list), expected, "{sentence}");
+        assert_eq!(printed_shares(results, list), expected, "{sentence}");
     } else if let Some([quorums]) = MATCHED.iter().find_map(|pattern| fields(sentence, pattern)) {
         assert_eq!(integers(quorums), results.quorums(Level::has_matched), "{sentence}");
         assert!(results.causes().is_empty(), "{sentence}");
@@ -215,6 +228,13 @@ fn divergence(results: &Results, sentence: &str) -> bool {
     } else if sentence == "Version checks do not help a follower that misses a write" {
         let has_lost_messages = results.levels.iter().any(|level| level.has_lost_messages());
         assert!(has_lost_messages || results.case.fault.is_some(), "{sentence}");
+    } else if sentence == "At a constant write rate, a larger W did not prevent divergence" {
+        assert!(results.case.pacing == "open" && !results.levels.iter().any(Level::has_matched), "{sentence}");
+    } else if let Some([lost]) =
+        fields(sentence, "The leader did not resend {}; later writes to the same keys took their place")
+    {
+        let matched = results.levels.iter().filter(|level| level.has_matched());
+        assert!(integers(lost)[0] <= matched.map(|level| level.sum(Run::lost_messages)).sum(), "{sentence}");
     } else if sentence == "The write quorum did not keep the followers consistent" {
         assert!(!results.causes().is_empty(), "{sentence}");
     } else {
@@ -277,7 +297,7 @@ fn durability(results: &Results, sentence: &str) -> bool {
         if the most up-to-date follower is promoted";
     let lost = shares(results, |level| Some((level.measured_loss().filter(|lost| *lost > 0)?, level.acknowledged())));
     if let Some([list]) = LOST.iter().find_map(|pattern| fields(sentence, pattern)) {
-        assert_eq!(integers(list), lost, "{sentence}");
+        assert_eq!(printed_shares(results, list), lost, "{sentence}");
     } else if let Some([quorums]) = NONE_LOST.iter().find_map(|pattern| fields(sentence, pattern)) {
         assert_eq!(integers(quorums), results.quorums(|level| level.measured_loss() == Some(0)), "{sentence}");
         assert!(!sentence.starts_with("One") || results.at("1").acknowledged() > 0, "{sentence}");

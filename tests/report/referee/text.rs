@@ -1,7 +1,7 @@
 //! Takes a report's Markdown apart.
 
 /// The text of the section with this title.
-pub(super) fn section<'a>(markdown: &'a str, title: &str) -> &'a str {
+pub(crate) fn section<'a>(markdown: &'a str, title: &str) -> &'a str {
     let (_, rest) = markdown.split_once(&format!(". {title}\n")).unwrap_or_else(|| panic!("no section {title}"));
     rest.split("\n## ").next().unwrap()
 }

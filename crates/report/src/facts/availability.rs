@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use labctl_metrics::{FailureCause, WriteFailures};
 use serde::Serialize;
 
-use super::lists::{extremes, per_quorum, quorums, total_share};
+use super::lists::{at_each_quorum, extremes, per_quorum, quorums, total_share};
 use super::user_text::code_in_paragraph;
 use crate::layout::number::{count, grouped, listed};
 use crate::model::RunReport;
@@ -51,7 +51,7 @@ impl Availability {
             table.push(FailureRow { quorum: row.quorum, failed: share(row), causes: describe_causes(&row.failures) });
         }
         Self {
-            failed: listed(per_quorum(rows, partial_share)),
+            failed: at_each_quorum(rows, partial_share),
             all_failed_at: quorums(rows, |row| row.failed_writes == row.writes),
             none_failed_at: quorums(rows, |row| row.failed_writes == 0),
             causes: describe_causes(&all),

@@ -6,7 +6,7 @@ use labctl_core::data::OneKey;
 use labctl_metrics::{CauseCounts, Convergence, ConvergenceState, LeaderDefect, Mechanism, SteadyLoad};
 use serde::Serialize;
 
-use super::lists::{extremes, per_quorum, quorums};
+use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use super::matches::{Match, matches};
 use super::race::RaceFacts;
 use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, per_second, percent};
@@ -115,7 +115,7 @@ impl Consistency {
         let main_cause = ranked_causes(by_cause, unrecorded).first().map_or("", |(_, (name, _))| name);
         let mechanism = rows.first().and_then(|row| row.convergence);
         Self {
-            divergent: listed(per_quorum(rows, divergent_share)),
+            divergent: at_each_quorum(rows, divergent_share),
             fell_with_rate: decline.is_some()
                 && main_cause == "reordering"
                 && pace.as_ref().is_some_and(|pace| pace.slows),

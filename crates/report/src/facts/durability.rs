@@ -3,8 +3,9 @@
 use labctl_metrics::Bounds;
 use serde::Serialize;
 
-use super::lists::{extremes, per_quorum, quorums};
-use crate::layout::number::{NONE, bounds, fixed, grouped, listed, maybe, per_second, share};
+use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
+use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, maybe, per_second, range, share};
+use crate::model::Report;
 use crate::summary::{LostWrites, Sourced, SummaryRow};
 
 /// An estimate of the share of stale reads is omitted if its bounds are further apart than this.
@@ -19,6 +20,12 @@ pub(super) struct Durability {
     lost: String,
     /// Measured losses whose lower bound is zero.
     possibly_lost: String,
+    /// Whether the nodes elected a new leader at every W with a measured loss.
+    was_rolled_back: bool,
+    /// The quorums at which the nodes elected a new leader.
+    elected_at: String,
+    /// The time from the leader's failure to the first acknowledged write, as a range over all runs.
+    resumed_after_ms: Option<String>,
     none_lost_at: String,
     /// Quorums at which the leader failed but the loss could not be measured.
     unknown_at: String,
@@ -52,13 +59,18 @@ struct DurabilityRow {
 }
 
 impl Durability {
-    pub(super) fn new(rows: &[SummaryRow]) -> Self {
+    pub(super) fn new(report: &Report, rows: &[SummaryRow]) -> Self {
         let estimates: Vec<Bounds<f64>> = rows.iter().filter_map(comparable_estimate).collect();
         let table: Vec<DurabilityRow> = rows.iter().map(DurabilityRow::new).collect();
+        let losses: Vec<&SummaryRow> = rows.iter().filter(|row| row.has_measured_loss()).collect();
+        let outages_ms: Vec<f64> = report.all_rounds().filter_map(|run| run.failover.as_ref()?.leaderless_ms).collect();
         Self {
             leader_failed: rows.iter().any(|row| row.leader_failed),
             lost: measured_losses(rows, |lost| lost.writes.lower > 0.0),
             possibly_lost: measured_losses(rows, |lost| lost.writes.lower == 0.0 && lost.writes.upper > 0.0),
+            was_rolled_back: !losses.is_empty() && losses.iter().all(|row| had_election(report, row)),
+            elected_at: quorums(rows, |row| had_election(report, row)),
+            resumed_after_ms: range(outages_ms.into_iter(), compact_ms),
             none_lost_at: quorums(rows, lost_nothing),
             unknown_at: quorums(rows, |row| row.leader_failed && row.lost_writes.measured().is_none()),
             contradicted_at: quorums(rows, |row| row.has_durability_guarantee && row.has_measured_loss()),
@@ -89,10 +101,14 @@ impl DurabilityRow {
 }
 
 fn measured_losses(rows: &[SummaryRow], is_selected: fn(&LostWrites) -> bool) -> String {
-    listed(per_quorum(rows, |row| {
+    at_each_quorum(rows, |row| {
         let lost = row.lost_writes.measured().filter(|lost| is_selected(lost))?;
         Some(format!("{} of {}", lost.count(), grouped(lost.acknowledged)))
-    }))
+    })
+}
+
+fn had_election(report: &Report, row: &SummaryRow) -> bool {
+    report.rounds_at(row.quorum).any(|run| !run.manifest.leader_changes.is_empty())
 }
 
 fn lost_nothing(row: &SummaryRow) -> bool {

@@ -3,14 +3,18 @@
 use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::Pacing;
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::{Direction, Exclusion, LatencyChange, LatencyTrend, PooledLatency};
 use serde::Serialize;
 
-use super::lists::total_share;
-use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, percent};
+use super::lists::{per_quorum, quorums, total_share};
+use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, per_second, percent};
 use crate::model::{Report, RunReport};
 use crate::summary::SummaryRow;
+
+/// A shorter run without delays ends before its rate is steady.
+const MIN_WRITES_FOR_THROUGHPUT: u32 = 1_000;
 
 #[derive(Serialize)]
 pub(super) struct Latency {
@@ -39,6 +43,9 @@ pub(super) struct Latency {
     tail_narrows: bool,
     /// Whether a fault interrupted writes at any W.
     is_before_fault: bool,
+    interrupted_at: String,
+    /// For example, `900 writes/s at W = 1 and 700 writes/s at W = 3`. Empty unless the cluster limits the rate.
+    throughput: String,
     machine_was_busy: bool,
     /// The quorums at which an open-loop workload fell behind its schedule.
     late_at: String,
@@ -102,6 +109,8 @@ impl Latency {
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
             tail_narrows: median_share(last) >= median_share(first) + 0.05,
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),
+            interrupted_at: quorums(rows, |row| row.latency.value().is_some_and(|latency| latency.is_before_fault)),
+            throughput: throughput(run, rows),
             machine_was_busy: report.all_rounds().any(RunReport::was_machine_busy),
             blocked: total_share(rows, |row| (row.blocked_writes, row.writes)),
             round_trips: store.map_or(1, |store| store.max_round_trips),
@@ -120,6 +129,14 @@ fn uneven_steps(trend: &LatencyTrend) -> Vec<LatencyChange> {
     let mut steps = trend.steps.clone();
     steps.sort_by(|a, b| a.rise.value_ms.total_cmp(&b.rise.value_ms));
     steps
+}
+
+fn throughput(run: &RunReport, rows: &[SummaryRow]) -> String {
+    let workload = &run.manifest.config.workload;
+    if run.has_delays() || workload.pacing == Pacing::Open || workload.writes.get() < MIN_WRITES_FOR_THROUGHPUT {
+        return String::new();
+    }
+    listed(per_quorum(rows, |row| Some(format!("{} writes/s", per_second(row.writes_per_s?)))))
 }
 
 fn median_share(latency: &PooledLatency) -> f64 {

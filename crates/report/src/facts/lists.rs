@@ -13,6 +13,17 @@ pub(super) fn per_quorum(rows: &[SummaryRow], value: impl Fn(&SummaryRow) -> Opt
     rows.iter().filter_map(|row| Some(format!("{} at W = {}", value(row)?, row.quorum))).collect()
 }
 
+/// Lists each available value with its quorum, or states once a value that all quorums share: `3 of 50 at every W`.
+pub(super) fn at_each_quorum(rows: &[SummaryRow], value: impl Fn(&SummaryRow) -> Option<String>) -> String {
+    if let [first, _, ..] = rows
+        && let Some(shared) = value(first)
+        && rows.iter().all(|row| value(row).as_ref() == Some(&shared))
+    {
+        return format!("{shared} at every W");
+    }
+    listed(per_quorum(rows, value))
+}
+
 /// Joins the first and the last item.
 pub(super) fn extremes(items: &[String], separator: &str) -> String {
     match items {

@@ -3,7 +3,7 @@
 use labctl_metrics::Spacing;
 use serde::Serialize;
 
-use crate::layout::number::{compact_ms, grouped, listed};
+use crate::layout::number::{compact_ms, count, grouped, listed};
 use crate::prose::several_runs::group_quorums;
 use crate::summary::{MatchCause, SummaryRow};
 
@@ -22,6 +22,8 @@ pub(super) struct Match {
     /// The messages that arrived after a newer write to their key, and all messages.
     overtaken: String,
     messages: String,
+    /// For example, `51 lost messages`: those that later writes replaced. Empty if there were none.
+    replaced: String,
 }
 
 pub(super) fn matches(rows: &[SummaryRow]) -> Vec<Match> {
@@ -30,7 +32,9 @@ pub(super) fn matches(rows: &[SummaryRow]) -> Vec<Match> {
     });
     let mut matches = Vec::new();
     for ((cause, is_guaranteed, is_partial), quorums) in group_quorums(reasons) {
-        let spacing = Spacing::total(rows.iter().filter(|row| quorums.contains(&row.quorum)).map(|row| row.spacing));
+        let own = rows.iter().filter(|row| quorums.contains(&row.quorum));
+        let spacing = Spacing::total(own.clone().map(|row| row.spacing));
+        let replaced: u64 = own.map(|row| row.replaced_messages).sum();
         matches.push(Match {
             quorums: listed(quorums),
             cause,
@@ -40,6 +44,7 @@ pub(super) fn matches(rows: &[SummaryRow]) -> Vec<Match> {
             spread_ms: compact_ms(spacing.delay_spread_us.as_ms()),
             overtaken: grouped(spacing.overtaken),
             messages: grouped(spacing.messages),
+            replaced: if replaced > 0 { count(replaced, "lost message") } else { String::new() },
         });
     }
     matches

@@ -66,7 +66,7 @@ impl<'a> Facts<'a> {
             latency: latency::Latency::new(report, rows),
             availability: availability::Availability::new(report.runs.first()?, rows),
             consistency: consistency::Consistency::new(report, rows),
-            durability: durability::Durability::new(rows),
+            durability: durability::Durability::new(report, rows),
             reads: reads::Reads::new(report, reads),
             checks: checks::Checks::new(report),
             deployment: deployment::Deployment::new(report, &report.runs.first()?.manifest, details.first()?),

@@ -2,7 +2,9 @@
 
 use labctl_core::config::{KeyOrder, Pacing, Workload};
 use labctl_core::model::store::StoreModel;
-use labctl_core::model::{Capabilities, LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
+use labctl_core::model::{
+    Capabilities, CatchUp, LinkOrder, QuorumControl, ReplicationOrder, SystemName, as_uniform_ms,
+};
 use serde::Serialize;
 
 use crate::labels;
@@ -18,6 +20,10 @@ pub(super) struct Setup {
     kind: String,
     capabilities: Capabilities,
     has_leader: bool,
+    /// Whether the system follows the lab's model: a leader, a free choice of W, and one message per write.
+    is_lab_model: bool,
+    /// Whether the experiment configures reads in order to estimate their staleness.
+    studies_staleness: bool,
     /// Whether the system documents that it can lose acknowledged writes at any W.
     is_best_effort: bool,
     backend: String,
@@ -47,6 +53,8 @@ pub(super) struct Setup {
     uniform_step_ms: Option<String>,
     ordered_links: bool,
     checks_versions: bool,
+    /// Whether labnode's leader sends missed writes again.
+    resends: bool,
     /// Whether arrival times were measured by polling instead of a trace.
     is_polled: bool,
     /// The configured faults, or an empty string if none took effect.
@@ -65,11 +73,15 @@ impl Setup {
         let kind = config.system.kind.as_str();
         let kind = if kind == SystemName::LABNODE { manifest.system_name() } else { kind };
         let periods: Vec<_> = report.all_rounds().flat_map(RunReport::fault_periods).collect();
+        let capabilities = manifest.capabilities();
+        let has_leader = StoreModel::named(kind).is_none_or(|store| store.has_leader);
         Self {
             system: labels::system(manifest.system_name(), version),
             kind: kind.to_owned(),
-            capabilities: manifest.capabilities(),
-            has_leader: StoreModel::named(kind).is_none_or(|store| store.has_leader),
+            capabilities,
+            has_leader,
+            is_lab_model: has_leader && !capabilities.ordered_log && capabilities.quorum != QuorumControl::Majority,
+            studies_staleness: report.studies_staleness(),
             is_best_effort: StoreModel::named(kind).is_some_and(|store| store.best_effort),
             backend: manifest.backend.name.clone(),
             seed: manifest.seed.to_string(),
@@ -87,10 +99,11 @@ impl Setup {
             delay_is_random: !config.network.has_constant_delays(run.followers()),
             delay_is_uniform: config.network.has_common_delays(config.followers)
                 && config.network.delay.as_uniform_ms().is_some_and(|(min, max)| min < max),
-            injects_own_delays: kind != SystemName::LABNODE && manifest.capabilities().own_delays,
+            injects_own_delays: kind != SystemName::LABNODE && capabilities.own_delays,
             uniform_step_ms: uniform_step_ms(run).map(compact_ms),
             ordered_links: config.link_order() == LinkOrder::Ordered,
             checks_versions: config.network.order == ReplicationOrder::Version,
+            resends: config.network.catch_up != CatchUp::Off,
             is_polled: report.runs.iter().any(|run| run.is_outside),
             faults: if periods.is_empty() { String::new() } else { listed(&config.faults) },
             has_follower_faults: periods.iter().any(|period| !period.node.is_leader()),

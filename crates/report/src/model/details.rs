@@ -6,7 +6,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::OneKey;
 use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
 use labctl_core::model::NodeId;
-use labctl_metrics::{ClientReads, Consistency, RunFigures, Spacing, WriteFailures};
+use labctl_metrics::{ClientReads, RunFigures, Spacing, WriteFailures};
 use labctl_text::truncated;
 
 use super::listings::Listings;
@@ -25,6 +25,8 @@ pub(crate) struct RunDetails {
     /// The number of traced replication messages, and of those that timed out.
     pub(crate) messages: u64,
     pub(crate) timed_out_messages: u64,
+    /// Messages to readable followers that failed or timed out, and whose write a later one replaced on the leader.
+    pub(crate) replaced_messages: u64,
     /// Writes that started while an earlier write to their key was in flight. Counted only if such writes wait for a lock.
     pub(crate) blocked_writes: u64,
     pub(crate) values: FinalValues,
@@ -35,7 +37,7 @@ pub(crate) struct RunDetails {
     pub(crate) reads: Vec<ClientReads>,
 }
 
-/// A size-limited excerpt of the final node dumps. Divergent keys are included first.
+/// A size-limited excerpt of the final node dumps. Divergent keys and the keys of lost writes are included first.
 #[derive(Debug, Default)]
 pub(crate) struct FinalValues {
     pub(crate) nodes: Vec<NodeId>,
@@ -61,8 +63,9 @@ impl RunDetails {
             spacing: Spacing::of(run),
             messages: run.replication.len() as u64,
             timed_out_messages: timed_out.count() as u64,
+            replaced_messages: replaced_messages(run),
             blocked_writes: if has_row_locks(&run.manifest) { overlapping_writes(&run.writes) } else { 0 },
-            values: FinalValues::new(run, settled),
+            values: FinalValues::new(run, figures),
             race: Race::of(run, settled),
             first_writes: TracedWrite::first_of(run),
             listings: Listings::of(run),
@@ -70,6 +73,18 @@ impl RunDetails {
             reads: ClientReads::from_run(run),
         }
     }
+}
+
+fn replaced_messages(run: &RunData) -> u64 {
+    let Some(leader) = run.settled.get(&NodeId::Leader) else { return 0 };
+    let mut replaced = 0;
+    for message in run.replication.iter() {
+        let is_lost = matches!(message.outcome, ReplicationOutcome::Failed | ReplicationOutcome::Timeout);
+        if is_lost && run.settled.contains_key(&message.follower) {
+            replaced += u64::from(leader.versions.get(message.key.as_str()) > Some(&message.version.get()));
+        }
+    }
+    replaced
 }
 
 /// Whether a write locks its key until the quorum responds, as PostgreSQL's row lock does.
@@ -94,11 +109,15 @@ fn overlapping_writes(writes: &[WriteRow]) -> u64 {
 }
 
 impl FinalValues {
-    fn new(run: &RunData, settled: &Consistency) -> Self {
-        let mut all_keys = BTreeSet::new();
+    fn new(run: &RunData, figures: &RunFigures) -> Self {
+        let settled = &figures.consistency.settled;
+        let mut lost_keys: Vec<&str> = figures.survival.lost_writes.iter().map(|lost| lost.key.as_str()).collect();
+        lost_keys
+            .extend(figures.failover.iter().flat_map(|failover| &failover.lost_writes).map(|lost| lost.key.as_str()));
+        let mut all_keys: BTreeSet<&str> = lost_keys.iter().copied().collect_btree();
         all_keys.extend(run.settled.values().flat_map(|dump| dump.store.keys().map(String::as_str)));
         let divergent_keys = settled.differing().map(|cell| cell.key.as_str());
-        let mut keys = first_distinct(divergent_keys.chain(all_keys.iter().copied()), MAX_KEYS);
+        let mut keys = first_distinct(divergent_keys.chain(lost_keys).chain(all_keys.iter().copied()), MAX_KEYS);
         // Sorting by length puts k9 before k10.
         keys.sort_by_key(|key| (key.len(), *key));
         let divergent = settled.differing().map(|cell| (cell.follower, cell.key.as_str()));

@@ -230,6 +230,12 @@ impl Report {
         FollowerOrder::of(&run.manifest, self.has_observed_reordering())
     }
 
+    /// Returns whether the experiment configures several kinds of read, or reads at specific times.
+    pub(crate) fn studies_staleness(&self) -> bool {
+        let mut staleness = self.runs.iter().filter_map(|run| run.staleness());
+        staleness.any(|staleness| staleness.reads.len() > 1 || staleness.reads.iter().any(|read| !read.at.is_empty()))
+    }
+
     /// Returns the runs of the first round, followed by those of later rounds.
     pub(crate) fn all_rounds(&self) -> impl Iterator<Item = &RunReport> {
         self.runs.iter().chain(&self.rounds)

@@ -9,7 +9,7 @@ use crate::prose::node_warnings::{node_warnings, unexpected_latency};
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{GapKind, Manifest, RunFile, Unreadable};
+use labctl_core::data::{FaultEvent, GapKind, Manifest, RunFile, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{CLIENT_BOUND, DriverCost, LATE_MS, MACHINE_SATURATED, OpenLoop};
@@ -106,7 +106,7 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
     for step in &run.faults_left_out {
         warnings.push(format!("the workload finished before `{step}`, so that step was skipped."));
     }
-    warnings.extend(leader_changes(manifest));
+    warnings.extend(unexpected_election(run));
     for early in run.outside.iter().flat_map(|polling| &polling.early) {
         warnings.push(format!(
             "{} returned new values sooner than its link delay allows, so it may be forwarding reads to the leader. Reads \
@@ -188,7 +188,7 @@ fn pauses(runs: &[&RunReport], kind: GapKind, event: &str) -> Option<String> {
 /// Warns that an open-loop workload fell behind its schedule.
 fn late_writes(runs: &[&RunReport]) -> Option<String> {
     let late: Vec<(&RunReport, OpenLoop)> = runs.iter().filter_map(|run| Some((*run, run.late_writes()?))).collect();
-    let (first, OpenLoop { rate_per_s, .. }) = late.first()?;
+    let (first, _) = late.first()?;
     let blocked = match late.iter().map(|(_, stats)| stats.held_up).sum() {
         0 => String::new(),
         number => format!(
@@ -199,12 +199,11 @@ fn late_writes(runs: &[&RunReport]) -> Option<String> {
     };
     Some(format!(
         "{}, writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){blocked}. \
-         Their latency includes this wait. The cluster or labctl cannot sustain {} writes/s.",
+         Their latency includes this wait.",
         at_quorums(late.iter().map(|(run, _)| run.quorum)),
         grouped(late.iter().map(|(_, stats)| stats.late).sum()),
         count(late.iter().map(|(run, _)| run.course.writes).sum(), "write"),
         ms(late.iter().map(|(_, stats)| stats.late_max_ms).fold(0.0, f64::max)),
-        grouped((*rate_per_s).into())
     ))
 }
 
@@ -238,19 +237,15 @@ fn saturated(runs: &[&RunReport]) -> Option<String> {
     ))
 }
 
-/// Warns that the leader changed during the run.
-fn leader_changes(manifest: &Manifest) -> Option<String> {
-    let changes = manifest.leader_changes.iter();
-    let changes = listed(
-        changes.map(|change| format!("at {} ms, {} became the leader", ms(change.at_us.as_ms()), change.leader)),
-    );
-    if changes.is_empty() {
+/// Warns about an election that no injected fault explains.
+fn unexpected_election(run: &RunReport) -> Option<String> {
+    let is_expected = run.fault_periods().any(|fault| fault.node.is_leader() || fault.kind == FaultEvent::Partition);
+    if is_expected || run.manifest.leader_changes.is_empty() {
         return None;
     }
-    Some(format!(
-        "the nodes elected a new leader: {changes}. Delays are injected only on the original leader's links, so \
-         the results mix delayed and undelayed writes."
-    ))
+    let text = "the nodes elected a new leader. Delays are injected only on the original leader's links, so the \
+        results mix delayed and undelayed writes.";
+    Some(text.to_owned())
 }
 
 /// Warns about conditions that differ between the runs.

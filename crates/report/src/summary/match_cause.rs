@@ -47,14 +47,15 @@ impl MatchCause {
         let has_ordered_links = run.manifest.config.link_order() == LinkOrder::Ordered;
         let cause = if finding.compared == 0 {
             Self::Empty
+        } else if report.ordering() == FollowerOrder::Log {
+            Self::OrderedLinks
         } else if spacing.rewrites == 0 {
             Self::WrittenOnce
         } else if finding.overwritten > Some(0) {
             Self::Chance
         } else if report.ordering() == FollowerOrder::Version {
             Self::Versions
-        } else if report.ordering() == FollowerOrder::Log || (is_traced && has_ordered_links && spacing.overtaken == 0)
-        {
+        } else if is_traced && has_ordered_links && spacing.overtaken == 0 {
             Self::OrderedLinks
         } else if report.one_key == Some(OneKey::Converged) && report.ordering() != FollowerOrder::Arrival {
             Self::KeepsNewest

@@ -60,6 +60,9 @@ pub struct SummaryRow {
     /// Why the followers matched. `None` if they did not.
     pub(crate) match_cause: Option<MatchCause>,
     pub(crate) spacing: Spacing,
+    /// Lost replication messages that were not sent again, but replaced by a later write.
+    #[serde(skip)]
+    pub(crate) replaced_messages: u64,
     /// The finding on failed writes.
     pub(crate) failures: WriteFailures,
 }
@@ -140,6 +143,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         consistency: finding.clone(),
         match_cause: MatchCause::of(report, first, finding, spacing),
         spacing,
+        replaced_messages: details.iter().map(|run| run.replaced_messages).sum(),
         failures,
     }
 }

@@ -43,7 +43,7 @@ impl SummaryTable {
         if summary.iter().any(|row| row.leader_failed || row.lost_writes.measured().is_some()) {
             table.add_loss(summary);
         }
-        if studies_reads(report) {
+        if report.studies_staleness() {
             table.add_stale_reads(summary);
         }
         if report.limits.choice().is_some() {
@@ -144,12 +144,6 @@ impl Sourced<LostWrites> {
         };
         format!("{amount} ({})", self.source())
     }
-}
-
-/// Returns whether the experiment configures several kinds of read, or reads at specific times.
-fn studies_reads(report: &Report) -> bool {
-    let mut staleness = report.runs.iter().filter_map(|run| run.staleness());
-    staleness.any(|staleness| staleness.reads.len() > 1 || staleness.reads.iter().any(|read| !read.at.is_empty()))
 }
 
 fn latency_notes(report: &Report, summary: &[SummaryRow]) -> Vec<String> {

@@ -7,6 +7,8 @@ use crate::layout::number::{NONE, bounds, capitalized, fixed, grouped, listed, m
 use crate::model::{FaultReport, Report, RunReport};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_core::data::Manifest;
+use labctl_core::model::{CatchUp, SystemName};
 use labctl_metrics::{Bounds, FaultPeriod, Need, RecoveredFollower, Spread};
 
 /// Maximum number of lost writes listed.
@@ -29,6 +31,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         .iter()
         .flat_map(|fault| fault.figures.spells.iter().map(|period| (fault.figures.quorum, period)))
         .collect();
+    page.set_caption("Writes before, during and after the faults");
     let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
     let mut blocks = vec![figure, Block::Table(missed(&all))];
     blocks.extend(returned(&faults).map(Block::Table));
@@ -110,7 +113,7 @@ pub(super) fn has_leader_loss(run: &RunReport) -> bool {
 fn caught_up(runs: &[RunReport]) -> Option<String> {
     let recovered: Vec<&RunReport> = runs.iter().filter(|run| !recovered_followers(run).is_empty()).collect();
     let sentences = [
-        (Some(true), "the recovered followers caught up on the writes that they had missed"),
+        (Some(true), recovery(&runs.first()?.manifest)),
         (Some(false), "a recovered follower did not catch up on the writes that it had missed"),
         (None, "it is unknown whether the recovered followers caught up"),
     ];
@@ -132,6 +135,17 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
         return None;
     }
     Some(parts.join(" "))
+}
+
+/// Describes how followers that lack no write at the end obtained their values.
+fn recovery(manifest: &Manifest) -> &'static str {
+    if manifest.capabilities().ordered_log || manifest.config.network.catch_up != CatchUp::Off {
+        "the recovered followers caught up on the writes that they had missed"
+    } else if manifest.system_name() == SystemName::LABNODE {
+        "nothing was sent again, but later writes to the same keys replaced any that the recovered followers had missed"
+    } else {
+        "the writes that the recovered followers had missed were either sent again or replaced by later writes"
+    }
 }
 
 fn recovered_followers(run: &RunReport) -> &[RecoveredFollower] {
@@ -234,13 +248,12 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
     });
     let table = Table::new(
         "Final state of the keys on recovered followers. Missed: the newest write was lost or erased and never \
-         resent. Out of order: an older write arrived last, which also happens without faults and does not count as a \
-         failure to catch up.",
+         resent. Out of order: an older write arrived last, which also happens without faults.",
     )
     .numbers(&["W"])
     .text(&["follower"])
     .numbers(&["keys", "older", "missing", "foreign", "missed", "out of order"])
-    .text(&["caught up"])
+    .text(&["nothing missed"])
     .rows(rows);
     if table.rows.is_empty() {
         return None;

@@ -71,12 +71,21 @@ fn topology(report: &Report, page: &mut Page<'_>) -> Blocks {
 
 fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
     let mut runs = Vec::new();
-    for first in &report.runs {
-        let rounds = report.all_rounds().zip(page.inputs.details).filter(|(run, _)| run.quorum == first.quorum);
+    let mut ordinary = None;
+    for row in page.inputs.summary {
+        let rounds = report.all_rounds().zip(page.inputs.details).filter(|(run, _)| run.quorum == row.quorum);
         let with_values = rounds.filter(|(_, details)| !details.values.rows.is_empty());
         // A table without a divergent value must not represent a W at which some round diverged.
-        runs.extend(with_values.min_by_key(|(run, _)| (run.summary.diverged.unwrap_or(0) == 0, run.round)));
+        let chosen = with_values.min_by_key(|(run, _)| (run.summary.diverged.unwrap_or(0) == 0, run.round));
+        if row.consistency.divergent > 0 || row.has_measured_loss() {
+            runs.extend(chosen);
+        } else {
+            ordinary = chosen.or(ordinary);
+        }
     }
+    // One table represents the quorums at which nothing differs or was lost.
+    runs.extend(ordinary);
+    runs.sort_by_key(|(run, _)| run.quorum);
     let data_dir = page.inputs.presentation.data_dir.as_deref();
     let shown = evenly(&runs, MAX_VALUE_TABLES).into_iter();
     let tables: Vec<_> = shown.map(|(run, details)| value_table(run, &details.values, data_dir)).collect();
@@ -86,7 +95,7 @@ fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
         blocks.push(Block::Values { tables });
     }
     if table_count < runs.len() {
-        blocks.push(Block::paragraph(format!("Only {table_count} of the {} quorums are shown.", runs.len())));
+        blocks.push(Block::paragraph(format!("Only {table_count} of the {} tables are shown.", runs.len())));
     }
     Ok(blocks)
 }

@@ -1,0 +1,94 @@
+//! The report of a built-in experiment answers that experiment's question.
+
+use std::panic::catch_unwind;
+
+use labctl::config::Experiment;
+use labctl::report::{self, Rendered};
+use labctl::sim::simulate;
+use tokio_util::sync::CancellationToken;
+
+use crate::golden::saved_report;
+use crate::referee::tables;
+use crate::referee::text::section;
+
+pub(crate) fn simulated(name: &str, change: impl FnOnce(&mut Experiment)) -> Rendered {
+    let name = name.parse().unwrap();
+    let mut experiment = labctl::catalog::config().unwrap().experiments.remove(&name).unwrap();
+    change(&mut experiment);
+    let quorums = experiment.quorums.iter();
+    let runs: Vec<_> = quorums.map(|w| simulate(&name, &experiment, *w, &CancellationToken::new()).unwrap()).collect();
+    report::render(&runs, &[]).unwrap()
+}
+
+#[track_caller]
+fn assert_summary(rendered: &Rendered, findings: &[&str]) {
+    tables::check(&rendered.markdown);
+    let summary = section(&rendered.markdown, "Summary");
+    for finding in findings {
+        assert!(summary.contains(finding), "`{finding}` is not in {summary}");
+    }
+}
+
+fn value_tables(rendered: &Rendered) -> Vec<&str> {
+    rendered.markdown.lines().filter_map(|line| line.strip_prefix("W = ")?.split_once(": ")).map(|(w, _)| w).collect()
+}
+
+#[test]
+fn summaries_of_simulations_state_the_findings_of_the_readme() {
+    assert_summary(
+        &simulated("constant-rate", |_| {}),
+        &["16 of 50 at every W", "At a constant write rate, a larger W did not prevent divergence"],
+    );
+    let everywhere = "every follower matched the leader at W = 1, 2, 3, 4 and 5";
+    assert_summary(&simulated("versioned", |_| {}), &["Version checks prevented divergence", everywhere]);
+    assert_summary(&simulated("ordered", |_| {}), &["With ordered replication", everywhere]);
+    let failover = simulated("lab-ordered-failover", |_| {});
+    assert_summary(&failover, &["One acknowledgement was enough: no acknowledged write was lost at W = 1, 3 and 5"]);
+    assert_eq!(value_tables(&failover), ["0", "5"]);
+}
+
+#[test]
+fn redis_waits_for_the_nearest_replicas_and_needs_one_table() {
+    let rendered = saved_report("redis");
+    assert_summary(&rendered, &["waits for the W-th nearest follower", "20.0 ms at W = 1 and 100 ms at W = 5"]);
+    assert_eq!(value_tables(&rendered), ["5"]);
+}
+
+#[test]
+fn mongodb_rolls_back_writes_below_a_majority() {
+    let rendered = saved_report("mongodb-rollback");
+    assert_summary(
+        &rendered,
+        &["lost: 37 of 99 at W = 0 and 36 of 79 at W = 1", "so they were rolled back", "was lost at W = 2 and 3"],
+    );
+    for wrong in ["not rolled back", "no key was written twice", "**Warning:**", "Why W = N"] {
+        assert!(!rendered.markdown.contains(wrong), "{wrong}");
+    }
+    assert_eq!(value_tables(&rendered), ["0", "1", "3"]);
+}
+
+#[test]
+fn the_labs_general_statements_are_not_made_about_etcd() {
+    let rendered = saved_report("etcd");
+    assert_summary(&rendered, &["every follower matched the leader"]);
+    assert!(!rendered.markdown.contains("W = N"), "{}", rendered.markdown);
+    let claim = "Conclusions\n\nA small W responds quickly and tolerates more follower failures.\n";
+    assert!(catch_unwind(|| tables::check(&rendered.markdown.replace("Conclusions\n", claim))).is_err());
+}
+
+#[test]
+fn a_follower_catches_up_only_if_writes_are_sent_again() {
+    let resent = simulated("catch-up", |experiment| experiment.quorums.truncate(1));
+    assert!(resent.markdown.contains("The recovered followers caught up"), "{}", resent.markdown);
+    let overwritten = simulated("partition", |experiment| experiment.quorums = vec![5.try_into().unwrap()]);
+    assert!(!overwritten.markdown.contains("caught up"), "{}", overwritten.markdown);
+    assert_summary(&overwritten, &["The leader did not resend", "lost messages; later writes to the same keys"]);
+}
+
+#[test]
+fn faults_that_exclude_a_quorum_from_the_comparison_are_named() {
+    let rendered = simulated("leader-crash", |experiment| experiment.quorums.truncate(2));
+    let conclusions = section(&rendered.markdown, "Conclusions");
+    assert!(conclusions.contains("A fault interrupted writes at W = 1 and 2, so latency there is not compared"));
+    assert!(!conclusions.contains("Too few"), "{conclusions}");
+}
