@@ -6,7 +6,14 @@ from fractions import Fraction
 from . import consistency, faults, survival
 from .facts import Run
 from .sample import mean, quantile
-from .statements import differs
+
+
+def differs(what: str, text: str, value: Fraction | float | int) -> Iterator[str]:
+    """Whether a printed number is not this value, to its last digit, or `2.5 to 3.1` not around it."""
+    ends = [end.strip().replace(",", "").removesuffix("%") for end in text.split(" to ")]
+    half = Fraction(1, 2 * 10 ** len(ends[0].partition(".")[2])) + Fraction(1, 10**6)
+    if not Fraction(ends[0]) - half <= Fraction(value) <= Fraction(ends[-1]) + half:
+        yield f"{what} is {text}, recomputed {float(value):.6g}"
 
 
 def table(page: str) -> list[dict[str, str]]:

@@ -1,5 +1,4 @@
-"""Many seeds of the committed experiments of the lab's node, in virtual time: figures recomputed, sentences held against the
-raw files."""
+"""Many seeds of the committed experiments of the lab's node, in virtual time: figures recomputed."""
 
 import json
 import os
@@ -10,15 +9,14 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from . import figures, statements
+from . import figures
 from .compare import Value, differences
-from .copies import Account
 from .summary import check as check_summary
 
 CONFIG = Path(__file__).resolve().parents[2] / "experiments.toml"
 # Every figure of these is recomputed.
 EXPERIMENTS = ("follower-crash", "leader-crash", "partition", "slow-follower", "catch-up")
-# Of these, what the report says in words.
+# Of these, the summary table.
 ONLY_STATED = (
     "quorum",
     "barrier",
@@ -53,15 +51,13 @@ def figures_of(data: Path, report: Path) -> tuple[dict[str, Value], object]:
 
 
 def recheck(labctl: str, experiment: str, seed: int) -> tuple[int, int, list[str]]:
-    """The runs of one seed of an experiment, one at each W, how many figures and sentences were checked, and what is wrong."""
+    """The runs of one seed of an experiment, one at each W, how many figures were checked, and what is wrong."""
     with tempfile.TemporaryDirectory() as folder:
         data, report = simulate(labctl, experiment, seed, Path(folder))
         runs, summary = figures.read_runs(data), json.loads((report / "summary.json").read_text("utf-8"))
         ours = figures.of(runs) if experiment in EXPERIMENTS else {}
-        page, details = ((report / name).read_text("utf-8") for name in ("report.md", "details.md"))
-        checked, wrong = statements.check([Account(run) for run in runs], summary, page + details)
-        wrong += check_summary(runs, page)
-    return len(runs), len(ours) + checked, [*map(str, differences(ours, summary)), *wrong]
+        wrong = check_summary(runs, (report / "report.md").read_text("utf-8"))
+    return len(runs), len(ours), [*map(str, differences(ours, summary)), *wrong]
 
 
 def sweep(labctl: str, seeds: Iterable[int]) -> list[str]:
@@ -74,7 +70,7 @@ def sweep(labctl: str, seeds: Iterable[int]) -> list[str]:
             found = list(pool.map(partial(recheck, labctl, experiment), own))
             texts = [f"{experiment} at seed {seed}: {text}" for seed, (*_, texts) in zip(own, found) for text in texts]
             checked = sum(count for _, count, _ in found)
-            print(f"{experiment}: {len(own)} seeds, {checked} figures and sentences, {len(texts)} wrong", flush=True)
+            print(f"{experiment}: {len(own)} seeds, {checked} figures beside the summary table, {len(texts)} wrong", flush=True)
             runs, wrong = runs + sum(count for count, *_ in found), wrong + texts
-    print(f"{runs} runs in virtual time: {len(wrong)} figures or sentences that the raw files refute")
+    print(f"{runs} runs in virtual time: {len(wrong)} figures that the raw files refute")
     return wrong

@@ -13,6 +13,7 @@ mod agreement;
 mod cases;
 mod causes;
 mod explanations;
+mod first_round;
 mod hypotheses;
 mod intervals;
 mod losses;
