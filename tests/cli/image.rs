@@ -18,3 +18,18 @@ fn a_missing_socket_gives_the_readmes_command_instead_of_local_processes() {
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     assert!(ended.stderr.contains(line.trim_end_matches("run all")), "{}", ended.stderr);
 }
+
+#[test]
+fn only_the_project_of_a_container_that_has_ended_is_removed() {
+    let engine = r#"
+        case "$*" in
+            "version "*) echo 28.0.0 ;;
+            "compose version "*) echo 2.26.1 ;;
+            "ps --all --filter label=labctl.owner "*)
+                echo 'labctl-dead-w1-00|7@5/1/boot/container:aa|/x'; echo 'labctl-live-w1-00|7@5/2/boot/container:bb|/y' ;;
+            "ps --quiet --filter id=bb") echo bb ;;
+        esac"#;
+    let ended = run_in_image(engine, &["down"]);
+    assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), "removed labctl-dead-w1-00\n"), "{}", ended.stderr);
+    assert!(!ended.stderr.contains("labctl-live"), "{}", ended.stderr);
+}

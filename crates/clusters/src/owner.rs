@@ -11,6 +11,9 @@ use rustix::process::{Pid, test_kill_process};
 /// The initial PID namespace (`PROC_PID_INIT_INO` in the kernel's include/linux/proc_ns.h).
 const INITIAL_NAMESPACE: &str = "4026531836";
 
+/// Precedes a container's ID in [`PidScope::machine`].
+const CONTAINER: &str = "container:";
+
 /// A globally unique process identity. Its string form is used in labels and markers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Owner {
@@ -20,6 +23,8 @@ pub struct Owner {
     /// containers.
     started: Option<u64>,
     scope: PidScope,
+    /// The status of the owner's container. It is unknown until the engine has reported it.
+    container_status: OwnerStatus,
 }
 
 /// The scope within which a PID is unique.
@@ -29,7 +34,7 @@ struct PidScope {
     namespace: String,
     /// `/proc/sys/kernel/random/boot_id`, or empty if unavailable.
     boot: String,
-    /// `/etc/machine-id`, or else the host name. It is stable across reboots.
+    /// `/etc/machine-id`, or else the host name, or the ID of a container. It is stable across reboots.
     machine: String,
 }
 
@@ -46,7 +51,24 @@ impl Owner {
     /// This process.
     pub fn this() -> Self {
         let pid = std::process::id();
-        Self { pid: Some(pid), started: started(pid), scope: PidScope::here() }
+        Self { pid: Some(pid), started: started(pid), scope: PidScope::here(), container_status: OwnerStatus::Unknown }
+    }
+
+    /// This process, as the owner of resources on the engine that runs its container.
+    pub(crate) fn in_container(id: &str) -> Self {
+        let mut owner = Self::this();
+        owner.scope.machine = format!("{CONTAINER}{id}");
+        owner
+    }
+
+    /// The ID that was given to [`Self::in_container`].
+    pub(crate) fn container(&self) -> Option<&str> {
+        self.scope.machine.strip_prefix(CONTAINER)
+    }
+
+    /// Records the status of the owner's container, whose processes cannot be checked from outside.
+    pub(crate) fn set_container_status(&mut self, status: OwnerStatus) {
+        self.container_status = status;
     }
 
     /// Checks whether the process is still running.
@@ -66,7 +88,7 @@ impl Owner {
         // share one machine ID.
         let same_machine = !there.machine.is_empty() && there.machine == here.machine;
         let outermost = there.namespace == INITIAL_NAMESPACE && here.namespace == INITIAL_NAMESPACE;
-        if same_machine && outermost && there.boot != here.boot { OwnerStatus::Gone } else { OwnerStatus::Unknown }
+        if same_machine && outermost && there.boot != here.boot { OwnerStatus::Gone } else { self.container_status }
     }
 }
 
@@ -121,7 +143,8 @@ impl From<&str> for Owner {
         let process = part();
         let (pid, started) = process.split_once('@').unwrap_or((&process, ""));
         let (pid, started) = (pid.parse().ok(), started.parse().ok());
-        Self { pid, started, scope: PidScope { namespace: part(), boot: part(), machine: part() } }
+        let scope = PidScope { namespace: part(), boot: part(), machine: part() };
+        Self { pid, started, scope, container_status: OwnerStatus::Unknown }
     }
 }
 
@@ -177,7 +200,7 @@ mod tests {
             boot: boot.into(),
             machine: "m".into(),
         };
-        let before = Owner { pid: Some(1), started: Some(1), scope: scope(INITIAL_NAMESPACE, "first") };
+        let before = owner(|owner| owner.scope = scope(INITIAL_NAMESPACE, "first"));
         assert_eq!(before.fate_seen_from(&scope(INITIAL_NAMESPACE, "second")), OwnerStatus::Gone);
         // In a container, the machine ID may come from the image.
         assert_eq!(before.fate_seen_from(&scope("4026532999", "second")), OwnerStatus::Unknown);

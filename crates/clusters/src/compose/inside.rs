@@ -9,11 +9,11 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::project::Container;
+use super::project::{Container, ExistingProject};
 use super::run_file::escaped;
-use crate::ClusterError;
 use crate::docker::Docker;
 use crate::host::{Host, docker_run};
+use crate::{ClusterError, Owner, OwnerStatus};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
@@ -49,6 +49,11 @@ impl OwnContainer {
         let query = ["inspect", "--type", "container", "--format", "{{json .Mounts}}", &id];
         let output = docker.query().args(query).read(cancel).ok()?;
         Some(Self { mounts: serde_json::from_str(&output).ok()?, id, joined: BTreeSet::new() })
+    }
+
+    /// This process, in a form that lets a later labctl ask the engine whether it still runs.
+    pub(super) fn owner(&self) -> Owner {
+        Owner::in_container(&self.id)
     }
 
     /// The host path of a file, or `None` if the file is not on a mount.
@@ -134,6 +139,20 @@ fn engine_path(on_host: &str, kernel: &str) -> String {
     }
     let drives = if kernel.to_lowercase().contains("microsoft") { "/run/desktop/mnt/host" } else { "/host_mnt" };
     format!("{drives}/{}{}", drive.to_lowercase(), rest.replace('\\', "/"))
+}
+
+/// Asks the engine for the status of each owner that ran in one of its containers.
+pub(super) fn check_owners(
+    docker: &Docker,
+    projects: &mut [ExistingProject],
+    cancel: &CancellationToken,
+) -> Result<(), ClusterError> {
+    for ExistingProject { owner, .. } in projects {
+        let Some(id) = owner.container() else { continue };
+        let running = docker.query().args(["ps", "--quiet", "--filter", &format!("id={id}")]).read(cancel)?;
+        owner.set_container_status(if running.is_empty() { OwnerStatus::Gone } else { OwnerStatus::Running });
+    }
+    Ok(())
 }
 
 /// Extracts the container ID from mountinfo. The engine mounts `containers/ID/hostname` into every container.

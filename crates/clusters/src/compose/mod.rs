@@ -153,8 +153,8 @@ impl ComposeCluster {
     ) -> Result<(Vec<String>, Vec<Barrier>), ClusterError> {
         let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
         let here = WorkingDir::new(folder, inside.as_ref());
-        let labels =
-            [(OWNER_LABEL, Owner::this().to_string()), (FOLDER_LABEL, escaped(&here.label().to_string_lossy()))];
+        let owner = inside.as_ref().map_or_else(Owner::this, OwnContainer::owner);
+        let labels = [(OWNER_LABEL, owner.to_string()), (FOLDER_LABEL, escaped(&here.label().to_string_lossy()))];
         let proxy_id = match self.spec.links.is_empty() {
             true => String::new(),
             false => own_image.get(docker, &|_| {}, cancel)?.id,

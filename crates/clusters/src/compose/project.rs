@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+use super::inside::check_owners;
 use crate::docker::{Call, Docker, tail};
 use crate::{ClusterError, Owner};
 use labctl_core::collections::CollectBTree as _;
@@ -236,7 +237,9 @@ pub fn projects_left(docker: &Docker, cancel: &CancellationToken) -> Result<Vec<
         let listing = call.args(["--filter", &filter, "--format", &format]).read(cancel)?;
         found.extend(listing.lines().filter_map(parse_left).map(|left| (left.name.clone(), left)));
     }
-    Ok(found.into_values().collect())
+    let mut projects: Vec<ExistingProject> = found.into_values().collect();
+    check_owners(docker, &mut projects, cancel)?;
+    Ok(projects)
 }
 
 /// Skips projects that were started manually, whose owner label is empty.
