@@ -53,7 +53,7 @@ impl ResolvedFile {
     }
 
     /// Makes the services mount copies. Single files are copied to `files` now, and directories by [`fill`]. The
-    /// [`COPIER`] gets the image and the user of the service `like`.
+    /// [`COPIER`] gets the image and the platform of the service `like`.
     pub(super) fn replace_mounts(
         &mut self,
         files: &Path,
@@ -84,8 +84,8 @@ impl ResolvedFile {
         if !copies.is_empty() {
             let mut copier =
                 json!({ "image": image, "command": ["none"], "network_mode": "none", "volumes": copier_mounts });
-            if let Some(user) = self.service(like).and_then(|service| service.get("user")) {
-                copier["user"] = user.clone();
+            if let Some(platform) = self.service(like).and_then(|service| service.get("platform")) {
+                copier["platform"] = platform.clone();
             }
             self.content["services"][COPIER] = copier;
         }
