@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 use std::fs::{self, File, TryLockError};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use super::run_file::escaped;
 use super::user_file::ResolvedFile;
 use crate::docker::{Call, Docker, Programs};
 use crate::folder::OwnedFolder;
+use crate::host::Host;
 use crate::{ClusterError, Notify};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{ImageSource, ImageSpec, ProjectSpec, sha256};
@@ -187,6 +189,13 @@ pub fn remove_images<'a>(names: impl Iterator<Item = &'a String>) {
 /// A stable name for a service's image, so that repeated builds do not accumulate tags.
 fn image_name(file: &Path, service: &str) -> String {
     let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
-    let digest = sha256(file.as_os_str().as_encoded_bytes());
+    let mut identity = file.as_os_str().as_encoded_bytes().to_vec();
+    // In labctl's image, every project has the same path.
+    if Host::this() == Host::Image
+        && let Ok(folder) = file.with_file_name(".").metadata()
+    {
+        identity.extend(folder.ino().to_le_bytes());
+    }
+    let digest = sha256(&identity);
     format!("labctl-{}-{}", &digest[..8], service.to_lowercase())
 }
