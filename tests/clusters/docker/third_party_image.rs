@@ -177,7 +177,7 @@ fn unavailable_image_gives_a_one_line_error() {
     );
     assert!(error.starts_with("the image 127.0.0.1:1/labctl/none:1 is not on this machine and cannot be pulled: "));
     assert!(error.contains("scripts/image-from-binary NAME PROGRAM"), "{error}");
-    assert!(error.ends_with("set its name in experiments.toml ([system.redis] image = \"NAME\")"), "{error}");
+    assert!(error.ends_with("set its name ([system.redis] image = \"NAME\")"), "{error}");
     assert_eq!(error.lines().count(), 1, "{error}");
 }
 

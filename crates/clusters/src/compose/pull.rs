@@ -57,7 +57,7 @@ fn unobtainable(spec: &ImageSpec, why: &str) -> ClusterError {
         found: format!("the image {image} is not on this machine and cannot be pulled: {why}"),
         advice: format!(
             "build an image from a local program (`scripts/image-from-binary NAME PROGRAM`) or load an image, and \
-             then set its name in experiments.toml ({setting} = \"NAME\")"
+             then set its name ({setting} = \"NAME\")"
         ),
     }
 }
