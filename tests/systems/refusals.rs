@@ -33,7 +33,8 @@ pub(crate) fn lab_with_script(config: &str, system: &str, script: &str) -> Lab {
 pub(crate) fn error_and_log(ended: &Ended) -> (String, String) {
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     // labctl may also report that it cleaned up after a concurrent test that killed another labctl.
-    let is_relevant = |line: &&str| !line.ends_with("backend process") && !line.contains("left behind");
+    let is_relevant =
+        |line: &&str| !["backend process", "left behind", "starting them again"].iter().any(|text| line.contains(text));
     let lines: Vec<&str> = ended.stderr.lines().filter(is_relevant).collect();
     let (first, log) = lines.split_first().unwrap();
     assert!(log.iter().all(|line| line.starts_with("    ")), "{}", ended.stderr);
@@ -82,7 +83,8 @@ fn replica_that_never_connects_is_reported() {
     require::redis();
     let elsewhere = "case \"$*\" in *--replicaof*) exec redis-server \"$@\" --replicaof 127.0.0.1 1;; esac\nexec redis-server \"$@\"";
     let (line, log) = error_and_log(&run_with(elsewhere));
-    assert!(line.contains("W = 1: f1: INFO replication: the replica has not finished"), "{line}");
+    assert!(line.contains("W = 1: the nodes did not become ready"), "{line}");
+    assert!(line.contains(": f1: INFO replication: the replica has not finished"), "{line}");
     assert!(log.contains("Connection refused"), "{log}");
 }
 

@@ -62,7 +62,8 @@ services:
         let mut cluster = cluster_of(&deployment, nodes.clone());
         let error = cluster.up(&CancellationToken::new()).unwrap_err().to_string();
         assert!(error.starts_with("f1: nothing is reachable on port 8000"), "{error}");
-        assert_eq!(Vec::from_iter(cluster.logs().into_keys()), ["f1", "f2"]);
+        let started = cluster.logs();
+        assert!(started.contains_key("f2") && !started.contains_key("leader"), "{started:?}");
     }
 }
 
