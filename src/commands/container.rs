@@ -6,9 +6,10 @@ use std::path::{Component, Path, PathBuf};
 use std::{env, fs, process};
 
 use anyhow::ensure;
-use labctl_clusters::OwnContainer;
 use labctl_core::platform::read_proc;
 use rustix::process::geteuid;
+
+use crate::clusters::OwnContainer;
 
 /// A file that Docker puts into each container.
 const IN_CONTAINER: &str = "/.dockerenv";

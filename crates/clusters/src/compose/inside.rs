@@ -9,11 +9,10 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::project::{Container, ExistingProject};
-use super::run_file::escaped;
+use super::project::Container;
 use crate::docker::Docker;
 use crate::host::{Host, docker_run};
-use crate::{ClusterError, Owner, OwnerStatus};
+use crate::{ClusterError, Owner};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
@@ -82,7 +81,7 @@ impl OwnContainer {
 
     fn translate_path(&self, path: &mut Value, kernel: &str) {
         if let Some(on_host) = path.as_str().and_then(|path| self.host_path(Path::new(&path.replace("$$", "$")))) {
-            *path = escaped(&engine_path(&on_host, kernel)).into();
+            *path = engine_path(&on_host, kernel).replace('$', "$$").into();
         }
     }
 
@@ -139,20 +138,6 @@ fn engine_path(on_host: &str, kernel: &str) -> String {
     }
     let drives = if kernel.to_lowercase().contains("microsoft") { "/run/desktop/mnt/host" } else { "/host_mnt" };
     format!("{drives}/{}{}", drive.to_lowercase(), rest.replace('\\', "/"))
-}
-
-/// Asks the engine for the status of each owner that ran in one of its containers.
-pub(super) fn check_owners(
-    docker: &Docker,
-    projects: &mut [ExistingProject],
-    cancel: &CancellationToken,
-) -> Result<(), ClusterError> {
-    for ExistingProject { owner, .. } in projects {
-        let Some(id) = owner.container() else { continue };
-        let running = docker.query().args(["ps", "--quiet", "--filter", &format!("id={id}")]).read(cancel)?;
-        owner.set_container_status(if running.is_empty() { OwnerStatus::Gone } else { OwnerStatus::Running });
-    }
-    Ok(())
 }
 
 /// Extracts the container ID from mountinfo. The engine mounts `containers/ID/hostname` into every container.

@@ -11,9 +11,8 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use super::inside::check_owners;
 use crate::docker::{Call, Docker, tail};
-use crate::{ClusterError, Owner};
+use crate::{ClusterError, Owner, OwnerStatus};
 use labctl_core::collections::CollectBTree as _;
 
 pub(super) const DOWN_LIMIT: Duration = Duration::from_secs(60);
@@ -237,9 +236,12 @@ pub fn projects_left(docker: &Docker, cancel: &CancellationToken) -> Result<Vec<
         let listing = call.args(["--filter", &filter, "--format", &format]).read(cancel)?;
         found.extend(listing.lines().filter_map(parse_left).map(|left| (left.name.clone(), left)));
     }
-    let mut projects: Vec<ExistingProject> = found.into_values().collect();
-    check_owners(docker, &mut projects, cancel)?;
-    Ok(projects)
+    for ExistingProject { owner, .. } in found.values_mut() {
+        let Some(id) = owner.container() else { continue };
+        let running = docker.query().args(["ps", "--quiet", "--filter", &format!("id={id}")]).read(cancel)?;
+        owner.set_container_status(if running.is_empty() { OwnerStatus::Gone } else { OwnerStatus::Running });
+    }
+    Ok(found.into_values().collect())
 }
 
 /// Skips projects that were started manually, whose owner label is empty.
