@@ -281,8 +281,7 @@ fn a_finding_is_neither_repeated_nor_a_false_alarm() {
         assert_eq!(assess(&replaying, &limits).summary().matches("WAL replay").count(), 1);
     }
     for (sign, names, warnings) in [("cnpg", "app1", 0), ("cnpg", "app1, app4", 2), ("stolon_1f", "app1", 1)] {
-        let managed =
-            measurement(&format!("ANY 1 (a, b, {names})"), |settings| settings.manager = Manager::detect(&[sign]));
+        let managed = measurement(&format!("ANY 1 (a, b, {names})"), |all| all.manager = Manager::detect(&[sign]));
         assert_eq!(assess(&managed, &survive_one()).summary().matches("The setting names").count(), warnings);
     }
 }
@@ -327,11 +326,9 @@ fn a_pass_needs_evidence() {
     let sound = named("ANY 1 (a, b)");
     let mut undescribed = sound.clone();
     undescribed.cluster.configuration = None;
+    let changed = Measurement { afterwards: named("").afterwards, ..sound.clone() };
     for (measurement, expected) in [
-        (
-            Measurement { afterwards: named("").afterwards, ..sound.clone() },
-            "changed to synchronous_standby_names = ''",
-        ),
+        (changed, "changed to synchronous_standby_names = ''"),
         (Measurement { afterwards: None, ..sound.clone() }, "not read again"),
         (undescribed, "does not record"),
         (measurement("ANY 1 (a, b)", |settings| settings.commit.value = "remote_apply".to_owned()), "WAL replay"),
