@@ -52,6 +52,22 @@ pub(super) fn check_mounted(path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// The name of the current directory, as the user knows it. In labctl's image, that is the name of the mount's source.
+pub(super) fn directory_name() -> Option<String> {
+    let mut directory = env::current_dir().ok()?;
+    if OwnContainer::image_command().is_some() {
+        directory = mount_source(&directory, &read_proc("self/mountinfo").ok()?).unwrap_or(directory);
+    }
+    Some(directory.file_name()?.to_string_lossy().into_owned())
+}
+
+/// The directory that is mounted at `point`, as a path within its own file system.
+fn mount_source(point: &Path, mounts: &str) -> Option<PathBuf> {
+    let mut fields = mounts.lines().map(|line| line.split(' ').collect::<Vec<_>>());
+    let mount = fields.find(|fields| fields.get(4).map(Path::new) == Some(point))?;
+    Some(mount[3].replace(r"\040", " ").into())
+}
+
 /// Whether an absolute path is on a mount that the image does not provide itself. `mounts` is the text of mountinfo.
 fn is_mounted(path: &Path, mounts: &str) -> bool {
     let mut resolved = PathBuf::new();
@@ -70,6 +86,13 @@ fn is_mounted(path: &Path, mounts: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_mount_has_the_name_of_its_source() {
+        let mounts = "9 8 0:1 / / rw\n9 8 0:2 /Users/ana/my\\040lab /lab rw\n";
+        assert_eq!(mount_source(Path::new("/lab"), mounts), Some("/Users/ana/my lab".into()));
+        assert_eq!(mount_source(Path::new("/lab/part"), mounts), None);
+    }
 
     #[test]
     fn only_paths_on_the_users_mounts_outlive_the_container() {

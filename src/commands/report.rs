@@ -7,9 +7,9 @@ use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery;
 
 use super::cover::ChosenCover;
-use super::experiments;
 use super::output::{note, say, say_json};
 use super::saved::{self, SavedRuns};
+use super::{container, experiments};
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
 use crate::config::ExperimentName;
 use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA};
@@ -121,7 +121,7 @@ pub(super) fn write(
         .collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
     if config.is_some_and(|config| config.system.name.as_str() == discovery::NAME) {
-        presentation.project = project_name();
+        presentation.project = container::directory_name();
     }
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
     let current = experiments::current_definition(paths, &name);
@@ -136,11 +136,6 @@ pub(super) fn write(
         note!("archived the previous report in {}; `{list}` shows the reason", aside.display());
     }
     Ok((rendered, files.paths().map(Path::to_owned).collect()))
-}
-
-/// The name of the working directory, which says more than the default name of a user's system.
-fn project_name() -> Option<String> {
-    Some(std::env::current_dir().ok()?.file_name()?.to_string_lossy().into_owned())
 }
 
 /// Warns about runs saved with an older schema.
