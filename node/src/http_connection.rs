@@ -213,7 +213,6 @@ async fn close_unused(idle: Weak<Mutex<Idle>>, limit: Duration) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 

@@ -271,7 +271,6 @@ pub(super) fn network_in_words(experiment: &Experiment) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::fs;
 

@@ -182,7 +182,6 @@ fn present(
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use clap::{Args as _, Command, FromArgMatches as _};
 

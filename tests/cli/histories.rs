@@ -1,7 +1,5 @@
 //! `labctl check-history`, and runs whose workload has reads.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use std::fs;
 
 use labctl_test_support::lab::Lab;

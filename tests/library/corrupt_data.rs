@@ -1,6 +1,5 @@
 //! Damaged run directories must either be rejected with a file name and line, or be analyzed without a panic.
 //! `tests/corpus/data` contains regression cases, with one directory per data file.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
 use std::path::{Path, PathBuf};

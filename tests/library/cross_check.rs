@@ -1,5 +1,4 @@
 //! Cross-checks between the files of a run. Simulated runs must pass under any fault, and tampering must be detected.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use tokio_util::sync::CancellationToken;
 

@@ -1,7 +1,5 @@
 //! Helpers for documentation that is generated from the code.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use std::path::Path;
 use std::{env, fs};
 

@@ -1,8 +1,6 @@
 //! Generates docs/settings.md. The keys and their accepted values come from the parser's own error messages, so a key
 //! cannot be added without being documented.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
-
 use labctl::config::{
     Clients, Cover, Expect, Experiment, FollowerNetwork, Marking, Network, Reads, SwarmSettings, Workload, parse,
 };

@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use labctl_core::config::{Successor, Survive};
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::QuorumChoice;

@@ -42,7 +42,6 @@ fn line(step: &SetupStep, writer: &StepWriter<'_>) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::fs;
     use std::process::Command;

@@ -92,7 +92,6 @@ fn has_windows_line_ends(file: &Path) -> bool {
 const MAX_SHEBANG_BYTES: u64 = 256;
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

@@ -70,7 +70,6 @@ impl Display for Suggestion {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::process::Command;
 

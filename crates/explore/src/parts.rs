@@ -147,7 +147,6 @@ pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

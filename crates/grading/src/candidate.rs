@@ -251,7 +251,6 @@ fn project_root(folder: &Path, system: &SystemConfig) -> PathBuf {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use labctl_core::config::SystemSettings;
     use serde_json::json;

@@ -60,7 +60,6 @@ fn has_build_step(dockerfile: &str) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use labctl_core::config::SystemSettings;
     use serde_json::json;

@@ -161,7 +161,6 @@ impl Grade {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
     use crate::CHECKS;

@@ -33,7 +33,6 @@ fn quorum_variable(system: &SystemConfig) -> Option<String> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use labctl_core::config::SystemSettings;
     use serde_json::json;

@@ -75,7 +75,6 @@ pub(crate) fn setting(system: &SystemConfig, pointer: &str) -> Value {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 

@@ -146,7 +146,6 @@ fn is_dependency(module: &str, folders: &[&Path]) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 

@@ -150,7 +150,6 @@ fn sanitize(text: &str) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, right_leader, without_trace};

@@ -151,7 +151,6 @@ impl ExperimentFigures {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::fixture::RunBuilder;

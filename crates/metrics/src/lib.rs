@@ -37,7 +37,6 @@ mod staleness;
 mod statistics;
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod fixture;
 #[cfg(test)]
 mod tests;

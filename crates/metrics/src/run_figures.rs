@@ -237,7 +237,6 @@ impl Summary {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::fixture::RunBuilder;

@@ -153,7 +153,6 @@ impl Drop for Alarm {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use futures_util::FutureExt;
 

@@ -114,7 +114,6 @@ names!(LinkOrder { Independent = "independent", Ordered = "ordered" });
 names!(CatchUp { Off = "off", Snapshot = "snapshot" });
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

@@ -127,7 +127,6 @@ impl Drop for Alarm {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::future::pending;
 

@@ -128,7 +128,6 @@ fn zones(zones: &Zones) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
 
     use tokio_util::sync::CancellationToken;

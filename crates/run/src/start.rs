@@ -115,7 +115,6 @@ async fn classify(error: anyhow::Error, cluster: &SharedCluster) -> anyhow::Erro
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

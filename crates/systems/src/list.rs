@@ -105,7 +105,6 @@ fn system_among(kinds: &[&dyn SystemKind], experiment: &Experiment) -> Result<Ar
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::collections::BTreeSet;
 

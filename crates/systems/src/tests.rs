@@ -1,5 +1,4 @@
 //! Tests of generic system configuration, using the fake kinds.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::Presence;
 use super::fake::{ChainSettings, FAKES};

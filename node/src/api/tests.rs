@@ -1,5 +1,4 @@
 //! Tests the router in virtual time, without sockets and with scripted followers.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod cluster;
 mod corpus;

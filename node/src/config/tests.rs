@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use super::*;
 use labctl_network::clock::MAX_DURATION;
 use proptest::prelude::*;

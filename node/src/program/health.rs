@@ -57,7 +57,6 @@ fn first_line(address: SocketAddr) -> io::Result<String> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use std::net::TcpListener;

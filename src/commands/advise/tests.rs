@@ -1,5 +1,4 @@
 //! Checks advice for random networks against simulated runs.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeMap;
 use std::thread::{self, available_parallelism};

@@ -301,7 +301,6 @@ impl FromStr for ExperimentSelection {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
     use super::*;
 

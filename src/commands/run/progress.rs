@@ -211,7 +211,6 @@ fn not_compared(run: &RunData) -> &'static str {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::model::{Micros, TimeSpan, WriteId};

@@ -32,7 +32,6 @@ fn is_distorted(experiment: &Experiment, quorum: Quorum) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::model::uniform_ms;

@@ -71,7 +71,6 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, R
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

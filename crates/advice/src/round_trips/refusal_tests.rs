@@ -1,5 +1,4 @@
 //! The error message for each kind of unusable input.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::tests::sample;
 use super::{MAX_FILE_BYTES, MAX_LINE_BYTES, check_content, read_round_trips};

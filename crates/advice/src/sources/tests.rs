@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use labctl_core::model::named_stream;
 use labctl_core::model::store::StoreModel;
 use rand::RngExt as _;

@@ -136,7 +136,6 @@ fn is_open(address: SocketAddr, request: &[u8]) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 

@@ -159,7 +159,6 @@ fn first_address(line: &str) -> Option<(&str, (&str, IpAddr))> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use serde_json::json;
 

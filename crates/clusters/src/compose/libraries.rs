@@ -54,7 +54,6 @@ fn listed(output: &str) -> BTreeSet<PathBuf> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

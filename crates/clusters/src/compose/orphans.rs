@@ -148,7 +148,6 @@ fn is_same_place(there: &Path, here: &Path) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
     use crate::Owner;

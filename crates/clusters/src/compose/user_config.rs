@@ -185,7 +185,6 @@ fn with_service_names(table: &Value) -> Vec<Service> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::fs;
 

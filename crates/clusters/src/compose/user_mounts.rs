@@ -211,7 +211,6 @@ fn mounts_ignore_owners() -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::super::user_file::tests::file;
     use super::*;

@@ -221,7 +221,6 @@ fn free_addresses(content: &mut Map<String, Value>, network: &str) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::collections::BTreeMap;
 

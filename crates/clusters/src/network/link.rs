@@ -156,7 +156,6 @@ pub(crate) fn mesh_environment(links: &[ProxiedLink], address: impl Fn(NodeId) -
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
     use labctl_core::config::{CutFrom, FaultKind, FollowerNetwork, Kill, Network, Partition, Slow, Trigger};

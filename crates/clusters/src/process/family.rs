@@ -121,7 +121,6 @@ fn subtree(root: Pid, processes: impl Iterator<Item = ProcessEntry>) -> Vec<Proc
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 

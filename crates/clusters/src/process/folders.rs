@@ -130,7 +130,6 @@ fn user(line: &str, name: &str) -> Option<RunAs> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 

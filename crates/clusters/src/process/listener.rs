@@ -78,7 +78,6 @@ fn open_sockets(pid: Pid) -> io::Result<BTreeSet<u64>> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::net::TcpListener;
 

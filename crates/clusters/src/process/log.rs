@@ -105,7 +105,6 @@ fn next_position(printed: u64) -> (u64, u64) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 

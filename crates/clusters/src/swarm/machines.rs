@@ -112,7 +112,6 @@ impl Machines {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use serde_json::json;
 

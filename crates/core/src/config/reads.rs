@@ -115,7 +115,6 @@ impl ProbeInterval {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::config::{Experiment, FollowerNetwork, Network};

@@ -187,7 +187,6 @@ impl FailoverRecord {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::fmt::Debug;
 

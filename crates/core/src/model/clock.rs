@@ -96,7 +96,6 @@ impl NodeClock {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use rand::RngExt as _;
 

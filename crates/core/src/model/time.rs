@@ -229,7 +229,6 @@ impl Sub<TimeSpan> for Micros {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

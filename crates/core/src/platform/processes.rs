@@ -87,7 +87,6 @@ fn parse_fields<'a>(mut fields: impl Iterator<Item = &'a str>) -> Option<Row> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

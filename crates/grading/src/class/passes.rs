@@ -132,7 +132,6 @@ fn restore_confirmed(results: &mut Grade, doubtful: Vec<CheckReport>) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::cell::{Cell, RefCell};
     use std::time::Duration;

@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "tests may panic")]
-
 use std::fs;
 
 use labctl_core::config::{CheckName, Marking};

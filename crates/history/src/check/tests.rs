@@ -1,6 +1,5 @@
 //! Compares the checker with brute force on seeded random histories with compare-and-set, deletes and repeated values.
 //! `HISTORY_CASES` selects a longer run.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::time::Duration;
 

@@ -1,5 +1,4 @@
 //! Verdicts and advice for described clusters. `tests/servers` checks the descriptions of real ones.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
 

@@ -1,5 +1,4 @@
 //! Damaged certificates. `tests/servers/tls.rs` compares the verdicts on intact ones with those of psql.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::time::Duration;
 

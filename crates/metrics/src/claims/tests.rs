@@ -1,5 +1,3 @@
-#![expect(clippy::panic, clippy::unwrap_used, reason = "a test may panic")]
-
 use super::claim::quorum_list;
 use super::*;
 use crate::consistency::Verdict;

@@ -167,7 +167,6 @@ pub(crate) fn same_writes(runs: &[&Pairable]) -> HashSet<WriteId> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, right_leader};

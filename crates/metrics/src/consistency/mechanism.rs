@@ -91,7 +91,6 @@ fn every_message_arrived(run: &RunData) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, right_leader, without_trace};

@@ -38,7 +38,6 @@ mod order;
 mod polled_follower;
 mod replay;
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 mod traced_follower;
 mod visibility_delay;

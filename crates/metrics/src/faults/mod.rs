@@ -13,7 +13,6 @@ use labctl_core::data::{FaultEvent, FaultRow, ReplicationOutcome, ReplicationRow
 use labctl_core::model::{Micros, NodeId, WriteId};
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
 /// The effects of one run's faults.

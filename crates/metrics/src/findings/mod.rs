@@ -8,7 +8,6 @@ mod convergence;
 mod failures;
 mod spacing;
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 mod trend;
 

@@ -117,7 +117,6 @@ pub fn ok_latencies(run: &RunData) -> Sample {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, without_trace};

@@ -104,7 +104,6 @@ pub(crate) fn has_growing_latency(run: &RunData) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 pub(crate) mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, right_leader};

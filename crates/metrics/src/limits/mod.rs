@@ -6,7 +6,6 @@ mod latency;
 mod predicted;
 mod survival;
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 mod verdict;
 

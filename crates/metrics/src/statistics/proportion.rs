@@ -105,7 +105,6 @@ fn score_interval(share: f64, n: f64) -> Interval {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

@@ -102,7 +102,6 @@ fn interpolate(sorted: &[Millis], p: f64) -> f64 {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

@@ -162,7 +162,6 @@ fn up_to(points: &[(f64, f64)], cut: Option<f64>) -> impl Iterator<Item = (f64, 
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::charts::scene::Mark;

@@ -2,7 +2,6 @@
 //!
 //! After changing those types, run `UPDATE_SCHEMA=1 cargo test -p labctl-report --features schema schema` and
 //! review the diff.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
 use std::path::Path;

@@ -207,7 +207,6 @@ fn is_lab(services: &[Service], file: &Path) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

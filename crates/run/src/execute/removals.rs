@@ -25,7 +25,6 @@ impl Removals {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::collections::BTreeMap;
     use std::sync::mpsc::{Receiver, channel};

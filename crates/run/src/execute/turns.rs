@@ -164,7 +164,6 @@ impl Drop for Turn {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use futures_util::FutureExt as _;
 

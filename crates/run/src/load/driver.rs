@@ -154,7 +154,6 @@ impl LeaderWatchdog {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::sync::Mutex;
     use std::time::Duration;

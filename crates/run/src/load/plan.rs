@@ -118,7 +118,6 @@ fn is_token(text: &str) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use labctl_core::config::Experiment;

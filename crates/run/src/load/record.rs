@@ -119,7 +119,6 @@ async fn run_phases(
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 pub(super) mod tests {
     use std::collections::{BTreeMap, BTreeSet};
     use std::sync::Mutex;

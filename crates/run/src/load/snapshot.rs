@@ -120,7 +120,6 @@ async fn store(session: &dyn Session, plan: &Plan, node: NodeId) -> BTreeMap<Str
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use crate::load::record::tests::OneStore;

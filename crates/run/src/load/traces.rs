@@ -69,7 +69,6 @@ pub(super) async fn collect(
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use labctl_core::config::Workload;

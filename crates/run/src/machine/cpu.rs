@@ -56,7 +56,6 @@ fn is_overloaded(load_averages: &str, cpus: usize) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

@@ -84,7 +84,6 @@ pub fn usable_memory_mib() -> Option<u64> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use labctl_systems::system_of;

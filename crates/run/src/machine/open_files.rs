@@ -52,7 +52,6 @@ fn needs(system: &dyn System, experiment: &Experiment, with_nodes: bool) -> Vec<
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use labctl_systems::system_of;

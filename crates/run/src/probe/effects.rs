@@ -166,7 +166,6 @@ fn delay(small: &AtSmallQuorum, full: &AtFullQuorum) -> (Verdict, String) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::Verdict::{Confirmed, Inconclusive, Refuted};
     use super::*;

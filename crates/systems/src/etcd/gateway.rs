@@ -156,7 +156,6 @@ fn found(reply: RangeReply) -> Option<Found> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use std::io::{Read as _, Write as _};
     use std::net::TcpListener;

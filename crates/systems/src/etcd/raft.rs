@@ -63,7 +63,6 @@ impl Statuses {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::super::wire::Header;
     use super::*;

@@ -169,7 +169,6 @@ pub(super) struct EtcdRefusal {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

@@ -1,5 +1,4 @@
 //! Tests of the client against servers that treat their connections differently.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};

@@ -1,5 +1,4 @@
 //! Tests of request templates, response rules and configuration errors.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::client::HttpResponse;
 use super::filter::{Filter, Outputs, Take, evaluate};

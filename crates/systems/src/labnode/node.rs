@@ -182,7 +182,6 @@ impl System for LabNode {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use labnode::config::NodeConfig;
 

@@ -17,7 +17,6 @@ use labctl_core::model::{
 };
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 #[path = "traces_tests.rs"]
 mod tests;
 

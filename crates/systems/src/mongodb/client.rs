@@ -138,7 +138,6 @@ fn malformed(reason: impl ToString) -> MongoError {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use labctl_core::model::WriteOutcome::{Failed, Unknown};

@@ -272,7 +272,6 @@ impl Session for MongoSession {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use tokio::io::AsyncWriteExt as _;
     use tokio::net::TcpListener;

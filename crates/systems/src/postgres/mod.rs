@@ -168,7 +168,6 @@ impl System for Postgres {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use labctl_core::config::{BackendChoice, SystemConfig};

@@ -81,7 +81,6 @@ fn parse_version(output: &str) -> Option<(u64, String)> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

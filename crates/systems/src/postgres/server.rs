@@ -161,7 +161,6 @@ fn step(settings: &PostgresSettings, name: &str, arguments: Vec<Text>) -> SetupS
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

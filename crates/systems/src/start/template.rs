@@ -176,7 +176,6 @@ impl fmt::Display for Template {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
     use labctl_core::model::Place;

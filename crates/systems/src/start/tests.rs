@@ -1,5 +1,4 @@
 //! Tests of the start settings and the node specifications built from them.
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 
 use std::path::Path;
 use std::sync::Arc;

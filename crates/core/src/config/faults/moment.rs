@@ -84,7 +84,6 @@ impl fmt::Display for Elapsed {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
 

@@ -79,7 +79,6 @@ fn ends_before(first: &Fault, second: &Fault) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::{Config, RngSeed};

@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use labctl_text::truncated;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};

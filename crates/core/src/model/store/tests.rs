@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use super::*;
 
 fn setting(store: &str, quorum: u32, names: &[&str]) -> Option<String> {

@@ -1,5 +1,4 @@
 //! Verdicts and advice for given responses. `tests/servers/patroni.rs` compares verdicts with real failures.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use labctl_core::config::{Expect, Survive};
 use serde_json::{Value, json};

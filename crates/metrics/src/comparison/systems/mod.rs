@@ -20,7 +20,6 @@ use labctl_core::model::{Followers, LinkOrder};
 
 mod run;
 #[cfg(test)]
-#[expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 mod tests;
 mod throughput;
 

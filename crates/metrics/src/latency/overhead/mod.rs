@@ -12,7 +12,6 @@ use labctl_core::data::{LoadCost, ReplicationRow, RunData, WriteOutcome, WriteRo
 use labctl_core::model::{Micros, TimeSpan, WriteId};
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
 /// One acknowledged write's latency minus its W-th smallest injected round-trip delay.

@@ -1,5 +1,4 @@
 //! Compares the model's count of lost writes with the replay that analyses measured runs.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use labctl_core::config::{Experiment, Timeout};
 use labctl_core::model::{Micros, ReplicationOrder, named_stream, uniform_ms};

@@ -11,7 +11,6 @@ use labctl_core::data::{FailoverRecord, FaultEvent, RunData, StoreDump, WriteOut
 use labctl_core::model::{FailoverFacts, FailoverKind, LinkDelays, LinkOrder, Micros, NodeId, Version, WriteId};
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
 /// The effects of a failover in one run.

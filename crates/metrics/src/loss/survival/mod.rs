@@ -14,7 +14,6 @@ use labctl_core::data::{FaultEvent, RunData, StoreDump, WriteOutcome, WriteRow};
 use labctl_core::model::{NodeId, RestartState, Version, WriteId};
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
 /// The maximum number of lost writes to list individually.

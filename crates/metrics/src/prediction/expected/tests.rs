@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use super::*;
 use labctl_core::config::Timeout;
 use labctl_core::model::{ReplicationOrder, uniform_ms};

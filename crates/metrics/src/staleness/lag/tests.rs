@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use super::*;
 use crate::fixture::{LeaderAnswer, RunBuilder};
 use labctl_core::data::{ArrivalRow, FaultEvent, FaultRow, ReplicationOutcome, WriteOutcome};

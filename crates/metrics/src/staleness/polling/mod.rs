@@ -12,7 +12,6 @@ use labctl_core::data::{ReadOutcome, ReadPurpose, RunData};
 use labctl_core::model::{Micros, TimeSpan, WriteId};
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
 /// The lag quantiles to report.

@@ -1,5 +1,3 @@
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use std::sync::Mutex;
 
 use futures_util::future::join;

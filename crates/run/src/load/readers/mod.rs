@@ -23,7 +23,6 @@ use labctl_core::model::{Micros, NodeId, TimeSpan, WriteId, ignore_poison};
 use labctl_systems::{Clock, Found, Session, SessionError};
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 mod tests;
 
 /// The maximum request rate across all followers.
