@@ -107,13 +107,7 @@ pub(super) fn last_lines(log: &[u8]) -> String {
 
 /// Decodes a program's output, and removes its colour codes.
 pub(super) fn plain_text(output: &[u8]) -> String {
-    let text = String::from_utf8_lossy(output);
-    let mut parts = text.split("\x1b[");
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        plain.push_str(part.split_once(|c: char| c.is_ascii_alphabetic()).map_or(part, |(_, rest)| rest));
-    }
-    plain
+    labctl_text::without_colours(&String::from_utf8_lossy(output))
 }
 
 /// Moves the line with Docker's reason to the top, and adds any advice to it, because a table shows only the first line.

@@ -76,6 +76,18 @@ pub fn escape_xml(text: &str) -> String {
     escaped
 }
 
+/// Removes ANSI control sequences, such as colour codes.
+#[doc(hidden)]
+pub fn without_colours(text: &str) -> String {
+    let mut parts = text.split("\x1b[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let code = part.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, ';' | '?'));
+        plain.push_str(code.get(1..).unwrap_or_default());
+    }
+    plain
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

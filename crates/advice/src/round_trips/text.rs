@@ -10,14 +10,7 @@ pub(super) fn numbered(text: &str) -> impl Iterator<Item = (usize, &str)> {
 
 /// Removes ANSI escape sequences, and replaces wide and non-breaking spaces with ordinary ones.
 pub(super) fn plain(text: &str) -> String {
-    let text = text.replace(['\u{a0}', '\u{202f}', '\u{3000}'], " ");
-    let mut parts = text.split("\x1b[");
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let code = part.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, ';' | '?'));
-        plain.push_str(code.get(1..).unwrap_or_default());
-    }
-    plain
+    labctl_text::without_colours(&text.replace(['\u{a0}', '\u{202f}', '\u{3000}'], " "))
 }
 
 /// Splits off the number at the start of `text`. The decimal separator may be a point or a comma.
