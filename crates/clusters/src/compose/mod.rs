@@ -1,6 +1,7 @@
 //! Runs the nodes in containers with Docker Compose.
 
 mod backend;
+mod barriers;
 mod bind_mount;
 mod deployment;
 mod explain;
@@ -42,10 +43,10 @@ pub use user_config::{ProjectReader, default_compose_file, dotenv};
 pub use user_images::{built_images, check_builder, images_built_from, remove_images};
 pub use user_services::Service;
 
+use self::barriers::Barrier;
 use self::orphans::{UP_PROJECT, WorkingDir};
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
-use self::start::Barrier;
 pub(crate) use self::user_file::Isolation;
 use self::user_file::{JoinedNetwork, ResolvedFile};
 use self::user_mounts::MountCopy;
