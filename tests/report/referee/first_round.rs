@@ -96,7 +96,7 @@ fn is_supported(runs: &[Value], sentence: &str) -> bool {
     if sentence.starts_with("Waiting for") {
         sentence.split("(W = ").skip(1).all(|item| {
             let [quorum, mean] = [0, 1].map(|index| numbers(item)[index][0]);
-            let run = runs.iter().find(|run| run["quorum"].to_string() == quorum).unwrap();
+            let run = runs.iter().find(|run| run["quorum"].as_u64() == quorum.parse().ok()).unwrap();
             run["latency"]["cut_off"] == 0 && rounds_to(value(run, "/summary/mean_ms")[0], mean)
         })
     } else if sentence.starts_with("The slowest write") {
