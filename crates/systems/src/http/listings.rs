@@ -70,7 +70,10 @@ fn excerpt(text: &str, services: &[String]) -> Option<String> {
             // A line that continues a value has no name by which a credential could be recognized.
             shown.extend(entries(&setting[1..]).iter().map(|entry| entry[0]));
         }
-        quoted.extend(shown.into_iter().take(MAX_LINES_PER_SERVICE));
+        shown.truncate(MAX_LINES_PER_SERVICE);
+        // The cut must not leave a key without its value.
+        shown.pop_if(|line| line.ends_with(':') && QUOTED_SETTINGS.contains(&key(line)));
+        quoted.extend(shown);
     }
     Some(quoted.iter().map(|line| without_passwords(line) + "\n").collect())
 }
@@ -113,6 +116,13 @@ mod tests {
         let start = "services:\n  leader:\n    build: .\n    environment:\n    - QUORUM=${W:-3}\n    - API_TOKEN=***\n  \"f1\":\n";
         assert!(text.starts_with(start) && text.ends_with("DB: postgres://***@db/x\n"), "{text}");
         assert!(!text.contains("hunter2"), "{text}");
+    }
+
+    #[test]
+    fn a_long_service_does_not_end_with_an_empty_key() {
+        let variables = "      A: 1\n".repeat(MAX_LINES_PER_SERVICE - 3);
+        let file = format!("services:\n  leader:\n    environment:\n{variables}    ports:\n      - 80\n");
+        assert!(excerpt(&file, &["leader".to_owned()]).unwrap().ends_with("A: 1\n"));
     }
 
     #[test]
