@@ -61,6 +61,8 @@ pub(super) struct Consistency {
     /// Present only if reordering caused all divergence, and divergence fell.
     constant_rate: Option<ConstantRate>,
     has_dumps: bool,
+    /// Whether the values end with a token of their run, which the tables omit.
+    has_token: bool,
     /// The results at every W that has a verdict.
     table: Vec<ConsistencyRow>,
 }
@@ -108,7 +110,12 @@ impl Consistency {
         let cancels = report.diagnoses.iter().any(|found| found.fault == LeaderDefect::CancelsAtQuorum);
         let has_faults = report.all_rounds().any(|run| run.faults.is_some());
         let probably_reordered = by_cause.unknown > 0 && report.has_observed_reordering() && !cancels && !has_faults;
-        let unrecorded = if probably_reordered { PROBABLY_REORDERED } else { UNKNOWN };
+        let probably_cancelled = cancels && by_cause.unknown > 0 && by_cause.unknown == by_cause.total();
+        let unrecorded = match (probably_reordered, probably_cancelled) {
+            (true, _) => PROBABLY_REORDERED,
+            (_, true) => PROBABLY_CANCELLED,
+            _ => UNKNOWN,
+        };
         let example = report.race.as_ref().map(RaceFacts::new);
         let decline = decline(&report.convergence).map(|ends| ends.map(describe_share).join(" to "));
         let pace = Pace::new(rows);
@@ -136,7 +143,7 @@ impl Consistency {
             main_cause,
             by_cause,
             only_reordering,
-            probably_cancelled: cancels && by_cause.unknown > 0 && by_cause.unknown == by_cause.total(),
+            probably_cancelled,
             probably_reordered,
             keeps_newest: report.one_key == Some(OneKey::Converged),
             one_key: report.one_key,
@@ -148,6 +155,7 @@ impl Consistency {
             },
             table: rows.iter().filter_map(|row| ConsistencyRow::new(row, unrecorded)).collect(),
             constant_rate: report.steady.map(ConstantRate::new),
+            has_token: report.runs.iter().any(|run| run.manifest.run_token.is_some()),
             has_dumps: report.runs.iter().any(|run| run.has_stores),
         }
     }
@@ -176,6 +184,7 @@ impl Pace {
 type CauseName = (&'static str, &'static str);
 
 const UNKNOWN: CauseName = ("unknown", "unknown");
+const PROBABLY_CANCELLED: CauseName = ("unknown", "probably cancelled replication");
 const PROBABLY_REORDERED: CauseName = ("reordering", "probably out-of-order arrival");
 
 /// Returns each cause that occurred with its count, most frequent first. `unrecorded` names the values whose cause

@@ -123,10 +123,15 @@ impl FinalValues {
         let divergent = settled.differing().map(|cell| (cell.follower, cell.key.as_str()));
         let divergent: BTreeSet<_> = divergent.filter(|(_, key)| keys.contains(key)).collect_btree();
         let dumps = run.settled.iter().take(MAX_NODES);
+        // Every value ends with the run's token, which would make the tables too wide to share a row.
+        let token = run.manifest.run_token.as_deref().unwrap_or_default();
         let mut rows = Vec::new();
         for key in keys {
             let values = dumps.clone().map(|(node, dump)| FinalValue {
-                value: dump.store.get(key).map(|value| truncated(value, MAX_CHARACTERS)),
+                value: dump
+                    .store
+                    .get(key)
+                    .map(|value| truncated(value.strip_suffix(token).unwrap_or(value), MAX_CHARACTERS)),
                 is_divergent: divergent.contains(&(*node, key)),
             });
             rows.push((truncated(key, MAX_CHARACTERS), values.collect()));

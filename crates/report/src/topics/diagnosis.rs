@@ -30,7 +30,7 @@ fn blocks(report: &Report, _: &mut Page<'_>) -> Blocks {
 fn readings(diagnosis: &Diagnosis) -> Table {
     let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
     let (quantity, decimals) = match diagnosis.fault {
-        LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that never arrived", 2),
+        LeaderDefect::CancelsAtQuorum => ("fraction of replication messages not seen to arrive", 2),
         LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
             ("mean latencies in ms", 1)
         }
