@@ -8,7 +8,7 @@ from .facts import Run
 from .sample import mean, quantile
 
 
-def differs(what: str, text: str, value: Fraction | float | int) -> Iterator[str]:
+def differs(what: str, text: str, value: Fraction | float) -> Iterator[str]:
     """Whether a printed number is not this value, to its last digit, or `2.5 to 3.1` not around it."""
     ends = [end.strip().replace(",", "").removesuffix("%") for end in text.split(" to ")]
     half = Fraction(1, 2 * 10 ** len(ends[0].partition(".")[2])) + Fraction(1, 10**6)
