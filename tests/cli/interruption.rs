@@ -192,7 +192,7 @@ fn stall_of_labctl_is_detected_and_reported() {
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W3/manifest.json")).unwrap();
     let gaps = manifest["gaps"].as_array().unwrap();
     assert!(gaps.iter().any(|gap| gap["length_us"].as_u64().unwrap() >= 800_000), "{gaps:?}");
-    assert!(lab.read("report/report.md").contains("At W = 3, labctl stalled "));
+    assert!(lab.read("report/report.md").contains("At W = 3, the machine was busy or stalled"));
     let summary = lab.read("report/summary.csv");
     assert!(column(&summary, "writes_in_gaps")[0].parse::<u64>().unwrap() >= 1, "{summary}");
 }
