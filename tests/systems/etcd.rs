@@ -130,7 +130,8 @@ fn election_after_a_leader_crash_is_reported() {
     // A write with an unknown outcome may not exist, so the number of values varies.
     assert!(verdicts.contains("W=1  consistent: all "), "{verdicts}");
     let report = render_report(&lab);
-    assert!(report.contains(&format!("ms, {elected} became the leader")), "{report}");
+    assert!(report.contains("At W = 1, the nodes elected a new leader. No delay"), "{report}");
+    assert!(!report.contains("**Warning:** At W = 1, the nodes elected"), "{report}");
 }
 
 #[test]

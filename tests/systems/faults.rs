@@ -109,7 +109,8 @@ fn run_settles_without_a_permanently_partitioned_replica() {
     for quorum in [1, 3] {
         let manifest = json(&lab, &format!("data/W{quorum}/manifest.json"));
         assert_eq!((&manifest["settled"], &manifest["absent_nodes"][0]), (&true.into(), &"f3".into()));
-        assert!(verdicts.contains(&format!("W={quorum}  unknown")), "{verdicts}");
+        assert!(verdicts.contains(&format!("W={quorum}  consistent where readable")), "{verdicts}");
+        assert!(verdicts.contains("but f3 could not be read"), "{verdicts}");
     }
 }
 
