@@ -234,7 +234,7 @@ fn invalid_compose_file_gives_a_one_line_error() {
         };
         assert_eq!(
             error_for(FILE, &|project| project.file.set_file_name("docker-compose.yml")),
-            "cannot find DIR/docker-compose.yml (set in [system.mine.start] compose); DIR contains compose.yml"
+            "cannot find DIR/docker-compose.yml (set in [system.mine.start] compose); its directory contains compose.yml"
         );
         assert_eq!(
             error_for(FILE, &|project| drop(project.services.insert(F2, "copy-3".to_owned()))),

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
+use super::inside::shown_path;
 use super::user_config::{ConfigError, config_call, read_config};
 use super::user_hosts::{addresses, host_names, words};
 use super::user_resources::UserResources;
@@ -65,9 +66,8 @@ impl ResolvedFile {
         cancel: &CancellationToken,
     ) -> Result<Self, ClusterError> {
         let file = std::path::absolute(&project.file).unwrap_or_else(|_| project.file.clone());
-        let folder = file.parent().unwrap_or(Path::new("/")).to_owned();
         if !file.is_file() {
-            return Err(ClusterError::Setup(no_file(&file, &folder, project)));
+            return Err(ClusterError::Setup(no_file(&file, project)));
         }
         let mut call = config_call(docker, &file, name);
         for (variable, value) in variables {
@@ -82,7 +82,7 @@ impl ResolvedFile {
         resolved.keep_container_names();
         resolved.select_services(project, isolation);
         resolved.user_resources = UserResources::separate(&mut resolved.content, name, project).map_err(|what| {
-            let (file, setting) = (file.display(), &project.setting);
+            let (file, setting) = (shown_path(&file), &project.setting);
             ClusterError::Setup(format!("{file} (set in {setting}): {what}"))
         })?;
         Ok(resolved)
@@ -164,7 +164,7 @@ impl ResolvedFile {
 
     /// Checks that every node has a service whose port can be published.
     fn check(&self, project: &ProjectSpec) -> Result<(), ClusterError> {
-        let (file, setting) = (self.file.display(), &project.setting);
+        let (file, setting) = (shown_path(&self.file), &project.setting);
         for service in project.services.values() {
             let Some(found) = self.service(service) else {
                 let available: Vec<&str> = self.services().map(|(name, _)| name).collect();
@@ -227,7 +227,8 @@ pub(super) fn network_keys(service: &Value) -> Vec<String> {
     if keys.is_empty() { vec![DEFAULT_NETWORK.to_owned()] } else { keys }
 }
 
-fn no_file(file: &Path, folder: &Path, project: &ProjectSpec) -> String {
+fn no_file(file: &Path, project: &ProjectSpec) -> String {
+    let folder = file.parent().unwrap_or(Path::new("/"));
     let names = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
     let mut available: Vec<String> = names
         .filter_map(|name| name.into_string().ok())
@@ -235,12 +236,11 @@ fn no_file(file: &Path, folder: &Path, project: &ProjectSpec) -> String {
         .collect();
     available.sort();
     let available = if available.is_empty() { "no Compose file".to_owned() } else { available.join(", ") };
-    let (file, folder, setting) = (file.display(), folder.display(), &project.setting);
-    format!("cannot find {file} (set in {setting}); {folder} contains {available}")
+    format!("cannot find {} (set in {}); its directory contains {available}", shown_path(file), project.setting)
 }
 
 fn invalid_file(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
-    let (file, setting) = (file.display(), &project.setting);
+    let (file, setting) = (shown_path(file), &project.setting);
     ClusterError::Setup(format!("Compose cannot parse {file} (set in {setting}): {why}"))
 }
 

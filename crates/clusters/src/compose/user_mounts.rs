@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::bind_mount::BindMount;
+use super::inside::shown_path;
 use super::project::Project;
 use super::run_file::escaped;
 use super::user_file::ResolvedFile;
@@ -107,7 +108,7 @@ impl ResolvedFile {
 
 fn unreadable(source: &Path, error: &io::Error) -> ClusterError {
     ClusterError::Unusable {
-        found: format!("cannot copy the mount {}: {error}", source.display()),
+        found: format!("cannot copy the mount {}: {error}", shown_path(source)),
         advice: "make it readable, or mount it read-only (`:ro`)".to_owned(),
     }
 }
@@ -165,7 +166,7 @@ fn check_size(sources: &BTreeSet<PathBuf>, max_bytes: u64, max_files: usize) -> 
                 return Err(ClusterError::Unusable {
                     found: format!(
                         "with {}, the writable mounts exceed the limit for copies, {} MiB or {max_files} files",
-                        source.display(),
+                        shown_path(source),
                         max_bytes / MIB
                     ),
                     advice: "mount it read-only (`:ro`), or mount only the directory that the nodes write".to_owned(),

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
+use super::inside::shown_path;
 use super::run_file::{ComposeSettings, Labels, escaped, logging};
 use super::user_file::{DEFAULT_NETWORK, ResolvedFile, network_keys};
 use crate::network::ProxiedLink;
@@ -52,7 +53,7 @@ impl ResolvedFile {
             let networks: BTreeSet<String> = ends.flat_map(network_keys).collect_btree();
             proxy["networks"] = json!(networks);
             if services.insert(link.name(), proxy).is_some() {
-                let (name, file) = (link.name(), self.file.display());
+                let (name, file) = (link.name(), shown_path(&self.file));
                 return Err(ClusterError::Setup(format!(
                     "{file} has a service {name}, but labctl needs that name for a proxy; rename the service"
                 )));
