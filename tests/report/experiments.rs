@@ -77,6 +77,25 @@ fn the_labs_general_statements_are_not_made_about_etcd() {
 }
 
 #[test]
+fn cassandra_converges_because_the_newest_write_wins() {
+    let rendered = saved_report("cassandra");
+    assert_summary(&rendered, &["matched because they ignore a write that is older than the stored one"]);
+    assert!(!rendered.markdown.contains("The configuration declares"), "{}", rendered.markdown);
+}
+
+#[test]
+fn cassandra_cannot_write_to_all_replicas_after_its_coordinator_fails() {
+    assert_summary(
+        &saved_report("cassandra-failover"),
+        &[
+            "Another node accepted a write 297 ms after the failure",
+            "At W = 3, the node that took over could not complete a write",
+            "too few available followers (46) and an unavailable leader (8)",
+        ],
+    );
+}
+
+#[test]
 fn a_follower_catches_up_only_if_writes_are_sent_again() {
     let resent = simulated("catch-up", |experiment| experiment.quorums.truncate(1));
     assert!(resent.markdown.contains("The recovered followers caught up"), "{}", resent.markdown);

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::faults::{Span, fault_spans};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{FaultEvent, ReplicationOutcome, RunData, WriteOutcome, WriteRow};
-use labctl_core::model::{NodeId, WriteId};
+use labctl_core::model::{FailoverKind, NodeId, WriteId};
 
 /// Why a write was not acknowledged. If several causes apply, the one listed first is reported.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -137,7 +137,10 @@ fn cause(run: &RunData, write: &WriteRow, faults: &[Span<'_>], lost: LostMessage
     let waited_us = write.end().since(write.start_us + write.late_by());
     // A leader that dies loses its trace. The wait then shows whether the write's messages timed out.
     let has_lost_trace = run.manifest.capabilities().trace && lost.timed_out + lost.failed == 0;
-    if unavailable.contains(&NodeId::Leader) {
+    // If another coordinator rejected the write, the failed node was only a missing replica.
+    let is_leaderless = run.failover.as_ref().is_some_and(|failover| failover.facts.kind == FailoverKind::AnyNode);
+    let had_coordinator = is_leaderless && write.outcome == WriteOutcome::Failed;
+    if unavailable.contains(&NodeId::Leader) && !had_coordinator {
         FailureCause::LeaderFault
     } else if unavailable.len() > spare as usize {
         FailureCause::FollowerFaults

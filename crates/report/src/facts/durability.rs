@@ -26,6 +26,8 @@ pub(super) struct Durability {
     elected_at: String,
     /// The time from the leader's failure to the first acknowledged write, as a range over all runs.
     resumed_after_ms: Option<String>,
+    /// The quorums at which a node took over, but failed labctl's first write.
+    not_resumed_at: String,
     none_lost_at: String,
     /// Quorums at which the leader failed but the loss could not be measured.
     unknown_at: String,
@@ -71,6 +73,7 @@ impl Durability {
             was_rolled_back: !losses.is_empty() && losses.iter().all(|row| had_election(report, row)),
             elected_at: quorums(rows, |row| had_election(report, row)),
             resumed_after_ms: range(outages_ms.into_iter(), compact_ms),
+            not_resumed_at: quorums(rows, |row| stayed_unwritable(report, row)),
             none_lost_at: quorums(rows, lost_nothing),
             unknown_at: quorums(rows, |row| row.leader_failed && row.lost_writes.measured().is_none()),
             contradicted_at: quorums(rows, |row| row.has_durability_guarantee && row.has_measured_loss()),
@@ -109,6 +112,11 @@ fn measured_losses(rows: &[SummaryRow], is_selected: fn(&LostWrites) -> bool) ->
 
 fn had_election(report: &Report, row: &SummaryRow) -> bool {
     report.rounds_at(row.quorum).any(|run| !run.manifest.leader_changes.is_empty())
+}
+
+fn stayed_unwritable(report: &Report, row: &SummaryRow) -> bool {
+    let mut failovers = report.rounds_at(row.quorum).filter_map(|run| run.failover.as_ref());
+    failovers.any(|failover| failover.promoted_after_ms.is_some() && failover.leaderless_ms.is_none())
 }
 
 fn lost_nothing(row: &SummaryRow) -> bool {

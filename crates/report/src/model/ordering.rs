@@ -2,6 +2,7 @@
 
 use labctl_core::config::Experiment;
 use labctl_core::data::Manifest;
+use labctl_core::model::store::StoreModel;
 use labctl_core::model::{ReplicationOrder, SystemName};
 use serde::Serialize;
 
@@ -34,5 +35,9 @@ impl FollowerOrder {
 
 /// Returns the configured order, unless it is only the default, which describes labnode and no other system.
 pub(super) fn declared_order(system: &str, config: &Experiment) -> Option<ReplicationOrder> {
+    // Without a leader to order the writes, replicas keep the one with the latest timestamp.
+    if StoreModel::named(config.system.kind.as_str()).is_some_and(|store| !store.has_leader) {
+        return Some(ReplicationOrder::Version);
+    }
     Some(config.network.order).filter(|order| system == SystemName::LABNODE || *order == ReplicationOrder::Version)
 }

@@ -46,9 +46,11 @@ fn failover_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     blocks.extend(all.first().map(|failover| Block::paragraph(documented(failover))));
     blocks.push(Block::Table(failover_table(&all)));
     blocks.extend(missed_table(&all).map(Block::Table));
-    let errors =
-        all.iter().filter_map(|failover| Some(format!("W = {}: {}.", failover.quorum, failover.error.as_ref()?)));
-    blocks.extend(errors.map(Block::paragraph));
+    for FailoverFigures { quorum, error, .. } in &all {
+        if let Some(error) = error {
+            blocks.push(Block::paragraph(format!("At W = {quorum}, the failover ended with an error: {error}.")));
+        }
+    }
     let total: usize = all.iter().map(|failover| failover.lost_writes.len()).sum();
     let more = if total > MAX_WRITES { " `summary.json` has the complete list." } else { "" };
     let caption = format!("{} missing from the new leader.{more}", count(total as u64, "acknowledged write"));
