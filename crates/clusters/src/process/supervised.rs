@@ -38,6 +38,9 @@ pub(super) struct Supervised {
 impl Supervised {
     /// Starts the program under `labctl supervise`.
     pub(super) fn spawn(name: &str, settings: &Supervisor, program: &Program, log: &File) -> io::Result<Self> {
+        // Skip the output of earlier starts before this one can add to it.
+        let output = BoundedLog::new(log.try_clone()?);
+        let (_, seen) = output.since(0)?;
         let mut supervisor = command(&settings.labctl, name, program, log)?
             .arg(COMMAND)
             .args(settings.supervision.arguments())
@@ -48,8 +51,6 @@ impl Supervised {
             .current_dir(&settings.start_in)
             .spawn()?;
         let (orders, notices) = (supervisor.stdin.take(), read_lines(supervisor.stdout.take()));
-        let log = BoundedLog::new(log.try_clone()?);
-        let (_, seen) = log.since(0)?;
         let mut started = Self {
             supervisor,
             orders,
@@ -57,7 +58,7 @@ impl Supervised {
             ended: None,
             left: None,
             folder: settings.folder.clone(),
-            log,
+            log: output,
             seen,
             partial_line: Vec::new(),
         };
@@ -93,9 +94,9 @@ impl Supervised {
         }
     }
 
-    /// Processes the pending notices.
-    fn take_notices(&mut self) {
-        while let Ok(notice) = self.notices.try_recv() {
+    /// Processes the notices that the supervisor sent just before it exited.
+    fn await_last_notices(&mut self) {
+        while let Ok(notice) = self.notices.recv() {
             self.note(notice);
         }
     }
@@ -125,14 +126,13 @@ impl Child for Supervised {
     }
 
     fn ended(&mut self) -> io::Result<Option<String>> {
-        self.take_notices();
+        while let Ok(notice) = self.notices.try_recv() {
+            self.note(notice);
+        }
         if self.ended.is_none()
             && let Some(status) = self.supervisor.try_wait()?
         {
-            // The supervisor may have sent more notices just before it exited.
-            while let Ok(notice) = self.notices.recv() {
-                self.note(notice);
-            }
+            self.await_last_notices();
             if self.ended.is_none() {
                 orphans::kill_node(&self.folder);
                 self.ended = Some(format!("its supervisor exited: {}", status_text(status)));
@@ -152,7 +152,7 @@ impl Child for Supervised {
             // The supervisor died without stopping its node.
             orphans::kill_node(&self.folder);
         }
-        self.take_notices();
+        self.await_last_notices();
         self.left.take().map_or(Ok(()), |pids| Err(io::Error::other(format!("cannot kill these processes: {pids}"))))
     }
 
