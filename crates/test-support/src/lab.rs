@@ -129,7 +129,7 @@ impl Lab {
 
     /// Runs `labctl up` on local processes while the leader's port is in use. Returns the result and that port.
     pub fn up_on_taken_port(&self) -> (Ended, u16) {
-        // The followers use the next ports. Stay below the ephemeral range, from which all other tests get theirs.
+        // The followers use the next ports. Neither labctl nor the kernel assigns ports from this range.
         let bind = |port| Some((TcpListener::bind(("127.0.0.1", port)).ok()?, port));
         let (_listener, port) = (20_000..30_000).step_by(10).find_map(bind).unwrap();
         let mut command = self.command(&["up", "1", "--backend", "process"]);

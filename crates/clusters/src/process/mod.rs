@@ -9,6 +9,7 @@ mod folders;
 pub(crate) mod listener;
 mod log;
 mod orphans;
+mod ports;
 mod protocol;
 mod running;
 mod session;
@@ -228,7 +229,7 @@ impl ProcessCluster {
             let name = spec.node.to_string();
             let fixed = self.first_port.map(|first| ([127, 0, 0, 1], port_after(first, spec.node)).into());
             let mut node = Running::new(name.clone(), fixed)?;
-            if spec.readiness == Readiness::Accepts && fixed.is_none() {
+            if fixed.is_none() && (spec.readiness == Readiness::Accepts || spec.program == NodeProgram::Labctl) {
                 node.address = Some(node.reserve_port()?);
             }
             if spec.has_peer_port() {

@@ -2,19 +2,18 @@
 
 use std::fs::File;
 use std::io;
-use std::net::{SocketAddr, TcpStream};
+use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::os::unix::fs::FileExt;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::process::Pid;
-use tokio::net::TcpSocket;
 use tokio_util::sync::CancellationToken;
 
 use super::child::{Child, Direct, Program};
-use super::listener;
 use super::log::BoundedLog;
 use super::supervised::Supervised;
+use super::{listener, ports};
 use crate::error::last_lines;
 use crate::network::CONTROL;
 use crate::{ClusterError, NodeFailure};
@@ -43,8 +42,8 @@ pub(super) struct Running {
     log: File,
     /// Whether a supervisor writes the log, in which case it is a [`BoundedLog`].
     is_supervised: bool,
-    /// Sockets that reserve the ports while the process is down.
-    reserved: Vec<TcpSocket>,
+    /// The locks on the chosen ports.
+    reserved: Vec<UdpSocket>,
 }
 
 impl Running {
@@ -65,10 +64,10 @@ impl Running {
         })
     }
 
-    /// Chooses a free port and reserves it until the process starts.
+    /// Chooses a free port and reserves it for all starts.
     pub(super) fn reserve_port(&mut self) -> Result<SocketAddr, ClusterError> {
-        let chosen = bound(SocketAddr::from(([127, 0, 0, 1], 0))).and_then(|socket| Ok((socket.local_addr()?, socket)));
-        let (address, socket) = chosen.map_err(|error| self.node_error(format!("cannot allocate a port: {error}")))?;
+        let (address, socket) =
+            ports::reserve().map_err(|error| self.node_error(format!("cannot allocate a port: {error}")))?;
         self.reserved.push(socket);
         Ok(address)
     }
@@ -82,8 +81,6 @@ impl Running {
     /// Starts the process without waiting.
     pub(super) fn spawn(&mut self, program: &Program) -> Result<(), ClusterError> {
         self.is_supervised = program.supervisor.is_some();
-        // A reserved port can be bound only on Linux, and only by a program that sets SO_REUSEADDR.
-        self.reserved.clear();
         let started = match &program.supervisor {
             None => Direct::spawn(&self.name, program, &self.log).map(|child| Box::new(child) as Box<dyn Child>),
             Some(supervisor) => {
@@ -169,14 +166,8 @@ impl Running {
 
     /// Checks that no other program uses the ports. Call this only while the process is down.
     fn check_port(&self) -> Result<(), ClusterError> {
-        let is_taken =
-            |address: &SocketAddr| bound(*address).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse);
-        self.addresses().find(is_taken).map_or(Ok(()), |address| Err(self.port_taken(address)))
-    }
-
-    /// The client and replication addresses.
-    fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
-        self.address.into_iter().chain(self.peer_address)
+        let taken = self.address.into_iter().chain(self.peer_address).find(ports::is_taken);
+        taken.map_or(Ok(()), |address| Err(self.port_taken(address)))
     }
 
     fn port_taken(&self, address: SocketAddr) -> ClusterError {
@@ -208,9 +199,6 @@ impl Running {
     fn ended_on_purpose(&mut self, ended: io::Result<()>) -> Result<(), ClusterError> {
         ended.map_err(|error| self.node_error(format!("cannot terminate the process: {error}")))?;
         self.process = None;
-        // Binding without listening reserves the ports, while connections are still refused. A failure is ignored,
-        // because the ports will probably stay free anyway.
-        self.reserved = self.addresses().filter_map(|address| bound(address).ok()).collect();
         Ok(())
     }
 
@@ -296,12 +284,4 @@ fn format_duration(duration: Duration) -> String {
         0 => format!("{} s", duration.as_secs()),
         _ => format!("{} ms", duration.as_millis()),
     }
-}
-
-/// A socket bound to an address without listening.
-fn bound(address: SocketAddr) -> io::Result<TcpSocket> {
-    let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
-    socket.bind(address)?;
-    Ok(socket)
 }
