@@ -318,6 +318,8 @@ mod tests {
     async fn a_refused_connection_is_an_error() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
+        // An open connection keeps the kernel from assigning the port to another test.
+        let _connection = (TcpStream::connect(&address).await.unwrap(), listener.accept().await.unwrap());
         drop(listener);
         let error = HttpConnection::open(&address, "asking a peer").await.unwrap_err();
         assert!(error.reason.starts_with(&format!("cannot connect to {address}: ")), "{error}");

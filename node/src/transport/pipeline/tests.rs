@@ -105,6 +105,9 @@ async fn a_follower_disconnect_fails_outstanding_and_new_requests() {
 async fn a_connect_failure_is_reported_in_the_result() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let base = BaseUrl::parse(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
+    // An open connection keeps the kernel from assigning the port to another test.
+    let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let _server = listener.accept().await.unwrap();
     drop(listener);
     let connection = PipelinedConnection::open(base);
     let body = Replicate { value: "v".to_owned(), version: Some(1), catch_up: false };

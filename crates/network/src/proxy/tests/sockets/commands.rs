@@ -179,6 +179,8 @@ async fn an_unresponsive_proxy_is_an_error() {
     let control = mute.local_addr().unwrap();
     let send_cut = move || send(control, Order::Cut, QUIET_PERIOD);
     assert!(tokio::task::spawn_blocking(send_cut).await.unwrap().is_err());
+    // An open connection keeps the kernel from assigning the port to another test's proxy.
+    let _connection = mute.accept().await.unwrap();
     drop(mute);
     assert!(tokio::task::spawn_blocking(send_cut).await.unwrap().is_err());
 }
