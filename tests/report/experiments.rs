@@ -80,7 +80,10 @@ fn the_labs_general_statements_are_not_made_about_etcd() {
 fn cassandra_converges_because_the_newest_write_wins() {
     let rendered = saved_report("cassandra");
     assert_summary(&rendered, &["matched because they ignore a write that is older than the stored one"]);
-    assert!(!rendered.markdown.contains("The configuration declares"), "{}", rendered.markdown);
+    // Hinted handoff can deliver a missed write.
+    for untrue in ["The configuration declares", "would have diverged", "Version checks do not help"] {
+        assert!(!rendered.markdown.contains(untrue), "{}", rendered.markdown);
+    }
 }
 
 #[test]
