@@ -6,17 +6,19 @@ use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use labctl_text::shown_path;
+
 /// The reason a program cannot be started.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoProgram {
     /// The file exists but lacks execute permission.
-    #[error("the program {file} is not executable; run `chmod +x {file}`", file = .0.display())]
+    #[error("the program {file} is not executable; run `chmod +x {file}`", file = shell_word(&shown_path(.0)))]
     NotExecutable(PathBuf),
     /// The script's shebang line ends in CRLF, so the kernel treats the carriage return as part of the interpreter's
     /// name.
     #[error(
         "the program {file} has Windows line endings, so its interpreter cannot be found; run `sed -i 's/\\r$//' {file}`",
-        file = .0.display()
+        file = shell_word(&shown_path(.0))
     )]
     WindowsLineEnds(PathBuf),
     /// The file does not exist. The message lists the locations searched.
@@ -50,13 +52,13 @@ pub fn find_program(program: &Path, start_in: Option<&Path>) -> Result<PathBuf, 
         (None, true) if start_in.is_some() => NoProgram::Missing(format!(
             "cannot find the program {} at {}; check the path",
             program.display(),
-            local_path.display()
+            shown_path(&local_path)
         )),
         (None, true) => NoProgram::Missing(format!("cannot find the program {}; check the path", program.display())),
         (None, false) => NoProgram::Missing(format!(
             "cannot find the program `{}` in PATH{}; install it or set its path in experiments.toml",
             program.display(),
-            start_in.map(|_| format!(" or at {}", local_path.display())).unwrap_or_default()
+            start_in.map(|_| format!(" or at {}", shown_path(&local_path))).unwrap_or_default()
         )),
     })
 }
@@ -104,6 +106,12 @@ mod tests {
         let sh = find_program(Path::new("sh"), None).unwrap();
         assert!(sh.is_absolute() && sh.ends_with("sh"), "{}", sh.display());
         assert_eq!(find_program(&sh, None).unwrap(), sh);
+    }
+
+    #[test]
+    fn a_suggested_command_works_outside_the_container() {
+        let error = NoProgram::NotExecutable(env::current_dir().unwrap().join("my node"));
+        assert!(error.to_string().ends_with("run `chmod +x './my node'`"), "{error}");
     }
 
     #[test]

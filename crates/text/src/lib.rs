@@ -6,6 +6,16 @@ compile_error!(
     "labctl does not run natively on Windows: run `docker build -t labctl .` as README.md describes, or use WSL 2"
 );
 
+use std::path::Path;
+
+/// Formats a path for a message. Below the current directory it is relative, and so also valid outside a container.
+pub fn shown_path(path: &Path) -> String {
+    match std::env::current_dir().ok().and_then(|current| path.strip_prefix(current).ok()) {
+        Some(relative) => format!("./{}", relative.display()),
+        None => path.display().to_string(),
+    }
+}
+
 /// Formats an integer with thousands separators.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
@@ -91,6 +101,14 @@ pub fn without_colours(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn messages_do_not_name_the_mount_point_of_the_current_directory() {
+        let current = std::env::current_dir().unwrap();
+        assert_eq!(shown_path(&current.join("deploy/compose.yml")), "./deploy/compose.yml");
+        assert_eq!(shown_path(&current), "./");
+        assert_eq!(shown_path(Path::new("/etc/localtime")), "/etc/localtime");
+    }
 
     #[test]
     fn lines_are_broken_between_words_and_expressions() {

@@ -125,14 +125,6 @@ impl OwnContainer {
     }
 }
 
-/// Formats a path for a message. Below the current directory it is relative, so that it is also valid on the host.
-pub(super) fn shown_path(path: &Path) -> String {
-    match std::env::current_dir().ok().and_then(|current| path.strip_prefix(current).ok()) {
-        Some(relative) => format!("./{}", relative.display()),
-        None => path.display().to_string(),
-    }
-}
-
 fn entries<'a>(file: &'a mut Value, section: &str) -> impl Iterator<Item = &'a mut Value> + use<'a> {
     file.get_mut(section).and_then(Value::as_object_mut).into_iter().flat_map(|entries| entries.values_mut())
 }
@@ -184,14 +176,6 @@ mod tests {
     fn the_first_network_with_an_address_is_used() {
         let first_address = first_address("c1 none= lab_default=172.18.0.2 z=172.19.0.2").unwrap();
         assert_eq!(first_address, ("c1", ("lab_default", [172, 18, 0, 2].into())));
-    }
-
-    #[test]
-    fn messages_do_not_name_the_mount_point_of_the_current_directory() {
-        let current = std::env::current_dir().unwrap();
-        assert_eq!(shown_path(&current.join("deploy/compose.yml")), "./deploy/compose.yml");
-        assert_eq!(shown_path(&current), "./");
-        assert_eq!(shown_path(Path::new("/etc/localtime")), "/etc/localtime");
     }
 
     fn container(mounts: &[(&str, &str)]) -> OwnContainer {

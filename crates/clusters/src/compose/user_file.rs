@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
-use super::inside::shown_path;
 use super::user_config::{ConfigError, config_call, read_config};
 use super::user_hosts::{addresses, host_names, words};
 use super::user_resources::UserResources;
@@ -19,6 +18,7 @@ use crate::ClusterError;
 use crate::docker::{Call, Docker};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ProjectSpec;
+use labctl_text::shown_path;
 
 /// The network of services that do not specify one.
 pub(super) const DEFAULT_NETWORK: &str = "default";

@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::bind_mount::BindMount;
-use super::inside::shown_path;
 use super::project::Project;
 use super::run_file::escaped;
 use super::user_file::ResolvedFile;
@@ -23,6 +22,7 @@ use crate::ClusterError;
 use crate::folder::OwnedFolder;
 use crate::host::Host;
 use labctl_core::input::MIB;
+use labctl_text::shown_path;
 
 const COPY_LIMIT: Duration = Duration::from_mins(5);
 /// The limits for all copies of one cluster together.

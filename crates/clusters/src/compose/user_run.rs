@@ -5,13 +5,13 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
-use super::inside::shown_path;
 use super::run_file::{ComposeSettings, Labels, escaped, logging};
 use super::user_file::{DEFAULT_NETWORK, ResolvedFile, network_keys};
 use crate::network::ProxiedLink;
 use crate::{ClusterError, ClusterSpec};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeId, NodeSpec, Place, ProjectSpec, Text};
+use labctl_text::shown_path;
 
 /// The value of `{folder}` in a user's container.
 const FOLDER: &str = "/tmp";
