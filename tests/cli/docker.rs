@@ -27,14 +27,6 @@ fn command(lab: &Lab, fake: &Fake, args: &[&str]) -> Command {
     command
 }
 
-/// Runs `labctl down`. It stops the orphans of the whole machine, so its lines about other tests' nodes are omitted.
-fn run_down(lab: &Lab, fake: &Fake) -> Ended {
-    let mut ended: Ended = command(lab, fake, &["down"]).output().unwrap().into();
-    ended.stdout =
-        ended.stdout.split_inclusive('\n').filter(|line| !line.starts_with("stopped the process ")).collect();
-    ended
-}
-
 fn run(responses: &[&str], args: &[&str]) -> Ended {
     let (lab, fake) = (Lab::new(SMALL), Fake::new(responses));
     let ended: Ended = command(&lab, &fake, args).output().unwrap().into();
@@ -114,7 +106,7 @@ fn hung_engine_times_out() {
 fn a_waking_engine_is_awaited() {
     let wakes = r#"case "$*" in "version "*) sleep 6 ;; esac"#;
     let (lab, fake) = (Lab::new(SMALL), Fake::new(&[wakes, ENGINE]));
-    let ended = run_down(&lab, &fake);
+    let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(ended.stderr.contains("waiting up to 30 s for the Docker engine"), "{}", ended.stderr);
 }
@@ -163,7 +155,7 @@ fn down_removes_only_orphaned_projects() {
         esac"#
     );
     let (lab, fake) = (Lab::new(SMALL), Fake::new(&[ENGINE, &left]));
-    let ended = run_down(&lab, &fake);
+    let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), "removed labctl-dead-w1-00\n"), "{}", ended.stderr);
     for name in ["labctl-else-w1-00", "labctl-old-w1-00"] {
         assert!(ended.stderr.contains(&format!("did not remove {name}: it was started in /z")), "{}", ended.stderr);
@@ -209,7 +201,7 @@ fn stuck_network_is_reported_only_by_down() {
         esac"#
     );
     let (lab, fake) = (Lab::new(SMALL), Fake::new(&[ENGINE, &keeps]));
-    let down = run_down(&lab, &fake);
+    let down: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((down.code, down.stdout.as_str()), (Some(0), ""), "{}", down.stderr);
     assert!(
         down.stderr.contains("did not remove labctl-dead-w1-00: the project's network could not be removed"),
@@ -279,7 +271,7 @@ fn up_over_local_processes_needs_replace_too() {
 fn down_leaves_the_cluster_of_another_folder() {
     let (lab, other) = (Lab::new(SMALL), tempfile::tempdir().unwrap());
     let fake = Fake::new(&[ENGINE, &running_cluster(other.path())]);
-    let ended = run_down(&lab, &fake);
+    let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), ""), "{}", ended.stderr);
     assert!(ended.stderr.contains("to remove it, run `labctl down` in that folder"), "{}", ended.stderr);
     assert!(!fake.path("gone").exists());
@@ -314,7 +306,7 @@ fn down_reports_an_unreachable_engine() {
     ];
     for (responses, code, expected) in cases {
         let (lab, fake) = (Lab::new(SMALL), Fake::new(&[responses]));
-        let ended = run_down(&lab, &fake);
+        let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
         assert_eq!((ended.code, ended.stdout.as_str()), (code, ""), "{}", ended.stderr);
         assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     }

@@ -67,11 +67,15 @@ pub struct Ended {
 
 impl From<Output> for Ended {
     fn from(output: Output) -> Self {
-        let stderr = String::from_utf8(output.stderr).unwrap();
-        // These lines depend on the machine's load.
-        let lines = stderr.split_inclusive('\n').filter(|line| !line.starts_with("labctl: still working after "));
-        Self { code: output.status.code(), stdout: String::from_utf8(output.stdout).unwrap(), stderr: lines.collect() }
+        Self { code: output.status.code(), stdout: own_lines(&output.stdout), stderr: own_lines(&output.stderr) }
     }
+}
+
+/// Omits the lines that depend on other tests. They load the machine, and labctl stops the orphans that they leave.
+fn own_lines(output: &[u8]) -> String {
+    let starts = ["labctl: still working after ", "labctl: stopped the process ", "stopped the process "];
+    let lines = str::from_utf8(output).unwrap().split_inclusive('\n');
+    lines.filter(|line| !starts.iter().any(|start| line.starts_with(start))).collect()
 }
 
 impl Lab {
