@@ -41,6 +41,9 @@ pub use owner::{Owner, OwnerStatus};
 pub use process::{Orphans, ProcessCluster, Supervision, end_orphans, supervise, supervise_session};
 use tokio_util::sync::CancellationToken;
 
+/// The number of start attempts if another program takes one of the chosen ports.
+const PORT_TRIES: u32 = 5;
+
 use self::network::{ProxiedLink, link_between, proxied_links};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};

@@ -98,6 +98,18 @@ fn up_and_down_run_the_expected_docker_commands() {
 }
 
 #[test]
+fn a_start_is_repeated_only_while_the_engine_finds_no_free_port() {
+    let taken = "listen tcp4 127.0.0.1:33002: bind: address already in use";
+    let cases = [("--no-build leader", taken, true, 2), (" up ", taken, false, 5), (" up ", "no space", false, 1)];
+    for (failing, reason, starts, tries) in cases {
+        let fails = format!(r#"case "$*" in *"{failing}"*) echo '{reason}' >&2; exit 1 ;; esac"#);
+        let fake = Fake::new(&[ENGINE, RUNNING, &fails]);
+        assert_eq!(cluster(&fake).up(&CancellationToken::new()).is_ok(), starts);
+        assert_eq!(fake.calls("?").iter().filter(|call| call.contains(" up ")).count(), tries);
+    }
+}
+
+#[test]
 fn several_nodes_are_paused_or_killed_with_one_command() {
     let (fake, cancel) = (Fake::new(&[ENGINE, RUNNING]), CancellationToken::new());
     let mut cluster = cluster(&fake);

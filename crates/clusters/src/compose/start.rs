@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::ComposeCluster;
 use super::barriers::Barrier;
-use crate::ClusterError;
+use crate::{ClusterError, PORT_TRIES};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::NodeId;
 
@@ -34,8 +34,20 @@ impl ComposeCluster {
     }
 
     fn compose_up(&self, services: Vec<String>, cancel: &CancellationToken) -> Result<(), ClusterError> {
-        let call = self.project.compose(UP_LIMIT).args(["up", "--detach", "--no-build"]).args(services);
-        call.read(cancel).map(drop).map_err(|error| self.failed_start(error))
+        let mut tries = 1;
+        loop {
+            let call = self.project.compose(UP_LIMIT).args(["up", "--detach", "--no-build"]);
+            let call = if tries > 1 { call.args(["--force-recreate"]) } else { call };
+            match call.args(services.clone()).read(cancel) {
+                // The engine gives up after ten consecutive ports that are in use, and continues from there next time.
+                Err(ClusterError::Failed { stderr, .. })
+                    if stderr.contains("address already in use") && self.first_port.is_none() && tries < PORT_TRIES =>
+                {
+                    tries += 1;
+                }
+                result => return result.map(drop).map_err(|error| self.failed_start(error)),
+            }
+        }
     }
 
     fn await_nodes(&self, nodes: &[NodeId], cancel: &CancellationToken) -> Result<(), ClusterError> {

@@ -35,7 +35,7 @@ use self::running::Running;
 use super::folder::write_node_file;
 use super::network::{self, ProxiedLink, Proxies, ProxyError};
 use super::setup::{StepWriter, shell_arguments};
-use super::{Cluster, ClusterError, ClusterSpec, NodeFailure, port_after};
+use super::{Cluster, ClusterError, ClusterSpec, NodeFailure, PORT_TRIES, port_after};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{
     BackendFacts, Endpoints, NodeAction, NodeId, NodeProgram, NodeSpec, Place, ProxyOrder, Readiness, Text,
@@ -48,9 +48,6 @@ const NAME: &str = "process";
 
 /// The time between SIGTERM and SIGKILL for a proxy.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
-
-/// The number of start attempts if another program takes one of the chosen ports.
-const TRIES: u32 = 5;
 
 /// A cluster of local processes.
 #[derive(Debug)]
@@ -330,7 +327,7 @@ impl Cluster for ProcessCluster {
             match self.start_all(cancel) {
                 // Restart all nodes, because those already running are configured with the port that another program
                 // took.
-                Err(ClusterError::PortTaken { .. }) if self.first_port.is_none() && tries < TRIES => {
+                Err(ClusterError::PortTaken { .. }) if self.first_port.is_none() && tries < PORT_TRIES => {
                     self.down()?;
                     tries += 1;
                 }
