@@ -201,6 +201,13 @@ fn copies_at(run: &RunData, at_us: Micros) -> Vec<usize> {
     run.writes.iter().filter(acknowledged).map(|row| copies_of(run, row, at_us)).collect()
 }
 
+/// The number of writes with this many copies, averaged over the acknowledgements of a workload that takes no time.
+fn mean_at_start(run: &RunData, copies: usize) -> f64 {
+    let held = copies_at(run, Micros::new(0));
+    let total = (1..=held.len()).flat_map(|acknowledged| &held[..acknowledged]).filter(|own| **own == copies).count();
+    total as f64 / held.len() as f64
+}
+
 fn histories() -> impl Strategy<Value = Vec<Planned>> {
     let write = (0..60_u64, 0..2_u8, prop::array::uniform5(0..100_u64));
     prop::collection::vec(write, 1..10).prop_map(|drawn| {
@@ -238,7 +245,7 @@ proptest! {
             let (mean_writes, max_writes, settled_writes) = exactly(exposure);
             prop_assert_eq!(max_writes, within.iter().copied().max().unwrap());
             let area: u64 = within[..within.len() - 1].iter().sum();
-            let mean = if load_us > 0 { area as f64 / load_us as f64 } else { 0.0 };
+            let mean = if load_us > 0 { area as f64 / load_us as f64 } else { mean_at_start(&run, copies) };
             prop_assert!((mean_writes - mean).abs() < 1e-9);
             prop_assert_eq!(settled_writes, count(i64::MAX));
         }
@@ -251,4 +258,5 @@ fn a_workload_that_takes_no_time_is_averaged_over_its_acknowledgements() {
     assert_eq!(run.manifest.load_us, TimeSpan::ZERO);
     // After the n-th acknowledgement, n writes are on no follower.
     assert_eq!(Durability::of(&run).loss.most_advanced.mean_writes, Bounds::exactly(50.5));
+    assert_eq!(mean_at_start(&run, 0), 50.5);
 }
