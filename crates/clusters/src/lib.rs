@@ -41,13 +41,13 @@ pub use owner::{Owner, OwnerStatus};
 pub use process::{Orphans, ProcessCluster, Supervision, end_orphans, supervise, supervise_session};
 use tokio_util::sync::CancellationToken;
 
-/// The number of start attempts if another program takes one of the chosen ports.
-const PORT_TRIES: u32 = 5;
-
 use self::network::{ProxiedLink, link_between, proxied_links};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{BackendFacts, Dialer, Endpoints, NodeAction, NodeId, NodeSpec, Quorum, Zones};
+
+/// The number of start attempts if another program takes one of the chosen ports.
+const PORT_TRIES: u32 = 5;
 
 labctl_core::former_names! {
     Cleared = CleanupReport;
