@@ -5,26 +5,38 @@
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::net::TcpSocket;
 
 const FIRST: u16 = 12_000;
 const COUNT: u16 = 8_000;
+/// Keeps the ports of one cluster far apart. It is coprime to [`COUNT`], so every port is tried.
+const STRIDE: u64 = 997;
 
 /// Returns a free loopback address, and a socket that keeps every labctl process from choosing it again.
 pub(super) fn reserve() -> io::Result<(SocketAddr, UdpSocket)> {
-    static TRIED: AtomicU32 = AtomicU32::new(0);
+    static TRIED: AtomicU64 = AtomicU64::new(0);
     // Processes start far apart and keep moving on, so that a client of an old cluster does not reach a new one.
-    let start = std::process::id().wrapping_mul(997);
+    let start = u64::from(std::process::id()) * 2_731;
     for _ in 0..COUNT {
-        let offset = start.wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed)) % u32::from(COUNT);
-        match try_reserve(FIRST + offset as u16) {
+        let port = FIRST + ((start + TRIED.fetch_add(STRIDE, Ordering::Relaxed)) % u64::from(COUNT)) as u16;
+        if has_neighbour(port) {
+            continue;
+        }
+        match try_reserve(port) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
             result => return result,
         }
     }
     Err(io::ErrorKind::AddrInUse.into())
+}
+
+/// Whether an adjacent port is in use or reserved. A node may need it for metrics or for its peers.
+fn has_neighbour(port: u16) -> bool {
+    [port - 1, port + 1].into_iter().any(|next| {
+        UdpSocket::bind((Ipv4Addr::LOCALHOST, next + COUNT)).is_err() || is_taken(&(Ipv4Addr::LOCALHOST, next).into())
+    })
 }
 
 fn try_reserve(port: u16) -> io::Result<(SocketAddr, UdpSocket)> {
@@ -50,6 +62,15 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
+
+    #[test]
+    fn the_ports_next_to_a_reserved_one_are_not_reserved() {
+        let reserved: Vec<_> = (0..6).map(|_| reserve().unwrap()).collect();
+        let mut ports: Vec<u16> = reserved.iter().map(|(address, _)| address.port()).collect();
+        ports.sort_unstable();
+        assert!(ports.windows(2).all(|pair| pair[1] - pair[0] > 1), "{ports:?}");
+        assert!(ports.iter().all(|port| has_neighbour(port - 1) && has_neighbour(port + 1)), "{ports:?}");
+    }
 
     #[test]
     fn a_reserved_port_is_available_only_to_its_node() {
