@@ -15,6 +15,7 @@ use crate::ClusterError;
 use crate::Notify;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
 use labctl_core::input::{MIB, read_file};
+use labctl_text::shown_path;
 
 /// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
 const CONFIG_LIMIT: Duration = Duration::from_secs(30);
@@ -96,6 +97,23 @@ pub(super) fn read_config(call: &Call, cancel: &CancellationToken) -> Result<Val
     }
 }
 
+/// Names the file that the project lacks, if that is `why` Compose rejects it. Each version of Compose words this differently,
+/// but all of them give the absolute path.
+pub(super) fn missing_file(compose_file: &Path, why: &str) -> Option<String> {
+    let compose_file = std::path::absolute(compose_file).ok()?;
+    let folder = compose_file.parent()?;
+    let (_, rest) = why.split_once(&format!("{}/", folder.display()))?;
+    let name = rest.split(": ").next()?.trim_end_matches(" not found");
+    let is_about_absence = ["no such file", "not found", "Couldn't find"].iter().any(|text| why.contains(text));
+    if !is_about_absence || folder.join(name).exists() {
+        return None;
+    }
+    let (missing, user) = (shown_path(&folder.join(name)), compose_file.file_name()?.display());
+    Some(format!(
+        "{missing} is missing, but {user} needs it; add the file, and check that .gitignore does not exclude it"
+    ))
+}
+
 /// Reads users' projects without starting them. Every method blocks until Compose exits.
 #[doc(hidden)]
 pub struct ProjectReader {
@@ -157,7 +175,9 @@ impl ProjectReader {
         match read_config(call, &self.cancel) {
             Ok(content) => Ok(with_service_names(&content["services"])),
             Err(ConfigError::Invalid(why)) => {
-                Err(ClusterError::Setup(format!("Compose cannot parse {}: {why}", file.display())))
+                let reason =
+                    missing_file(file, &why).unwrap_or(format!("Compose cannot parse {}: {why}", file.display()));
+                Err(ClusterError::Setup(reason))
             }
             Err(ConfigError::Other(error)) => Err(error),
         }
@@ -202,6 +222,21 @@ mod tests {
         fs::write(folder.join(".env"), "\u{feff}COMPOSE_FILE=\"./deploy/a.yml;b.yml\"\r\nCOMPOSE_PATH_SEPARATOR=;\r\n")
             .unwrap();
         assert_eq!(default_compose_file(folder), Some(folder.join("deploy/a.yml")));
+    }
+
+    #[test]
+    fn a_missing_file_is_named_in_the_words_of_any_compose() {
+        let folder = tempfile::Builder::new().prefix("a b").tempdir().unwrap();
+        let (file, env) = (folder.path().join("compose.yml"), folder.path().join(".env").display().to_string());
+        fs::write(&file, "").unwrap();
+        for why in [
+            format!("env file {env} not found: stat {env}: no such file or directory"),
+            format!("Failed to load {env}: open {env}: no such file or directory"),
+            format!("Couldn't find env file: {env}"),
+        ] {
+            assert!(missing_file(&file, &why).unwrap().contains("/.env is missing, but compose.yml needs it"), "{why}");
+        }
+        assert_eq!(missing_file(&file, &format!("{}: service \"db\" not found", file.display())), None);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
-use super::user_config::{ConfigError, config_call, read_config};
+use super::user_config::{ConfigError, config_call, missing_file, read_config};
 use super::user_hosts::{addresses, host_names, words};
 use super::user_resources::UserResources;
 use super::user_services::Service;
@@ -74,12 +74,14 @@ impl ResolvedFile {
             call = call.env(variable, value);
         }
         let mut resolved = Self::from_call(&call, &file, project, cancel)?;
+        let active = resolved.services().map(|(name, _)| name.to_owned()).collect_btree();
         if project.services.values().any(|service| resolved.service(service).is_none()) {
             // The plugin omits services whose profile is inactive.
             resolved = Self::from_call(&call.env("COMPOSE_PROFILES", "*"), &file, project, cancel)?;
         }
         resolved.check(project)?;
         resolved.keep_container_names();
+        resolved.drop_inactive_dependencies(project, active);
         resolved.select_services(project, isolation);
         resolved.user_resources = UserResources::separate(&mut resolved.content, name, project).map_err(|what| {
             let (file, setting) = (shown_path(&file), &project.setting);
@@ -97,7 +99,9 @@ impl ResolvedFile {
         match read_config(call, cancel) {
             Ok(Value::Object(content)) => Ok(Self::new(file, content)),
             Ok(_) => Err(invalid_file(file, project, "it is empty")),
-            Err(ConfigError::Invalid(why)) => Err(invalid_file(file, project, &why)),
+            Err(ConfigError::Invalid(why)) => {
+                Err(missing_file(file, &why).map_or_else(|| invalid_file(file, project, &why), ClusterError::Setup))
+            }
             Err(ConfigError::Other(error)) => Err(error),
         }
     }
@@ -106,12 +110,30 @@ impl ResolvedFile {
         Self { file: file.to_owned(), content, left_out: Map::new(), user_resources: UserResources::default() }
     }
 
+    /// Removes each dependency with `required: false` on a service that Compose would not start. `active` has the services
+    /// that need no further profile.
+    fn drop_inactive_dependencies(&mut self, project: &ProjectSpec, mut active: BTreeSet<String>) {
+        let profiles = self.profiles_of_nodes(project);
+        let with_nodes =
+            self.services().filter(|(_, one)| words(&one["profiles"]).iter().any(|own| profiles.contains(own)));
+        active.extend(with_nodes.map(|(name, _)| name.to_owned()));
+        for (_, service) in self.services_mut() {
+            if let Some(Value::Object(dependencies)) = service.get_mut("depends_on") {
+                dependencies.retain(|name, how| how["required"] != false || active.contains(name));
+            }
+        }
+    }
+
+    fn profiles_of_nodes(&self, project: &ProjectSpec) -> Vec<String> {
+        let nodes = project.services.values().filter_map(|name| self.service(name));
+        nodes.flat_map(|node| words(&node["profiles"])).collect()
+    }
+
     /// Keeps the nodes and their dependencies and, without full isolation, every service that has no profile. The
     /// remaining services lose their profiles, so that they start.
     fn select_services(&mut self, project: &ProjectSpec, isolation: Isolation) {
         let mut wanted: Vec<String> = project.services.values().cloned().collect();
-        let nodes = wanted.iter().filter_map(|name| self.service(name));
-        let profiles: Vec<String> = nodes.flat_map(|node| words(&node["profiles"])).collect();
+        let profiles = self.profiles_of_nodes(project);
         if isolation == Isolation::Partial {
             let always = self.services().filter(|(_, service)| service["profiles"].is_null());
             wanted.extend(always.map(|(name, _)| name.to_owned()));
@@ -265,6 +287,19 @@ pub(super) mod tests {
             keep_networks: BTreeSet::new(),
             setting: String::new(),
         }
+    }
+
+    #[test]
+    fn an_optional_dependency_remains_only_if_its_service_is_active() {
+        let optional = json!({ "required": false });
+        let dependencies =
+            json!({ "absent": optional, "db": optional, "lab": optional, "off": optional, "needed": {} });
+        let mut file = file(json!({
+            "leader": { "profiles": ["lab"], "depends_on": dependencies },
+            "db": {}, "lab": { "profiles": ["lab"] }, "off": { "profiles": ["x"] }, "needed": { "profiles": ["x"] },
+        }));
+        file.drop_inactive_dependencies(&project(), ["db".to_owned()].into());
+        assert_eq!(words(&file.service("leader").unwrap()["depends_on"]), ["db", "lab", "needed"]);
     }
 
     #[test]
