@@ -1,6 +1,7 @@
 //! Groups a node's failures by root cause, so that each cause is explained once.
 
 use labctl_core::config::{CheckName, Marking};
+use labctl_core::suggestion::Suggestion;
 
 use crate::checks::CHECKS;
 use crate::finding::START_REQUEST;
@@ -29,6 +30,18 @@ impl Issue<'_> {
         let lead = if is_identical { "The same applies to" } else { "This probably also explains" };
         (!names.is_empty()).then(|| format!("{lead}: {}.", names.join(", ")))
     }
+}
+
+/// Rewrites the command that graded a submission, so that its author can run it in their own repository. The directory, the
+/// configuration file and the name of its experiment exist only on the teacher's machine.
+pub(crate) fn command_for_author(command: &str) -> String {
+    let words = shlex::split(command).unwrap_or_default();
+    let value_of = |flag: &str| words.iter().skip_while(|word| *word != flag).nth(1);
+    if value_of("--in").is_none() {
+        return command.to_owned();
+    }
+    let own = Suggestion::new("conformance").optional("--backend", value_of("--backend"));
+    own.optional("--mapping", value_of("--mapping")).to_string()
 }
 
 fn prerequisite(name: CheckName) -> Option<CheckName> {
@@ -102,5 +115,24 @@ impl NodeReport {
             CheckVerdict::Passes => None,
         });
         causes.collect::<Vec<_>>().join(", ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_authors_command_has_nothing_of_the_teachers_machine() {
+        for (graded, expected) in [
+            ("labctl conformance mine --in 'submissions/1 G'", "labctl conformance"),
+            (
+                "labctl conformance lab4 --config ../a.toml --in b --mapping m.toml",
+                "labctl conformance --mapping m.toml",
+            ),
+            ("labctl conformance mine --config other.toml", "labctl conformance mine --config other.toml"),
+        ] {
+            assert_eq!(command_for_author(graded), expected);
+        }
     }
 }

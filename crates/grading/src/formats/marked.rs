@@ -3,6 +3,7 @@
 use labctl_core::config::Marking;
 use labctl_text::truncated;
 
+use crate::feedback::command_for_author;
 use crate::grade::Grade;
 use crate::verdict::{CheckReport, NodeReport};
 
@@ -34,7 +35,7 @@ impl<'a> MarkedNodes<'a> {
         if self.is_hidden(check) {
             "Your teacher has hidden the details.".to_owned()
         } else {
-            check.lines(&node.repeat).join("\n")
+            check.lines(&command_for_author(&node.repeat)).join("\n")
         }
     }
 
