@@ -113,7 +113,8 @@ pub(super) fn plain_text(output: &[u8]) -> String {
 /// Moves the line with Docker's reason to the top, and adds any advice to it, because a table shows only the first line.
 fn reason_first(output: &str) -> String {
     let mut lines: Vec<&str> = output.lines().collect();
-    let is_error = |line: &&str| ["error", "failed"].iter().any(|word| line.to_lowercase().contains(word));
+    let is_error =
+        |line: &&str| ["error", "failed", "does not build"].iter().any(|word| line.to_lowercase().contains(word));
     let Some(position) = lines.iter().rposition(is_error).or(lines.len().checked_sub(1)) else {
         return "a Docker command failed without a message".to_owned();
     };
@@ -126,7 +127,7 @@ fn reason_first(output: &str) -> String {
 }
 
 /// Puts each non-blank line on a new, indented line.
-fn indented(text: &str) -> String {
+pub(super) fn indented(text: &str) -> String {
     text.lines().filter(|line| !line.trim().is_empty()).map(|line| format!("\n    {line}")).collect()
 }
 

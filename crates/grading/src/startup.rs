@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project};
+use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project, network_error};
 use labctl_core::config::Experiment;
 use labctl_core::input::{MIB, read_file};
 use labctl_core::model::Quorum;
+use labctl_run::discovery::packed_submission;
 use labctl_run::start::StartTimeout;
 use labctl_run::systems::{SessionError, system_of};
 use labctl_text::truncated;
@@ -24,22 +25,6 @@ const MANIFESTS: [&str; 5] = ["requirements.txt", "pyproject.toml", "Pipfile", "
 /// Packages that courses often provide, and that students therefore may not declare.
 const COMMON_PACKAGES: [&str; 10] =
     ["aiohttp", "axios", "dotenv", "express", "fastapi", "flask", "httpx", "pydantic", "requests", "uvicorn"];
-/// Lowercase output of a build that lacked the network, the Docker engine, disk space or a current builder.
-const INFRASTRUCTURE_ERRORS: [&str; 13] = [
-    "dial tcp",
-    "name resolution",
-    "could not resolve",
-    "failure resolving",
-    "eai_again",
-    "network is unreachable",
-    "tls handshake",
-    "timed out",
-    "toomanyrequests",
-    "failed to resolve source",
-    "connect to the docker",
-    "no space left",
-    "requires buildkit",
-];
 
 /// Classifies an error from building or starting the nodes.
 pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Finding {
@@ -51,6 +36,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         None => Finding::suspected(START_REQUEST, got, START_RULE),
     };
     let is_docker = matches!(error.downcast_ref(), Some(ClusterError::Failed { .. }));
+    let is_unusable = matches!(error.downcast_ref(), Some(ClusterError::Unusable { .. }));
     let text = |key| setting(&experiment.system, key).as_str().map(PathBuf::from);
     let root = Path::new(".").join(experiment.system.settings.folder());
     let working_dir = root.join(text("/start/folder").unwrap_or_default());
@@ -60,7 +46,10 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
     if error.is::<Omissions>() || timeout.is_some_and(|timeout| timeout.is_excused()) {
         return Finding::NotJudged(output);
     }
-    if let Some(module) = missing_module(&output) {
+    if let Some(packed) = packed_submission(&root) {
+        return Finding::NotJudged(format!("{}; {}", packed.missing, packed.remedy));
+    }
+    if !is_unusable && let Some(module) = missing_module(&output) {
         if is_dependency(module, &[&root, &working_dir]) {
             return Finding::NotJudged(format!(
                 "the package {module} is declared, but not installed where the node runs"
@@ -75,20 +64,14 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
             None => failure(&output).hint("the node listens on a fixed address instead of the one that it is given"),
         };
     }
-    let infrastructure = output.lines().find(|line| is_infrastructure_error(line)).map(str::trim);
-    let is_infrastructure = infrastructure.is_some();
     let is_submission = match error.downcast_ref() {
-        Some(ClusterError::Node { .. }) => !(is_infrastructure && output.contains("go: downloading")),
-        Some(ClusterError::Failed { command, .. }) => {
-            command.ends_with(" build") && compose_file(experiment).is_some() && !is_infrastructure
-        }
+        // `go run` downloads modules when the node starts.
+        Some(ClusterError::Node { .. }) => !(output.contains("go: downloading") && network_error(&output).is_some()),
+        Some(ClusterError::Failed { command, .. }) => command.ends_with(" build") && compose_file(experiment).is_some(),
         Some(ClusterError::Setup(_)) => has_invalid_project(experiment),
         Some(ClusterError::Program(_)) => script.is_some(),
         _ => error.is::<SessionError>(),
     };
-    if is_submission && is_docker {
-        return failure(&format!("the image does not build: {output}"));
-    }
     if is_submission {
         return failure(&output);
     }
@@ -96,19 +79,10 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         [script.map(|script| working_dir.join(script)), Some(working_dir), dockerfile, compose_file(experiment)];
     match required.into_iter().flatten().find(|path| !path.exists()) {
         Some(path) => failure(&format!("{} is missing from the submission", path.display())),
-        // A grade book shows only the first line.
-        None => Finding::NotJudged(match infrastructure {
-            Some(cause) => format!("this machine could not build or start the nodes: {cause}\n{output}"),
-            // Docker's reason often ends a long line.
-            None if is_docker => format!("{error:#}"),
-            None => output,
-        }),
+        // The reason often ends a long line.
+        None if is_docker || is_unusable => Finding::NotJudged(format!("{error:#}")),
+        None => Finding::NotJudged(output),
     }
-}
-
-fn is_infrastructure_error(line: &str) -> bool {
-    let line = line.to_lowercase();
-    INFRASTRUCTURE_ERRORS.iter().any(|text| line.contains(text))
 }
 
 fn has_invalid_project(experiment: &Experiment) -> bool {
@@ -203,11 +177,12 @@ mod tests {
     }
 
     #[test]
-    fn the_first_line_names_the_machines_problem() {
-        let stderr = "#1 load metadata\nfailed to solve: dial tcp: no such host".to_owned();
-        let failed = ClusterError::Failed { command: "docker compose build".into(), status: "17".into(), stderr };
-        let finding = diagnose(&failed.into(), &Experiment::default());
-        let expected = "this machine could not build or start the nodes: failed to solve: dial tcp: no such host\n";
-        assert!(matches!(&finding, Finding::NotJudged(why) if why.starts_with(expected)), "{finding:?}");
+    fn an_archive_that_was_not_unpacked_is_not_judged() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("lab4.zip"), "PK").unwrap();
+        let mut experiment = Experiment::default();
+        experiment.system.settings.set_folder(folder.path().to_owned());
+        let finding = diagnose(&ClusterError::of_node("f1", "exited", b"can't open file").into(), &experiment);
+        assert!(matches!(&finding, Finding::NotJudged(why) if why.contains("lab4.zip")), "{finding:?}");
     }
 }

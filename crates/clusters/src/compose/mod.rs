@@ -1,8 +1,8 @@
 //! Runs the nodes in containers with Docker Compose.
 
 mod backend;
-mod barriers;
 mod bind_mount;
+mod build_log;
 mod deployment;
 mod explain;
 mod faults;
@@ -33,6 +33,7 @@ use std::thread;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 pub(super) use backend::ComposeKind;
+pub use build_log::network_error;
 pub use deployment::{Deployment, is_invalid_project};
 pub use inside::OwnContainer;
 pub use own_image::{BuiltImage, OwnImage};

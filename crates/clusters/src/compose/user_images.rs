@@ -6,16 +6,18 @@ use std::fs::{self, File, TryLockError};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value, json};
 use tokio_util::sync::CancellationToken;
 
+use super::build_log::{BuildFault, diagnose, quote};
 use super::project::Project;
 use super::pull::fetch;
 use super::run_file::escaped;
 use super::user_file::ResolvedFile;
-use crate::docker::{Call, Docker, Programs};
+use crate::docker::{Call, Docker, Programs, tail};
+use crate::error::indented;
 use crate::folder::OwnedFolder;
 use crate::host::Host;
 use crate::{ClusterError, Notify};
@@ -25,7 +27,9 @@ use labctl_core::model::{ImageSource, ImageSpec, ProjectSpec, sha256};
 /// The timeout for building all images of one Compose file.
 const BUILD_LIMIT: Duration = Duration::from_mins(30);
 const TRIVIAL_BUILD_LIMIT: Duration = Duration::from_mins(2);
-const LOCK_POLL: Duration = Duration::from_millis(200);
+/// The time for a short outage to pass.
+const REBUILD_PAUSE: Duration = Duration::from_secs(10);
+const POLL: Duration = Duration::from_millis(200);
 
 /// The Compose project used for builds. No container runs in it.
 pub(super) const BUILD_PROJECT: &str = "labctl-build";
@@ -96,7 +100,7 @@ fn lock_base_images(cancel: &CancellationToken) -> Result<Option<File>, ClusterE
         if cancel.is_cancelled() {
             return Err(ClusterError::Interrupted);
         }
-        thread::sleep(LOCK_POLL);
+        thread::sleep(POLL);
     }
     Ok(Some(program))
 }
@@ -110,14 +114,44 @@ fn is_named_in_dockerfile(build: &Value, image: &str) -> bool {
     text.split(|c: char| c.is_whitespace() || c == '=').any(|word| plain(word) == plain(image))
 }
 
-/// A failed build is [`ClusterError::Failed`] only if the machine can build other images.
+/// A failed build is [`ClusterError::Failed`] only if the project is at fault. One that the network may have caused is
+/// repeated once.
 fn build(docker: &Docker, file: &Value, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
     let progress = |elapsed: Duration| notify(&format!("building the nodes' images ({} s so far)", elapsed.as_secs()));
-    let built = build_call(docker, file, BUILD_LIMIT)?.read_with_progress(&progress, cancel);
-    if let Err(ClusterError::Failed { .. }) = built {
-        build_trivial_service(docker, cancel)?;
+    let call = build_call(docker, file, BUILD_LIMIT)?.with_full_error();
+    let mut built = call.read_with_progress(&progress, cancel);
+    if let Err(ClusterError::Failed { stderr, .. }) = &built
+        && matches!(diagnose(stderr), BuildFault::Network(_) | BuildFault::Unknown(_))
+    {
+        notify(&format!("a download may have failed; building again in {} s", REBUILD_PAUSE.as_secs()));
+        let end = Instant::now() + REBUILD_PAUSE;
+        while Instant::now() < end && !cancel.is_cancelled() {
+            thread::sleep(POLL);
+        }
+        built = call.read_with_progress(&progress, cancel);
     }
-    built.map(drop)
+    let Err(ClusterError::Failed { command, status, stderr: log }) = built else { return built.map(drop) };
+    build_trivial_service(docker, cancel)?;
+    let end_of_log = tail(log.as_bytes());
+    let (cause, evidence, remedy) = match diagnose(&log) {
+        BuildFault::Project(evidence) => {
+            let stderr = format!("{end_of_log}\nthe image does not build: {}", quote(evidence, &log));
+            return Err(ClusterError::Failed { command, status, stderr });
+        }
+        BuildFault::Network(evidence) => ("the network failed during the build", evidence, "try again later"),
+        BuildFault::Machine(evidence) => {
+            ("this machine could not build the images", evidence, "check Docker's resources and version")
+        }
+        BuildFault::Unknown(evidence) => (
+            "the build failed in a step that downloads files",
+            evidence,
+            "check the names of its packages, and the network",
+        ),
+    };
+    Err(ClusterError::Unusable {
+        found: format!("{cause}: {}", quote(evidence, &log)),
+        advice: format!("{remedy}{}", indented(&end_of_log)),
+    })
 }
 
 fn build_call(docker: &Docker, file: &Value, limit: Duration) -> Result<Call, ClusterError> {

@@ -43,6 +43,7 @@ pub(crate) struct Call {
     limit: Duration,
     first_progress: Duration,
     merged: bool,
+    error_lines: usize,
 }
 
 struct Printed {
@@ -67,6 +68,7 @@ impl Call {
             limit,
             first_progress: FIRST_PROGRESS,
             merged: false,
+            error_lines: TAIL_LINES,
         }
     }
 
@@ -102,6 +104,12 @@ impl Call {
     /// Redirects stdout to stderr, for programs that report errors on either stream.
     pub(crate) fn merged(mut self) -> Self {
         self.merged = true;
+        self
+    }
+
+    /// Includes the whole output in [`ClusterError::Failed`], for a caller that chooses what to show.
+    pub(crate) fn with_full_error(mut self) -> Self {
+        self.error_lines = usize::MAX;
         self
     }
 
@@ -157,7 +165,8 @@ impl Call {
             Ok(status) => {
                 // The `docker` script that Docker Desktop leaves in WSL prints its remedy on stdout.
                 let output = if stderr.trim_ascii().is_empty() { stdout } else { stderr };
-                Err(ClusterError::Failed { command: self.line(), status: status_text(status), stderr: tail(&output) })
+                let stderr = last_lines(&output, self.error_lines);
+                Err(ClusterError::Failed { command: self.line(), status: status_text(status), stderr })
             }
             Err(Stopped::Cancelled) => Err(ClusterError::Interrupted),
             Err(Stopped::TimedOut) => {
@@ -256,10 +265,14 @@ fn contents(file: &mut File) -> io::Result<Vec<u8>> {
 
 /// The last lines of output, excluding Compose's progress lines such as ` Container x  Started`.
 pub(crate) fn tail(bytes: &[u8]) -> String {
+    last_lines(bytes, TAIL_LINES)
+}
+
+fn last_lines(bytes: &[u8], count: usize) -> String {
     let text = plain_text(bytes);
     let lines: Vec<&str> =
         text.lines().map(str::trim_end).filter(|line| !line.is_empty() && !is_progress(line)).collect();
-    lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
+    lines[lines.len().saturating_sub(count)..].join("\n")
 }
 
 fn is_progress(line: &str) -> bool {

@@ -17,6 +17,7 @@ const MAX_DEPTH: usize = 5;
 const MAX_FOLDERS: usize = 500;
 /// The most files that Compose is asked to resolve in one search.
 const MAX_FILES: usize = 50;
+const ARCHIVE_ENDINGS: [&str; 8] = [".zip", ".tar", ".gz", ".tgz", ".xz", ".bz2", ".7z", ".rar"];
 
 /// The result of searching a directory and its subdirectories.
 #[doc(hidden)]
@@ -90,6 +91,9 @@ impl Located {
             let missing = format!("cannot tell which Compose file is the lab: {}", list(&self.labs));
             return Err(Incomplete::new(missing, "select one with --in DIR, or with `labctl init --compose FILE`"));
         }
+        if let Some(packed) = packed_submission(folder) {
+            return Err(packed);
+        }
         let missing = format!("cannot find a Compose file with a leader and followers in {}", folder.display());
         if self.others.is_empty() {
             return Err(Incomplete::new(missing, "add one, or write a mapping with `labctl init`"));
@@ -97,6 +101,26 @@ impl Located {
         let missing = format!("{missing}; not recognized as a lab: {}", list(&self.others));
         Err(Incomplete::new(missing, "if one of these is the lab, describe it with `labctl init --compose FILE`"))
     }
+}
+
+/// The error for a directory that contains only archives, as a download from a learning platform often does.
+#[doc(hidden)]
+pub fn packed_submission(folder: &Path) -> Option<Incomplete> {
+    let mut archives = Vec::new();
+    for entry in fs::read_dir(folder).ok()?.flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if ARCHIVE_ENDINGS.iter().any(|ending| name.to_lowercase().ends_with(ending)) {
+            archives.push(PathBuf::from(name));
+        } else if !is_ignored(&name) {
+            return None;
+        }
+    }
+    archives.sort();
+    if archives.is_empty() {
+        return None;
+    }
+    let missing = format!("{} contains no unpacked project, only {}", folder.display(), list(&archives));
+    Some(Incomplete::new(missing, "unpack the archive there"))
 }
 
 fn list(files: &[PathBuf]) -> String {
@@ -226,6 +250,18 @@ mod tests {
             let parsed = Service::parse_all(&format!("services: {{{services}}}")).unwrap();
             assert_eq!(is_lab(&parsed, Path::new("/nowhere/compose.yml")), expected, "{services}");
         }
+    }
+
+    #[test]
+    fn a_directory_with_only_an_archive_must_be_unpacked() {
+        let folder = tempfile::tempdir().unwrap();
+        let error = || find_lab(folder.path()).unwrap_err().to_string();
+        for name in ["Lab 4.ZIP", ".DS_Store"] {
+            fs::write(folder.path().join(name), "").unwrap();
+        }
+        assert!(error().ends_with("only Lab 4.ZIP\nunpack the archive there"), "{}", error());
+        fs::write(folder.path().join("node.py"), "").unwrap();
+        assert!(error().starts_with("cannot find a Compose file"), "{}", error());
     }
 
     #[test]

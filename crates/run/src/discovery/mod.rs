@@ -29,7 +29,7 @@ use self::draft::Discovery;
 pub use self::error::{DiscoveryError, Incomplete};
 pub use self::found::{Discovered, Leftover, Scope};
 pub use self::hints::Hints;
-pub use self::locate::{Located, compose_file_in, find_lab, lab_in, labs_below, locate, nodes_in};
+pub use self::locate::{Located, compose_file_in, find_lab, lab_in, labs_below, locate, nodes_in, packed_submission};
 
 /// Builds the images of a Compose file, starts its nodes at least twice, and returns their mapping.
 ///
