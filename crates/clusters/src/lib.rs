@@ -161,6 +161,10 @@ pub struct RemoteDriver {
 pub enum NodeFailure {
     #[error("a node exited")]
     Exited,
+    #[error("a node exited after each restart")]
+    KeepsExiting,
+    #[error("a health check runs a program that its image lacks")]
+    BrokenHealthCheck,
     #[error("a node listens on the wrong address")]
     WrongPort,
     /// The port that labctl expects may be a wrong guess, or the node may open it later.
@@ -229,6 +233,13 @@ pub trait Cluster: Send {
     /// # Errors
     /// [`ClusterError::Node`], with the node's exit status and the end of its log.
     fn check(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError>;
+
+    /// Like [`Self::check`], for a cluster that is still starting: a node with a restart policy is started again, for a
+    /// limited time. Returns the new addresses if a node was restarted.
+    #[doc(hidden)]
+    fn restart_exited(&mut self, cancel: &CancellationToken) -> Result<Option<Endpoints>, ClusterError> {
+        self.check(cancel).map(|()| None)
+    }
 
     /// The kind of failure that is evident after a failed start, if any.
     #[doc(hidden)]

@@ -4,10 +4,10 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::ComposeCluster;
+use super::health::FailingCheck;
 use super::project::Container;
 use crate::process::listener::listener;
 use crate::{ClusterError, NodeFailure};
@@ -24,7 +24,7 @@ impl ComposeCluster {
     pub(super) fn failed_start(&self, error: ClusterError) -> ClusterError {
         let may_be_health = match &error {
             ClusterError::Failed { stderr, .. } => stderr.contains("unhealthy"),
-            ClusterError::Deadline { .. } => true,
+            ClusterError::Deadline { .. } | ClusterError::Interrupted => true,
             _ => false,
         };
         if let ClusterError::Failed { .. } = error
@@ -32,44 +32,57 @@ impl ComposeCluster {
         {
             return self.not_running(node.to_string(), &container);
         }
-        if may_be_health { self.failed_check().unwrap_or(error) } else { error }
+        if !may_be_health {
+            return error;
+        }
+        let failing = FailingCheck::find(&self.project, &self.awaited);
+        failing.iter().min_by_key(|check| !check.lacks_program()).map_or(error, FailingCheck::error)
+    }
+
+    pub(super) fn evident_failure(&self) -> Option<NodeFailure> {
+        if let Some((node, _)) = self.exited_node() {
+            return Some(if self.restarts.has_restarted(node) {
+                NodeFailure::KeepsExiting
+            } else {
+                NodeFailure::Exited
+            });
+        }
+        if FailingCheck::find(&self.project, &self.awaited).iter().any(FailingCheck::lacks_program) {
+            return Some(NodeFailure::BrokenHealthCheck);
+        }
+        let mut nodes = std::iter::once(NodeId::Leader).chain(self.spec.followers());
+        let closed = nodes.find(|node| self.containers.contains_key(&node.to_string()) && !self.is_reachable(*node))?;
+        self.closed_port(closed).0
+    }
+
+    /// The nodes that have a container, in any state.
+    pub(super) fn node_containers(&self, cancel: &CancellationToken) -> Result<Vec<(NodeId, Container)>, ClusterError> {
+        let mut nodes = Vec::new();
+        for container in self.project.containers(cancel)? {
+            let mut all = self.spec.nodes.iter().map(|spec| spec.node);
+            let node = all.find(|node| self.deployment.containers.service_of(&node.to_string()) == container.service);
+            nodes.extend(node.map(|node| (node, container)));
+        }
+        Ok(nodes)
     }
 
     /// A node whose container has started and exited.
-    pub(super) fn exited_node(&self) -> Option<(NodeId, Container)> {
-        let containers = self.project.containers(&CancellationToken::new()).ok()?;
-        for container in containers.into_iter().filter(|container| container.state == "exited") {
-            for spec in &self.spec.nodes {
-                if self.deployment.containers.service_of(&spec.node.to_string()) == container.service {
-                    return Some((spec.node, container));
-                }
-            }
-        }
-        None
+    fn exited_node(&self) -> Option<(NodeId, Container)> {
+        let nodes = self.node_containers(&CancellationToken::new()).ok()?;
+        nodes.into_iter().find(|(_, container)| container.state == "exited")
     }
 
     pub(super) fn not_running(&self, node: String, container: &Container) -> ClusterError {
-        let reason = format!("its container is not running ({})", container.state);
+        let mut reason = format!("its container is not running ({})", container.state);
+        if node.parse().is_ok_and(|node| self.restarts.has_restarted(node)) {
+            reason += ", although it was restarted under its restart policy";
+        }
         ClusterError::Node { node, reason, log: self.project.log_tail(&container.id) }
     }
 
-    /// Finds a service with a failing health check. Returns `None` if there is none or the engine cannot be queried.
-    fn failed_check(&self) -> Option<ClusterError> {
-        let never = CancellationToken::new();
-        let containers = self.project.containers(&never).ok()?;
-        containers.into_iter().find_map(|container| {
-            let query = "[{{json .State.Health}}, {{json .Config.Healthcheck}}]";
-            let call = self.project.docker.query();
-            let inspected = call.args(["inspect", "--format", query, &container.id]).read(&never).ok()?;
-            failed(&container.service, &serde_json::from_str(&inspected).ok()?)
-        })
-    }
-
-    /// Whether a node's published port leads to a listener.
+    /// Whether a node's last known address leads to a listener.
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {
-        let address = self.addresses.get(&node.to_string()).and_then(|address| address.parse().ok());
-        // An HTTP server responds at once. Another kind of server may reject the request, but keeps an idle connection.
-        address.is_some_and(|address| is_open(address, b"GET / HTTP/1.0\r\n\r\n") || is_open(address, b""))
+        self.addresses.get(&node.to_string()).and_then(|address| address.parse().ok()).is_some_and(has_listener)
     }
 
     /// Explains why the port of a running container is unreachable.
@@ -106,22 +119,14 @@ fn diagnose_port(port: u16, listeners: Option<&[SocketAddr]>) -> (Option<NodeFai
     }
 }
 
-/// Builds an error from the state and definition of a health check, unless the check passes.
-fn failed(service: &str, inspected: &Value) -> Option<ClusterError> {
-    let (health, check) = (&inspected[0], &inspected[1]["Test"]);
-    if !["starting", "unhealthy"].contains(&health["Status"].as_str()?) {
-        return None;
-    }
-    // `CMD` or `CMD-SHELL` comes first.
-    let words: Vec<&str> = check.as_array()?.iter().skip(1).filter_map(Value::as_str).collect();
-    let last = health["Log"].as_array().and_then(|log| log.last());
-    let ended = last.map_or("still running".to_owned(), |last| format!("exit code {}", last["ExitCode"]));
-    let reason = format!(
-        "its health check is failing, and other services are waiting for it to pass: `{}` ({ended})",
-        words.join(" ")
-    );
-    let output = last.and_then(|last| last["Output"].as_str()).unwrap_or_default();
-    Some(ClusterError::of_node(service, reason, output.as_bytes()))
+/// Whether a container's published port leads to a listener.
+pub(super) fn is_listening(container: &Container) -> bool {
+    container.addresses.values().copied().any(has_listener)
+}
+
+/// An HTTP server responds at once. Another kind of server may reject the request, but keeps an idle connection.
+fn has_listener(address: SocketAddr) -> bool {
+    is_open(address, b"GET / HTTP/1.0\r\n\r\n") || is_open(address, b"")
 }
 
 /// Whether a connection receives a response to `request`, or stays open. If a published port has no listener behind it, the

@@ -6,12 +6,14 @@ mod build_log;
 mod deployment;
 mod explain;
 mod faults;
+mod health;
 mod inside;
 mod libraries;
 mod orphans;
 mod own_image;
 mod project;
 mod pull;
+mod restarts;
 mod run_file;
 mod start;
 mod user_addresses;
@@ -44,9 +46,9 @@ pub use user_config::{ProjectReader, default_compose_file, dotenv};
 pub use user_images::{built_images, check_builder, images_built_from, remove_images};
 pub use user_services::Service;
 
-use self::barriers::Barrier;
 use self::orphans::{UP_PROJECT, WorkingDir};
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
+use self::restarts::Restarts;
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 pub(crate) use self::user_file::Isolation;
 use self::user_file::{JoinedNetwork, ResolvedFile};
@@ -56,7 +58,7 @@ use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
 use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, NodeFailure, Owner, port_after};
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProjectSpec, ProxyOrder};
+use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 
 /// The name of this backend in files and messages.
 const NAME: &str = "compose";
@@ -83,8 +85,11 @@ pub struct ComposeCluster {
     /// The last known address of each node, keyed by the name of the node or of its proxy.
     addresses: BTreeMap<String, String>,
     proxies: Proxies,
-    /// Nodes that wait for their start, or that a fault has stopped, paused or disconnected.
+    /// Nodes that a fault has stopped, paused or disconnected.
     absent: BTreeSet<String>,
+    /// The services whose health another service waits for.
+    awaited: BTreeSet<String>,
+    restarts: Restarts,
     progress: Progress,
 }
 
@@ -125,6 +130,8 @@ impl ComposeCluster {
             addresses: BTreeMap::new(),
             proxies: Proxies::default(),
             absent: BTreeSet::new(),
+            awaited: BTreeSet::new(),
+            restarts: Restarts::default(),
             progress: Progress::Down,
         }
     }
@@ -143,16 +150,13 @@ impl ComposeCluster {
     /// Writes the Compose file for a swarm, which pauses no container and therefore keeps the health checks. The files that
     /// it refers to exist until `self` is dropped.
     pub(super) fn write_file(&mut self, cancel: &CancellationToken) -> Result<&Path, ClusterError> {
-        self.write_files(|_, _| Vec::new(), cancel)?;
+        self.write_files(false, cancel)?;
         Ok(&self.project.file)
     }
 
-    /// Writes the project's files, and returns the services to start and the barriers between them.
-    fn write_files(
-        &mut self,
-        adapt: fn(&mut ResolvedFile, &ProjectSpec) -> Vec<Barrier>,
-        cancel: &CancellationToken,
-    ) -> Result<(Vec<String>, Vec<Barrier>), ClusterError> {
+    /// Writes the project's files, and returns the services to start.
+    fn write_files(&mut self, may_pause: bool, cancel: &CancellationToken) -> Result<Vec<String>, ClusterError> {
+        let start_limit = self.start_limit();
         let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
         let here = WorkingDir::new(folder, inside.as_ref());
         let owner = inside.as_ref().map_or_else(Owner::this, OwnContainer::owner);
@@ -175,14 +179,18 @@ impl ComposeCluster {
         match containers {
             ContainerSpec::Image(image) => {
                 ImageNodes { run, image, image_id: &self.deployment.image, files }.write(&self.project.file)?;
-                Ok((self.names(), Vec::new()))
+                Ok(self.names())
             }
             ContainerSpec::Project(project) => {
                 let (name, variables) = (&self.project.name, variables(project, &self.spec.nodes, Some(&self.spec)));
                 let mut file = ResolvedFile::read(docker, project, name, &variables, self.isolation, cancel)?;
                 let services = file.services().map(|(name, _)| name.to_owned());
                 let services = services.chain(self.spec.links.iter().map(ProxiedLink::name)).collect();
-                let barriers = adapt(&mut file, project);
+                if may_pause {
+                    file.limit_health_checks(project, start_limit, docker.has_start_interval());
+                }
+                self.awaited = file.awaited_services();
+                self.restarts = Restarts::new(&file, project);
                 if self.isolation == Isolation::Full {
                     self.copies =
                         file.replace_mounts(files, &project.service(NodeId::Leader), &self.deployment.image)?;
@@ -192,7 +200,7 @@ impl ComposeCluster {
                 file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
                 self.networks = networks.collect_btree();
-                Ok((services, barriers))
+                Ok(services)
             }
         }
     }
@@ -257,12 +265,12 @@ impl ComposeCluster {
 
 impl Cluster for ComposeCluster {
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        let (services, barriers) = self.write_files(ResolvedFile::replace_health_checks, cancel)?;
+        let services = self.write_files(true, cancel)?;
         self.progress = Progress::Starting;
         user_mounts::fill(&self.project, &self.copies, cancel)?;
-        self.start_services(services, barriers, cancel)?;
+        self.start_services(&services, cancel)?;
         self.progress = Progress::Started;
-        let running = self.locate(cancel)?;
+        let running = self.await_running(cancel)?;
         for link in &self.spec.links {
             let name = link.name();
             let inside = control_port(self.deployment.containers.port_of(link.to()));
@@ -308,13 +316,16 @@ impl Cluster for ComposeCluster {
         self.running(cancel).map(drop)
     }
 
-    fn failure(&mut self) -> Option<NodeFailure> {
-        if self.exited_node().is_some() {
-            return Some(NodeFailure::Exited);
+    fn restart_exited(&mut self, cancel: &CancellationToken) -> Result<Option<Endpoints>, ClusterError> {
+        if self.running(cancel).is_ok() {
+            return Ok(None);
         }
-        let mut nodes = std::iter::once(NodeId::Leader).chain(self.spec.followers());
-        let closed = nodes.find(|node| self.containers.contains_key(&node.to_string()) && !self.is_reachable(*node))?;
-        self.closed_port(closed).0
+        self.await_running(cancel)?;
+        self.endpoints().map(Some)
+    }
+
+    fn failure(&mut self) -> Option<NodeFailure> {
+        self.evident_failure()
     }
 
     fn unreachable(&mut self, node: NodeId) -> Option<String> {

@@ -1,68 +1,79 @@
-//! Starts the containers of a cluster, and waits for the nodes at each barrier.
+//! Starts the containers of a cluster with one `compose up`.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
 use super::ComposeCluster;
-use super::barriers::Barrier;
+use super::explain::is_listening;
+use super::health::FailingCheck;
+use super::project::Container;
 use crate::{ClusterError, PORT_TRIES};
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::model::NodeId;
 
-/// The timeout for creating and starting containers.
+/// The timeout for creating and starting containers, without the wait for health checks.
 const UP_LIMIT: Duration = Duration::from_mins(2);
-const POLL: Duration = Duration::from_millis(250);
+/// The time after which a slow `up` is first examined for a broken health check.
+const FIRST_EXAMINATION: Duration = Duration::from_secs(8);
 
 impl ComposeCluster {
     pub(super) fn start_services(
         &mut self,
-        mut services: Vec<String>,
-        barriers: Vec<Barrier>,
+        services: &[String],
         cancel: &CancellationToken,
     ) -> Result<(), ClusterError> {
-        for Barrier { nodes, waiting } in barriers {
-            self.compose_up(services.extract_if(.., |service| !waiting.contains(service)).collect(), cancel)?;
-            let is_waiting = |name: &String| waiting.contains(&self.deployment.containers.service_of(name));
-            self.absent = self.names().into_iter().filter(is_waiting).collect_btree();
-            self.locate(cancel)?;
-            self.await_nodes(&nodes, cancel)?;
-        }
-        self.absent.clear();
-        self.compose_up(services, cancel)
-    }
-
-    fn compose_up(&self, services: Vec<String>, cancel: &CancellationToken) -> Result<(), ClusterError> {
         let mut tries = 1;
         loop {
-            let call = self.project.compose(UP_LIMIT).args(["up", "--detach", "--no-build"]);
-            let call = if tries > 1 { call.args(["--force-recreate"]) } else { call };
-            match call.args(services.clone()).read(cancel) {
+            match self.compose_up(services, tries > 1, cancel) {
+                Ok(()) => return Ok(()),
                 // The engine gives up after ten consecutive ports that are in use, and continues from there next time.
                 Err(ClusterError::Failed { stderr, .. })
                     if stderr.contains("address already in use") && self.first_port.is_none() && tries < PORT_TRIES =>
                 {
                     tries += 1;
                 }
-                result => return result.map(drop).map_err(|error| self.failed_start(error)),
+                // Compose stops waiting for a node's health when the node exits.
+                Err(ClusterError::Failed { .. }) if self.apply_restart_policies(cancel)? => {}
+                Err(ClusterError::Interrupted) if cancel.is_cancelled() => return Err(ClusterError::Interrupted),
+                Err(error) => return Err(self.failed_start(error)),
             }
         }
     }
 
-    fn await_nodes(&self, nodes: &[NodeId], cancel: &CancellationToken) -> Result<(), ClusterError> {
-        let start = Instant::now();
-        for spec in self.spec.nodes.iter().filter(|spec| nodes.contains(&spec.node)) {
-            while !self.is_reachable(spec.node) {
-                let running = self.running(cancel)?;
-                if start.elapsed() > spec.start_limit {
-                    let name = spec.node.to_string();
-                    let log = running.get(&name).and_then(|container| self.project.log(&container.id).ok());
-                    return Err(ClusterError::by_log(&name, self.closed_port(spec.node).1, &log.unwrap_or_default()));
-                }
-                thread::sleep(POLL);
+    /// Returns [`ClusterError::Interrupted`] also if a health check cannot pass.
+    fn compose_up(&self, services: &[String], recreates: bool, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        let limit = if self.awaited.is_empty() { UP_LIMIT } else { UP_LIMIT + self.start_limit() };
+        let mut call = self.project.compose(limit).args(["up", "--detach", "--no-build"]);
+        if recreates {
+            call = call.args(["--force-recreate"]);
+        }
+        let stop = cancel.child_token();
+        let call = call.args(services).first_progress(FIRST_EXAMINATION);
+        call.read_with_progress(&|_| self.stop_at_broken_check(&stop), &stop).map(drop)
+    }
+
+    /// Until a node listens, its entry point may still be installing the program that its check needs.
+    fn stop_at_broken_check(&self, stop: &CancellationToken) {
+        let failing = FailingCheck::find(&self.project, &self.awaited);
+        if failing.iter().any(|check| check.lacks_program() && is_listening(&check.container)) {
+            stop.cancel();
+        }
+    }
+
+    /// Like [`Self::locate`], but applies the restart policies until all nodes are running at once.
+    pub(super) fn await_running(
+        &mut self,
+        cancel: &CancellationToken,
+    ) -> Result<BTreeMap<String, Container>, ClusterError> {
+        loop {
+            match self.locate(cancel) {
+                Err(ClusterError::Node { .. }) if self.apply_restart_policies(cancel)? => {}
+                located => return located,
             }
         }
-        Ok(())
+    }
+
+    pub(super) fn start_limit(&self) -> Duration {
+        self.spec.nodes.iter().map(|spec| spec.start_limit).max().unwrap_or_default()
     }
 }

@@ -249,14 +249,26 @@ pub(crate) fn error_summary(output: &str) -> String {
     lines.collect::<Vec<_>>().join(" ")
 }
 
-/// Whether a Compose version, such as `2.26.1-4` or `v2.10.0`, is supported.
+/// Whether a Compose version is supported.
 fn new_enough(version: &str) -> bool {
-    let mut parts = version.trim_start_matches('v').split('.').map(str::parse::<u32>);
-    match (parts.next(), parts.next()) {
-        (Some(Ok(major)), Some(Ok(minor))) => (major, minor) >= OLDEST_COMPOSE,
+    match major_and_minor(version) {
+        Some(numbers) => numbers >= OLDEST_COMPOSE,
         // Some distributions build Compose without a version number, and it then reports `dev`.
-        _ => !version.is_empty() && !version.contains(char::is_whitespace),
+        None => !version.is_empty() && !version.contains(char::is_whitespace),
     }
+}
+
+/// Parses a version such as `2.26.1-4` or `v2.10.0`.
+fn major_and_minor(version: &str) -> Option<(u32, u32)> {
+    let mut parts = version.trim_start_matches('v').split('.');
+    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
+}
+
+/// Compose 2.20 to 2.23 accept `start_interval` but do not pass it on, so only the versions show whether it works.
+fn has_start_interval(facts: &DockerFacts, forced_api: Option<&str>) -> bool {
+    major_and_minor(&facts.engine) >= Some((25, 0))
+        && major_and_minor(&facts.compose) >= Some((2, 24))
+        && forced_api.is_none_or(|api| major_and_minor(api) >= Some((1, 44)))
 }
 
 impl Docker {
@@ -285,6 +297,12 @@ impl Docker {
 
     pub fn facts(&self) -> &DockerFacts {
         &self.facts
+    }
+
+    /// Whether a health check can have a shorter interval until its first success.
+    pub(super) fn has_start_interval(&self) -> bool {
+        let forced_api = set_variables(["DOCKER_API_VERSION"]).next();
+        has_start_interval(&self.facts, forced_api.as_ref().map(|(_, version)| version.trim()))
     }
 
     pub(super) fn client(&self, limit: Duration) -> Call {
@@ -351,6 +369,21 @@ mod tests {
         }
         for version in ["1.9.0", "1.26.2", "", "Usage: docker [OPTIONS] COMMAND"] {
             assert!(!new_enough(version), "{version}");
+        }
+    }
+
+    #[test]
+    fn a_start_interval_needs_a_new_engine_and_a_new_compose() {
+        for (engine, compose, forced_api, expected) in [
+            ("26.1.5+dfsg1", "2.26.1-4", None, true),
+            ("29.0.0", "5.0.1", Some("1.44"), true),
+            ("26.1.5", "2.26.1", Some("1.43"), false),
+            ("24.0.9", "2.26.1", None, false),
+            ("26.1.5", "2.23.3", None, false),
+            ("26.1.5", "dev", None, false),
+        ] {
+            let facts = DockerFacts { engine: engine.into(), compose: compose.into(), plugin: true };
+            assert_eq!(has_start_interval(&facts, forced_api), expected, "{facts:?}");
         }
     }
 
