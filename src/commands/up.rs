@@ -5,6 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use labctl_core::suggestion::Suggestion;
+use labctl_run::nodes::SharedCluster;
+use labctl_run::start::Starting;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -12,11 +14,10 @@ use tokio_util::sync::CancellationToken;
 use super::output::{note, say};
 use super::signals::{self, Activity};
 use super::{experiments, nodes};
-use crate::clusters::{BACKENDS, CleanupReport, Cluster, ClusterError, ClusterSpec, REPLACE_ADVICE, UpCluster};
+use crate::clusters::{BACKENDS, CleanupReport, ClusterError, ClusterSpec, REPLACE_ADVICE, UpCluster};
 use crate::commands::cli::{Exit, Paths, Up};
 use crate::config::Experiment;
 use crate::data::Lock;
-use crate::load::await_ready;
 use crate::model::{Endpoints, Quorum};
 use crate::systems::{Clock, System, system_of};
 
@@ -45,18 +46,18 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     let _lock = if outlives_labctl { None } else { Some(Lock::take(&paths.data, UP_LOCK)?) };
     let (replace, stop) = (args.replace, cancel.clone());
     spawn_blocking(move || backend.make_room(replace, &|text| note!("{text}"), &stop)).await??;
-    let (mut cluster, endpoints) = started(cluster, &cancel).await?;
-    ready(system.as_ref(), experiment, args.quorum, &endpoints, &cancel).await?;
-    cluster.start_epoch()?;
-    announce(system.as_ref(), &cluster.host_endpoints().unwrap_or(endpoints));
+    let cluster = SharedCluster::new(cluster);
+    let endpoints = start(&cluster, system.as_ref(), experiment, args.quorum, &cancel).await?;
+    let on_host = cluster.with(|cluster| cluster.host_endpoints()).await;
+    announce(system.as_ref(), &on_host.unwrap_or(endpoints));
     if outlives_labctl {
         say!("to stop the cluster, run `{}`", paths.suggest(Suggestion::new("down")));
-        cluster.detach();
+        cluster.with(|cluster| cluster.detach()).await;
     } else {
         let down = paths.suggest(Suggestion::new("down"));
         say!("to stop the cluster, press Ctrl-C here or run `{down}` in another terminal");
         cancel.cancelled().await;
-        cluster.down()?;
+        cluster.stop().await?;
     }
     Ok(Exit::Success)
 }
@@ -72,17 +73,23 @@ async fn replace_processes(paths: &Paths, replace: bool) -> anyhow::Result<()> {
     }
 }
 
-/// Starts the cluster. On failure, dropping the cluster stops any nodes that have started.
-async fn started(
-    mut cluster: Box<dyn Cluster>,
+/// Returns the addresses of the nodes once they respond. On failure, dropping the cluster stops any nodes that have started.
+async fn start(
+    cluster: &SharedCluster,
+    system: &dyn System,
+    experiment: &Experiment,
+    quorum: Quorum,
     cancel: &CancellationToken,
-) -> anyhow::Result<(Box<dyn Cluster>, Endpoints)> {
-    let cancel = cancel.clone();
-    let up = spawn_blocking(move || cluster.up(&cancel).map(|endpoints| (cluster, endpoints)));
-    let started = up.await.context("starting the cluster")?;
-    started.map_err(
-        |error| if is_port_taken(&error) { anyhow::Error::new(error).context(PORT_TAKEN) } else { error.into() },
-    )
+) -> anyhow::Result<Endpoints> {
+    let endpoints = cluster.up(cancel).await.map_err(|error| {
+        if is_port_taken(&error) { anyhow::Error::new(error).context(PORT_TAKEN) } else { error.into() }
+    })?;
+    let clock = Clock::monotonic();
+    let session = system.connect(&endpoints, experiment, quorum, clock)?;
+    Starting { system, experiment, session: session.as_ref(), clock: &clock, cluster, cancel }.ready().await?;
+    cluster.with(|cluster| cluster.start_epoch()).await?;
+    // A restart may have changed them.
+    Ok(cluster.up(cancel).await?)
 }
 
 const PORT_TAKEN: &str =
@@ -97,22 +104,6 @@ fn is_port_taken(error: &ClusterError) -> bool {
     ["address already in use", "address in use", "port is already allocated"]
         .iter()
         .any(|fragment| message.contains(fragment))
-}
-
-async fn ready(
-    system: &dyn System,
-    experiment: &Experiment,
-    quorum: Quorum,
-    endpoints: &Endpoints,
-    cancel: &CancellationToken,
-) -> anyhow::Result<()> {
-    let clock = Clock::monotonic();
-    let session = system.connect(endpoints, experiment, quorum, clock)?;
-    tokio::select! {
-        biased;
-        () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
-        ready = await_ready(session.as_ref(), experiment.followers, &clock) => Ok(ready?),
-    }
 }
 
 fn announce(system: &dyn System, endpoints: &Endpoints) {

@@ -9,6 +9,7 @@ use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Net
 use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, as_uniform_ms, uniform_ms};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Leftover, find_lab};
+use labctl_run::start::formation::Formation;
 use labctl_run::systems::system_of;
 
 use crate::finding::{Finding, START_REQUEST};
@@ -47,6 +48,7 @@ pub struct Candidate {
     pub(crate) discovered: Vec<String>,
     /// The nodes that discovery left running, until the checks take them over.
     pub(crate) leftover: Mutex<Option<Leftover>>,
+    pub(crate) formation: Formation,
 }
 
 impl Candidate {
@@ -111,6 +113,7 @@ impl Assignment<'_> {
             notes: Vec::new(),
             discovered: Vec::new(),
             leftover: Mutex::default(),
+            formation: Formation::default(),
         })
     }
 

@@ -86,6 +86,7 @@ impl Assignment<'_> {
             candidate.notes.push(format!("the number of followers is {followers} instead of {expected}"));
         }
         candidate.experiment = Experiment { system, followers, quorums, backend, ..candidate.experiment };
+        candidate.formation = found.formation();
         Ok(Candidate { discovered: found.summary, leftover: Mutex::new(Some(leftover)), ..candidate })
     }
 }

@@ -13,6 +13,7 @@ use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, Sys
 use labctl_run::load::await_ready;
 use labctl_run::nodes::{SharedCluster, are_independent};
 use labctl_run::sim::SimulatedNodes;
+use labctl_run::start::formation::Formation;
 use labctl_run::systems::system_of;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -82,6 +83,7 @@ pub struct IntegrationRun<'a> {
     seed: u64,
     /// The running nodes, which are reused while tests pass.
     cluster: Option<LiveCluster>,
+    formation: Formation,
 }
 
 impl<'a> IntegrationRun<'a> {
@@ -102,7 +104,15 @@ impl<'a> IntegrationRun<'a> {
         // The seed determines the keys. A user's node may still have those of an earlier run on its disk.
         let starts_empty = is_labnode(experiment);
         let seed = if starts_empty { experiment.seed } else { RandomState::new().hash_one(()) % MAX_RANDOM_SEED };
-        applies.then_some(Self { name, experiment, backend, cancel, seed, cluster: None })
+        applies.then_some(Self {
+            name,
+            experiment,
+            backend,
+            cancel,
+            seed,
+            cluster: None,
+            formation: Formation::default(),
+        })
     }
 
     /// Runs the tests, and stops their nodes.
@@ -165,7 +175,11 @@ impl<'a> IntegrationRun<'a> {
         if !(may_overlap && (is_labnode(self.experiment) || has_room(others.len()).await)) {
             return Ok(Vec::new());
         }
-        let others = join_all(others.iter().map(|group| Self { cluster: None, ..*self }.pass_and_stop(group)));
+        let others = join_all(
+            others
+                .iter()
+                .map(|group| Self { cluster: None, formation: self.formation.clone(), ..*self }.pass_and_stop(group)),
+        );
         let (first, others) = join(self.pass(first), others).await;
         let mut passed = first?;
         for group in others {
@@ -253,10 +267,14 @@ impl<'a> IntegrationRun<'a> {
         }
         let cluster = match &mut self.cluster {
             Some(cluster) => cluster,
-            None => match LiveCluster::start(self.backend, self.name, settings.clone(), true, self.cancel).await {
-                Ok(cluster) => self.cluster.insert(cluster),
-                Err(error) => return Ok(failed_start(test, diagnose(&error, settings))),
-            },
+            None => {
+                match LiveCluster::start(self.backend, self.name, settings.clone(), true, &self.formation, self.cancel)
+                    .await
+                {
+                    Ok(cluster) => self.cluster.insert(cluster),
+                    Err(error) => return Ok(failed_start(test, diagnose(&error, settings))),
+                }
+            }
         };
         let result = self.cancel.run_until_cancelled(cluster.run(test.rule)).await.ok_or(ClusterError::Interrupted)?;
         if result.is_ok() {

@@ -12,6 +12,7 @@ use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest};
 use labctl_run::load::Injector as _;
 use labctl_run::nodes::{FaultInjector, SharedCluster, check_nodes};
 use labctl_run::probe::Trial;
+use labctl_run::start::formation::Formation;
 use labctl_run::systems::{Clock, system_of};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -36,7 +37,7 @@ pub(crate) struct LiveCluster {
 }
 
 impl LiveCluster {
-    /// Starts the nodes at the experiment's only W, and waits until they respond. After an error, no node is left running.
+    /// Starts the nodes at the experiment's only W, and waits until they have formed a cluster. After an error, no node is left running.
     ///
     /// `has_started` excuses a timeout, except at a W above N, where a correct node may refuse to listen.
     pub(crate) async fn start(
@@ -44,12 +45,13 @@ impl LiveCluster {
         name: &ExperimentName,
         experiment: Experiment,
         has_started: bool,
+        formation: &Formation,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
         let should_start =
             has_started && experiment.quorums.iter().all(|quorum| quorum.get() <= experiment.followers.get());
         Self::new(
-            Trial::start_knowing(should_start, backend, name, &experiment, cancel).await?,
+            Trial::start_knowing(should_start, formation, backend, name, &experiment, cancel).await?,
             experiment,
             false,
             cancel,

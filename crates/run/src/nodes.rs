@@ -120,6 +120,17 @@ impl SharedCluster {
         Ok(endpoints)
     }
 
+    /// Applies the nodes' restart policies, and returns the new addresses if a node was restarted. Fails if a node has
+    /// exited and stays down.
+    pub(crate) async fn restart_exited(&self, cancel: &CancellationToken) -> Result<Option<Endpoints>, ClusterError> {
+        let cancel = cancel.clone();
+        let restarted = self.with(move |cluster| cluster.restart_exited(&cancel)).await?;
+        if restarted.is_some() {
+            ignore_poison(self.endpoints.lock()).clone_from(&restarted);
+        }
+        Ok(restarted)
+    }
+
     /// Stops and removes the nodes.
     #[doc(hidden)]
     pub async fn stop(&self) -> Result<(), ClusterError> {

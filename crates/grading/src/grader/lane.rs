@@ -246,8 +246,10 @@ impl<'a> Lane<'a> {
             self.progress = progress;
         }
         let has_started = candidate.is_discovered() || self.run.known().starts.values().any(Result::is_ok);
-        self.cluster =
-            Some(LiveCluster::start(backend.as_ref(), &candidate.name, experiment, has_started, stop).await?);
+        self.cluster = Some(
+            LiveCluster::start(backend.as_ref(), &candidate.name, experiment, has_started, &candidate.formation, stop)
+                .await?,
+        );
         Ok(())
     }
 

@@ -15,6 +15,7 @@ use super::variables::Variables;
 use crate::mapping::{
     Api, Compose, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, render,
 };
+use crate::start::formation::Formation;
 use labctl_clusters::{ProjectReader, Service};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
 use labctl_core::model::{Followers, Millis};
@@ -37,6 +38,7 @@ pub(super) struct Draft {
     pub(super) other_unit: Option<Delays>,
     /// The line of the summary that names the nodes.
     pub(super) nodes: String,
+    pub(super) formation: Formation,
 }
 
 impl Discovery<'_> {
@@ -73,7 +75,7 @@ impl Discovery<'_> {
         let (delays, other_unit) = variables.delays(self.hints).map_err(|error| error.after(&found))?;
         let description = self.description(nodes.compose(&self.file_name()), followers, quorum, delays)?;
         let [nodes] = found;
-        Ok(Draft { description, other_unit, nodes })
+        Ok(Draft { description, other_unit, nodes, formation: Formation::default() })
     }
 
     /// A description with a provisional write request, which is sufficient to start the nodes.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::mapping::Description;
 use crate::nodes::SharedCluster;
 use crate::probe::{Effects, Subject, Verdict};
+use crate::start::formation::Formation;
 use labctl_clusters::Backend;
 use labctl_core::config::{Config, Experiment};
 
@@ -24,11 +25,18 @@ pub struct Discovered {
     pub(super) experiment: Experiment,
     /// Whether writes succeeded at a long delay, which would take minutes if the nodes read milliseconds as seconds.
     pub(super) completes_writes: bool,
+    pub(super) formation: Formation,
 }
 
 impl Discovered {
     pub fn experiment(&self) -> &Experiment {
         &self.experiment
+    }
+
+    /// What the starts of discovery have shown about these nodes.
+    #[doc(hidden)]
+    pub fn formation(&self) -> Formation {
+        self.formation.clone()
     }
 
     /// Whether the nodes are known not to use the experiment's delays.

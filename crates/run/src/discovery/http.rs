@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use crate::mapping::RequestText;
 use crate::probe::Trial;
-use labctl_core::config::Experiment;
 use labctl_core::model::{Followers, NodeId};
 use labctl_systems::PlannedWrite;
 use labctl_systems::http::{Exchange, HttpClient, Limits, NoResponse, RequestValues, SMALL, shortened};
@@ -42,9 +41,13 @@ pub(super) struct Http {
 }
 
 impl Http {
-    pub(super) fn new(trial: &Trial, experiment: &Experiment) -> Result<Self, NoResponse> {
-        let quorum = experiment.quorums.first().map_or(1, |quorum| quorum.get());
-        Ok(Self { client: HttpClient::new(&trial.endpoints, trial.clock)?, followers: trial.followers, quorum })
+    pub(super) async fn new(trial: &Trial) -> anyhow::Result<Self> {
+        let quorum = trial.experiment.quorums.first().map_or(1, |quorum| quorum.get());
+        Ok(Self {
+            client: HttpClient::new(&trial.endpoints().await?, trial.clock)?,
+            followers: trial.followers,
+            quorum,
+        })
     }
 
     pub(super) async fn write(&self, request: &RequestText, write: &PlannedWrite) -> Result<Response, NoResponse> {

@@ -8,6 +8,7 @@ mod conventions;
 mod draft;
 mod error;
 mod filters;
+mod forming;
 mod found;
 mod hints;
 mod http;

@@ -11,7 +11,7 @@ use super::filters::{ok_rule, success_flag};
 use super::hints::Hints;
 use super::http::{Http, Response};
 use super::requests::Requests;
-use crate::mapping::{Api, Dump};
+use crate::mapping::Api;
 use crate::probe::observe::{Client, Reply};
 use labctl_core::model::{NodeId, ignore_poison};
 use labctl_systems::PlannedWrite;
@@ -88,11 +88,7 @@ impl Client for Learner<'_> {
     }
 
     fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, bool> {
-        let request = match (&self.requests.dump, &self.requests.read) {
-            (Dump::Request(request, _) | Dump::OfFollowers(request, _), _) => request,
-            (_, Some(read)) => &read.request,
-            (_, None) => return async { false }.boxed(),
-        };
+        let Some(request) = self.requests.retrieval(node) else { return async { false }.boxed() };
         let response = self.http.read(node, request, write);
         response.map(|response| response.is_ok_and(|found| found.body.to_string().contains(&write.value))).boxed()
     }

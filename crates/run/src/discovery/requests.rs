@@ -35,6 +35,17 @@ pub(super) struct Requests {
     pub(super) are_confirmed: bool,
 }
 
+impl Requests {
+    /// The request that shows which values a node has stored.
+    pub(super) fn retrieval(&self, node: NodeId) -> Option<&RequestText> {
+        match (&self.dump, &self.read) {
+            (Dump::Request(request, _), _) => Some(request),
+            (Dump::OfFollowers(request, _), _) if !node.is_leader() => Some(request),
+            (_, read) => Some(&read.as_ref()?.request),
+        }
+    }
+}
+
 /// The paths of one form, with each of `names` in place of `NAME`.
 fn paths(form: &str, names: &[&str], prefix: &str) -> Vec<String> {
     let mut paths: Vec<String> = names.iter().map(|name| format!("{prefix}{}", form.replace("NAME", name))).collect();
@@ -89,9 +100,13 @@ pub(super) struct Search<'a> {
 }
 
 impl Search<'_> {
-    pub(super) async fn run(&self) -> Result<Requests, Incomplete> {
+    /// With `known_write`, no other write request is tried.
+    pub(super) async fn run(&self, known_write: Option<&RequestText>) -> Result<Requests, Incomplete> {
         let mut notes = Notes::default();
-        let found = tokio::time::timeout_at(Instant::now() + SEARCH_LIMIT, self.find_write(&mut notes)).await;
+        let given = known_write.or(self.hints.write.as_ref());
+        let candidates = given.map_or_else(write_candidates, |given| vec![given.clone()]);
+        let found =
+            tokio::time::timeout_at(Instant::now() + SEARCH_LIMIT, self.find_write(candidates, &mut notes)).await;
         let Ok(Some((request, write, first, leader))) = found else {
             if let Some((request, _)) = &notes.failed {
                 // Another write puts the cause of the failure at the end of the leader's log.
@@ -108,8 +123,11 @@ impl Search<'_> {
         Ok(Requests { write: request, read, dump: self.hints.dump.clone().unwrap_or(dump), responses, are_confirmed })
     }
 
-    async fn find_write(&self, notes: &mut Notes) -> Option<(RequestText, PlannedWrite, Option<Response>, Retrieved)> {
-        let candidates = self.hints.write.clone().map_or_else(write_candidates, |given| vec![given]);
+    async fn find_write(
+        &self,
+        candidates: Vec<RequestText>,
+        notes: &mut Notes,
+    ) -> Option<(RequestText, PlannedWrite, Option<Response>, Retrieved)> {
         for request in candidates {
             let write = self.writes.next();
             let response = self.http.write(&request, &write).await;

@@ -2,8 +2,11 @@
 
 use std::sync::{Arc, Mutex};
 
+use futures_util::FutureExt as _;
+
 use super::draft::{Discovery, Draft, describe_request};
 use super::error::Incomplete;
+use super::forming::{find_requests, form};
 use super::found::{Discovered, Leftover, Scope};
 use super::http::Http;
 use super::outcome::{Learner, Outcomes};
@@ -14,6 +17,7 @@ use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, varian
 use crate::probe::writes::Writes;
 use crate::probe::{Effects, Subject, Trial, Verdict};
 use crate::start::StartTimeout;
+use crate::start::formation::Formation;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Quorum, ignore_poison};
@@ -63,8 +67,8 @@ impl Discovery<'_> {
     ) -> anyhow::Result<Option<Found>> {
         let delay_ms = if draft.description.delays == Delays::Fixed { None } else { Some(SHORT_DELAY_MS) };
         let experiment = variant(experiment, 1, delay_ms)?;
-        let trial = Trial::start(backend, &draft.description.name, &experiment, self.cancel).await?;
-        let http = Http::new(&trial, &experiment)?;
+        let trial = Trial::launch(false, backend, &draft.description.name, &experiment, self.cancel).await?;
+        let http = Http::new(&trial).await?;
         let requests = trial.run(self.requests(&trial, &http, &Writes::default(), draft)).await?;
         if !requests.are_confirmed {
             trial.cluster.stop().await?;
@@ -90,7 +94,9 @@ impl Discovery<'_> {
         if let Ok((_, trial)) = &first {
             trial.cluster.stop().await?;
         }
-        let draft = Draft { description: Description { delays, ..draft.description }, ..draft };
+        // The wrong unit may have kept the writes from arriving in time.
+        let formation = Formation::default();
+        let draft = Draft { description: Description { delays, ..draft.description }, formation, ..draft };
         match self.search(backend, &draft, first.is_ok()).await {
             Ok(second) if fits_milliseconds(&second.0, first.is_err()) => Ok(second),
             Ok((_, trial)) => match first {
@@ -110,16 +116,17 @@ impl Discovery<'_> {
         let [first, second] = experiments(&self.configure(&draft.description)?.2, sets_delay)?;
         let writes = &Writes::default();
 
-        let trial = Trial::start_knowing(has_started, backend, name, &first, self.cancel).await?;
-        let http = Http::new(&trial, &first)?;
+        let trial = Trial::launch(has_started, backend, name, &first, self.cancel).await?;
+        let http = Http::new(&trial).await?;
         let requests = trial.run(self.requests(&trial, &http, writes, draft)).await?;
         let outcomes = Mutex::new(Outcomes::new(&requests.responses));
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
         let small = trial.run(at_small_quorum(&trial, &learner, writes)).await?;
 
-        let start = Trial::start_knowing(true, backend, name, &second, self.cancel);
+        let start = Trial::launch(true, backend, name, &second, self.cancel);
         let trial = trial.cluster.stop_before(start, are_independent(&second, backend)).await??;
-        let http = Http::new(&trial, &second)?;
+        let http = Http::new(&trial).await?;
+        trial.run(form(&trial, &http, &requests, &draft.formation).map(anyhow::Ok)).await?;
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
         let full = trial.run(at_full_quorum(&trial, &learner, writes)).await?;
 
@@ -137,7 +144,8 @@ impl Discovery<'_> {
         writes: &Writes,
         draft: &Draft,
     ) -> Result<Requests, Incomplete> {
-        let mut error = match (Search { http, hints: self.hints, writes }).run().await {
+        let mut error = match find_requests(&Search { http, hints: self.hints, writes }, trial, &draft.formation).await
+        {
             Ok(requests) => return Ok(requests),
             Err(error) => error,
         };
@@ -157,7 +165,17 @@ impl Discovery<'_> {
         let summary = describe_draft(draft).into_iter().chain(describe_api(&api)).collect();
         let description = Description { paths: Some(api), ..draft.description.clone() };
         let (text, config, experiment) = self.configure(&description)?;
-        Ok(Discovered { config, text, description, summary, warnings, effects, experiment, completes_writes: false })
+        Ok(Discovered {
+            config,
+            text,
+            description,
+            summary,
+            warnings,
+            effects,
+            experiment,
+            completes_writes: false,
+            formation: draft.formation.clone(),
+        })
     }
 }
 

@@ -9,7 +9,7 @@ use anyhow::Context;
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
-use super::local::{MeasuredRun, Measurement};
+use super::local::{MeasuredRun, Measurement, RunNodes};
 use super::remote;
 use super::removals::Removals;
 use super::turns::Turn;
@@ -135,7 +135,8 @@ impl ClusterRun<'_> {
             turn.may_measure().await;
         };
         let Some(driver) = cluster.with(|cluster| cluster.remote_driver()).await? else {
-            return run.measure(self.system, cluster, Box::pin(may_measure), cancel, observer, self.warn);
+            let nodes = RunNodes { system: self.system, cluster, formation: &turn.turns().formation };
+            return run.measure_on(nodes, Box::pin(may_measure), cancel, observer, self.warn);
         };
         let begin = Box::pin(async {
             may_measure.await;

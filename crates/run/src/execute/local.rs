@@ -13,10 +13,12 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::watch::{Gaps, RunWatch};
+use crate::load::unmeasured::{accepts_unmeasured_writes, warm_up_write_path};
 use crate::load::{Progress, RunRecord, record, record_across_machines};
+use crate::machine;
 use crate::nodes::{FaultInjector, SharedCluster, explain};
-use crate::start::StartTimeout;
-use crate::{machine, start};
+use crate::start::formation::Formation;
+use crate::start::{StartTimeout, Starting};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};
@@ -50,6 +52,14 @@ pub struct Measurement {
     pub notes: BTreeMap<String, String>,
 }
 
+/// The started nodes of a run.
+#[derive(Clone, Copy)]
+pub(super) struct RunNodes<'a> {
+    pub(super) system: &'a dyn System,
+    pub(super) cluster: &'a SharedCluster,
+    pub(super) formation: &'a Formation,
+}
+
 impl MeasuredRun {
     /// Waits for the nodes to be ready and for `may_measure`, then records the run. Blocks the calling thread.
     pub fn measure(
@@ -61,12 +71,24 @@ impl MeasuredRun {
         progress: &dyn Progress,
         warn: fn(&str),
     ) -> anyhow::Result<Measurement> {
+        let nodes = RunNodes { system, cluster, formation: &Formation::default() };
+        self.measure_on(nodes, may_measure, cancel, progress, warn)
+    }
+
+    pub(super) fn measure_on(
+        &self,
+        nodes: RunNodes<'_>,
+        may_measure: LocalBoxFuture<'_, ()>,
+        cancel: &CancellationToken,
+        progress: &dyn Progress,
+        warn: fn(&str),
+    ) -> anyhow::Result<Measurement> {
         on_one_thread(async {
             tokio::select! {
                 biased;
                 () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
-                measured = self.record_when_ready(system, cluster, may_measure, cancel, progress, warn) => match measured {
-                    Err(error) if !error.is::<StartTimeout>() => Err(explain(error, cluster, cancel).await),
+                measured = self.record_when_ready(nodes, may_measure, cancel, progress, warn) => match measured {
+                    Err(error) if !error.is::<StartTimeout>() => Err(explain(error, nodes.cluster, cancel).await),
                     measured => measured,
                 },
             }
@@ -75,8 +97,7 @@ impl MeasuredRun {
 
     async fn record_when_ready(
         &self,
-        system: &dyn System,
-        cluster: &SharedCluster,
+        RunNodes { system, cluster, formation }: RunNodes<'_>,
         may_measure: LocalBoxFuture<'_, ()>,
         cancel: &CancellationToken,
         progress: &dyn Progress,
@@ -85,7 +106,12 @@ impl MeasuredRun {
         let Self { ref experiment, quorum, ref endpoints, .. } = *self;
         let clock = Clock::monotonic();
         let session = system.connect(endpoints, experiment, quorum, clock)?;
-        start::ready(session.as_ref(), experiment.followers, &clock, cluster, cancel).await?;
+        let starting = Starting { system, experiment, session: session.as_ref(), clock: &clock, cluster, cancel };
+        starting.ready().await?;
+        starting.form(formation).await;
+        if accepts_unmeasured_writes(system, experiment) {
+            warm_up_write_path(session.as_ref(), experiment).await;
+        }
         let version = session.version().await?;
         may_measure.await;
         let nodes = system.nodes(experiment, quorum);

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::start::formation::Formation;
 use labctl_clusters::ClusterError;
 
 /// How runs may overlap in time.
@@ -35,6 +36,7 @@ pub struct Turns {
     started: Arc<watch::Sender<usize>>,
     /// Whether a run has already warned about CPU load.
     has_warned: Arc<AtomicBool>,
+    pub(super) formation: Formation,
 }
 
 impl Turns {
@@ -45,6 +47,7 @@ impl Turns {
             saved: Arc::default(),
             started: Arc::default(),
             has_warned: Arc::default(),
+            formation: Formation::default(),
         }
     }
 

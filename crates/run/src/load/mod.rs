@@ -12,6 +12,7 @@ mod settle;
 mod snapshot;
 mod steps;
 mod traces;
+pub(crate) mod unmeasured;
 
 use std::collections::BTreeMap;
 

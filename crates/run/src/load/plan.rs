@@ -77,14 +77,12 @@ impl Plan {
         let token = number_and_token(value).map(|(_, token)| token);
         self.token.is_some() && token.is_some_and(|token| self.token() != Some(token) && is_token(token))
     }
+}
 
-    /// How many connections to open before the workload.
-    pub(super) fn connections(&self) -> usize {
-        match self.schedule {
-            Schedule::Window | Schedule::Batch => self.concurrency,
-            Schedule::Open(_) => self.concurrency.min(MAX_WARM_CONNECTIONS),
-        }
-    }
+/// How many connections to open before the workload.
+pub(super) fn connections(workload: &Workload) -> usize {
+    let concurrency = workload.concurrency.get() as usize;
+    if workload.pacing == Pacing::Open { concurrency.min(MAX_WARM_CONNECTIONS) } else { concurrency }
 }
 
 /// The token alphabet. It omits vowels, so that tokens do not spell words, and `v`, which starts a value.

@@ -143,6 +143,8 @@ pub(super) mod tests {
         pub(in crate::load) is_blind: bool,
         /// Whether the readiness error is permanent.
         pub(in crate::load) fails_permanently: bool,
+        /// Whether the store may contain data before the run.
+        pub(in crate::load) is_reused: bool,
     }
 
     impl Session for OneStore {
@@ -182,6 +184,10 @@ pub(super) mod tests {
         }
 
         fn redirect(&self, _: &Endpoints) {}
+
+        fn may_hold_earlier_data(&self) -> bool {
+            self.is_reused
+        }
     }
 
     /// Ignores all progress.

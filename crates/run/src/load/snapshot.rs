@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::{join_all, try_join_all};
 
 use super::plan::Plan;
+use super::unmeasured::is_unmeasured;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Followers, NodeId};
@@ -55,7 +56,7 @@ impl<'a> Leftovers<'a> {
             let all = NodeId::all(followers).map(|node| async move { (node, store(session, plan, node).await) });
             for (node, store) in join_all(all).await {
                 let existing = leftovers.existing.entry(node).or_default();
-                for (key, value) in store {
+                for (key, value) in store.into_iter().filter(|(key, value)| !is_unmeasured(key, value)) {
                     existing.entry(if is_log { String::new() } else { key }).or_default().insert(value);
                 }
             }
@@ -76,7 +77,9 @@ impl<'a> Leftovers<'a> {
     pub(super) fn has(&self, node: NodeId, key: &str, value: &str) -> bool {
         let name = if self.is_log { "" } else { key };
         let existing = self.existing.get(&node).and_then(|existing| existing.get(name));
-        self.plan.is_from_another_run(value) || existing.is_some_and(|values| values.contains(value))
+        is_unmeasured(key, value)
+            || self.plan.is_from_another_run(value)
+            || existing.is_some_and(|values| values.contains(value))
     }
 
     /// Removes the existing data from a dump, and renumbers the remaining messages of a log.

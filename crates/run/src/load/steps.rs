@@ -9,7 +9,7 @@ use super::clients::Sessions;
 use super::driver::{Client, LeaderWatchdog, Listeners, drive};
 use super::failover::Survivors;
 use super::faults::{FaultRun, LoadState};
-use super::plan::Plan;
+use super::plan::{Plan, connections};
 use super::readers::{Readers, SentWrites};
 use super::settle::{settle, settle_quietly};
 use super::snapshot::{Leftovers, snapshot};
@@ -86,7 +86,7 @@ impl<'a> RunSteps<'a> {
     pub(super) async fn warm_up(&self, faults: &mut FaultRun<'_>) -> Result<Micros, RecordError> {
         faults.before_load().await?;
         if !faults.is_unreachable(NodeId::Leader) {
-            self.session.warm_up(self.plan.connections()).await?;
+            self.session.warm_up(connections(&self.experiment.workload)).await?;
         }
         faults.injector().start_delays().await?;
         self.progress.load_begins();

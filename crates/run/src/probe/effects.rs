@@ -11,6 +11,7 @@ use super::observe::{
 };
 use super::trial::Trial;
 use super::writes::Writes;
+use crate::start::formation::Formation;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Followers, Hosting, Quorum};
@@ -95,9 +96,10 @@ pub async fn test_effects(
     let quorum = Quorum::constant(1);
     let sets_delay = !system.capabilities().own_delays || system.nodes(&short, quorum) != system.nodes(&long, quorum);
     let ([first, second], writes) = (experiments(experiment, sets_delay)?, Writes::default());
-    let trial = Trial::start(backend, name, &first, cancel).await?;
+    let formation = Formation::default();
+    let trial = Trial::start_knowing(false, &formation, backend, name, &first, cancel).await?;
     let small = trial.finish(at_small_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
-    let trial = Trial::start_knowing(true, backend, name, &second, cancel).await?;
+    let trial = Trial::start_knowing(true, &formation, backend, name, &second, cancel).await?;
     let full = trial.finish(at_full_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
     Ok(Effects::judge(experiment.followers, &small, &full, sets_delay))
 }

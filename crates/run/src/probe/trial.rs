@@ -6,20 +6,22 @@ use anyhow::Context;
 use tokio_util::sync::CancellationToken;
 
 use crate::nodes::SharedCluster;
-use crate::start::{self, StartAttempts};
+use crate::start::formation::Formation;
+use crate::start::{self, StartAttempts, Starting};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId, Quorum};
-use labctl_systems::{Clock, Session, system_of};
+use labctl_systems::{Clock, Session, System, system_of};
 
 /// Running nodes that are ready for requests.
 pub struct Trial {
     pub session: Arc<dyn Session>,
     pub clock: Clock,
-    pub(crate) endpoints: Endpoints,
     pub(crate) followers: Followers,
     #[doc(hidden)]
     pub cluster: SharedCluster,
+    system: Arc<dyn System>,
+    pub(crate) experiment: Experiment,
     cancel: CancellationToken,
 }
 
@@ -34,12 +36,26 @@ impl Trial {
         experiment: &Experiment,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        Self::start_knowing(false, backend, name, experiment, cancel).await
+        Self::start_knowing(false, &Formation::default(), backend, name, experiment, cancel).await
     }
 
     /// Like [`Self::start`]. `has_started` says that the same nodes have started before, which excuses a timeout.
     #[doc(hidden)]
     pub async fn start_knowing(
+        has_started: bool,
+        formation: &Formation,
+        backend: &dyn Backend,
+        name: &ExperimentName,
+        experiment: &Experiment,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<Self> {
+        let trial = Self::launch(has_started, backend, name, experiment, cancel).await?;
+        trial.starting().form(formation).await;
+        Ok(trial)
+    }
+
+    /// Starts nodes that may not have formed a cluster yet, because the experiment's requests are only a guess.
+    pub(crate) async fn launch(
         has_started: bool,
         backend: &dyn Backend,
         name: &ExperimentName,
@@ -60,7 +76,7 @@ impl Trial {
         }
     }
 
-    /// Like [`Self::start`], for a cluster that may be running already.
+    /// Starts a cluster unless it is running already, and waits until its nodes respond.
     #[doc(hidden)]
     pub async fn connect(
         backend: &dyn Backend,
@@ -69,18 +85,24 @@ impl Trial {
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
         let clock = Clock::monotonic();
-        let followers = experiment.followers;
         let connect = async {
             let endpoints = start::up(&cluster, cancel).await?;
-            let session = system_of(experiment)?.connect(&endpoints, experiment, first_quorum(experiment)?, clock)?;
-            start::ready(session.as_ref(), followers, &clock, &cluster, cancel).await?;
+            let system = system_of(experiment)?;
+            let trial = Self {
+                session: system.connect(&endpoints, experiment, first_quorum(experiment)?, clock)?,
+                clock,
+                followers: experiment.followers,
+                cluster: cluster.clone(),
+                system,
+                experiment: experiment.clone(),
+                cancel: cancel.clone(),
+            };
+            trial.starting().ready().await?;
             cluster.with(|cluster| cluster.start_epoch()).await?;
-            anyhow::Ok((endpoints, session))
+            anyhow::Ok(trial)
         };
         match connect.await {
-            Ok((endpoints, session)) => {
-                Ok(Self { session, clock, endpoints, followers, cluster, cancel: cancel.clone() })
-            }
+            Ok(trial) => Ok(trial),
             Err(error) => {
                 // The cause of the failed start matters more, and dropping the cluster logs a failed cleanup.
                 let _ = cluster.stop().await;
@@ -90,6 +112,16 @@ impl Trial {
                 })
             }
         }
+    }
+
+    pub(crate) fn starting(&self) -> Starting<'_> {
+        let Self { session, clock, cluster, system, experiment, cancel, .. } = self;
+        Starting { system: system.as_ref(), experiment, session: session.as_ref(), clock, cluster, cancel }
+    }
+
+    /// The current addresses, which change when a node is restarted.
+    pub(crate) async fn endpoints(&self) -> Result<Endpoints, ClusterError> {
+        self.cluster.up(&self.cancel).await
     }
 
     /// Runs `work` until it ends or labctl is interrupted, and then stops the nodes.

@@ -162,7 +162,8 @@ impl HttpClient {
     }
 
     /// Updates the node addresses.
-    pub(super) fn redirect(&self, endpoints: &Endpoints) {
+    #[doc(hidden)]
+    pub fn redirect(&self, endpoints: &Endpoints) {
         self.urls.redirect(endpoints);
     }
 

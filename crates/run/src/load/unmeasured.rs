@@ -1,0 +1,87 @@
+//! Writes that prepare a user's nodes, and that appear in no result.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use futures_util::future::join_all;
+
+use labctl_core::config::Experiment;
+use labctl_core::model::{Hosting, NodeId, WriteId};
+use labctl_systems::{PlannedWrite, Session, System, WriteAnswer};
+
+/// The start of every key and value. It has only letters, so that any node that accepts the workload accepts it too.
+const PREFIX: &str = "labctlwarmup";
+/// A node may drop a write whose ID it has seen, so these IDs are beyond those of any workload.
+const FIRST_BATCH_ID: u64 = 2_000_000_000;
+/// The longest wait for the replication messages of the warm-up batch.
+const DRAIN_LIMIT: Duration = Duration::from_secs(15);
+
+/// Whether the nodes are a user's own program that labctl has started. No other node receives an unmeasured write.
+pub(crate) fn accepts_unmeasured_writes(system: &dyn System, experiment: &Experiment) -> bool {
+    matches!(experiment.system.kind.as_str(), "http" | "adapter")
+        && matches!(system.hosting(experiment), Hosting::Started { .. })
+        && experiment.quorums.iter().all(|quorum| quorum.get() <= experiment.followers.get())
+}
+
+/// Whether a stored entry comes from an unmeasured write. The entries of a log have no key.
+pub(super) fn is_unmeasured(key: &str, value: &str) -> bool {
+    key.starts_with(PREFIX) || value.starts_with(PREFIX)
+}
+
+/// A series of unmeasured writes. Its values differ from those that a node has kept from an earlier start.
+pub(crate) struct UnmeasuredWrites {
+    /// The text that all values of this series contain.
+    pub(crate) marker: String,
+}
+
+impl UnmeasuredWrites {
+    pub(crate) fn new() -> Self {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        Self { marker: format!("{PREFIX}{}x", now.as_micros()) }
+    }
+
+    /// Attempt `number` to write one key, so that a single read shows whether a node has stored any attempt.
+    pub(crate) fn attempt(&self, number: u64) -> PlannedWrite {
+        self.write(FIRST_BATCH_ID / 2 + number, PREFIX)
+    }
+
+    fn write(&self, id: u64, key: &str) -> PlannedWrite {
+        PlannedWrite { id: WriteId::new(id), key: key.into(), value: format!("{}{id}", self.marker) }
+    }
+}
+
+/// Unlike [`Session::write`], this keeps the write from becoming the example that a report quotes.
+pub(crate) async fn send_unmeasured(session: &dyn Session, write: &PlannedWrite) -> WriteAnswer {
+    match session.write_at(NodeId::Leader, write).await {
+        Some(response) => response,
+        None => session.write(write).await,
+    }
+}
+
+/// Sends one batch at the workload's concurrency, and waits for its replication. Without it, the nodes would load code and
+/// open connections during the first measured writes, which would then determine p95 and p99.
+pub(crate) async fn warm_up_write_path(session: &dyn Session, experiment: &Experiment) {
+    let (series, size) = (UnmeasuredWrites::new(), super::plan::connections(&experiment.workload) as u64);
+    let batch: Vec<_> = (0..size).map(|n| series.write(FIRST_BATCH_ID + n, &format!("{PREFIX}{n}"))).collect();
+    join_all(batch.iter().map(|write| send_unmeasured(session, write))).await;
+    tokio::time::sleep(experiment.network.longest_delay(experiment.followers.get()).min(DRAIN_LIMIT)).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::record::tests::{OneStore, Unwatched};
+    use crate::load::{NoFaults, record};
+    use labctl_systems::Clock;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_batch_is_stored_but_appears_in_no_result() {
+        let (session, experiment) = (OneStore { is_reused: true, ..OneStore::default() }, Experiment::default());
+        warm_up_write_path(&session, &experiment).await;
+        assert_eq!(session.held.lock().unwrap().len(), 10);
+        let recorded = record(&session, &experiment, &NoFaults, &Clock::at_zero(), &Unwatched).await.unwrap();
+        assert_eq!((recorded.writes.len(), recorded.held_before.len()), (100, 0));
+        for dump in recorded.settled.values().chain(recorded.at_last_ack.values()) {
+            assert_eq!(Vec::from_iter(dump.store.keys().map(|key| &key[..1])), ["k"; 10]);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Waits for a user's nodes to form a cluster.
+//!
+//! Nodes that respond may still be loading, or looking for each other. So labctl repeats an unmeasured write until one has
+//! succeeded and every readable follower has stored one. It continues after [`FORMATION_LIMIT`] in any case, because the
+//! checks and the report explain a node that does not replicate.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep};
+
+use crate::load::unmeasured::UnmeasuredWrites;
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::Experiment;
+use labctl_core::model::{NodeId, ignore_poison};
+use labctl_systems::PlannedWrite;
+
+pub(crate) const FORMATION_LIMIT: Duration = Duration::from_secs(15);
+/// The pause after a failed write. After a successful one, it follows the longest delay, so that writes do not queue up.
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(400);
+const ARRIVAL_POLL: Duration = Duration::from_millis(50);
+
+/// Access to nodes that have just started.
+pub(crate) trait NewNodes {
+    async fn write(&self, write: &PlannedWrite) -> Attempt;
+
+    /// Whether the node's value for the key of `write` contains `marker`. `None` if no request can read this node.
+    async fn shows(&self, node: NodeId, write: &PlannedWrite, marker: &str) -> Option<bool>;
+
+    /// Starts the nodes that have exited again, if they have a restart policy.
+    async fn restart_exited(&self) -> NodeStates;
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Attempt {
+    Succeeded,
+    Failed,
+    /// The request itself is wrong, so waiting cannot help.
+    Unsupported,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NodeStates {
+    Running,
+    Restarted,
+    Crashed,
+}
+
+/// The observations that would show a cluster to have formed, and that are still missing.
+struct Pending {
+    success: bool,
+    followers: BTreeSet<NodeId>,
+}
+
+impl Pending {
+    fn is_empty(&self) -> bool {
+        !self.success && self.followers.is_empty()
+    }
+}
+
+/// Waits for the clusters of one program, and remembers what they never achieve. Clones share that memory.
+#[derive(Debug, Clone, Default)]
+pub struct Formation(Arc<Mutex<Shortfalls>>);
+
+#[derive(Debug, Default)]
+struct Shortfalls {
+    has_timed_out: bool,
+    unreached: BTreeSet<NodeId>,
+    /// The smallest W at which no write succeeded.
+    failing_quorum: Option<u32>,
+}
+
+impl Formation {
+    /// Waits for a cluster at the experiment's first W.
+    pub(crate) async fn wait(&self, nodes: &impl NewNodes, experiment: &Experiment) {
+        let quorum = experiment.quorums.first().map_or(1, |quorum| quorum.get());
+        let longest_delay = experiment.network.longest_delay(experiment.followers.get());
+        let writes = UnmeasuredWrites::new();
+        let mut pending = self.expected(experiment, quorum);
+        let mut deadline = Instant::now() + FORMATION_LIMIT;
+        for number in 0.. {
+            let write = writes.attempt(number);
+            if pending.is_empty() {
+                return;
+            }
+            let has_succeeded = match nodes.write(&write).await {
+                Attempt::Succeeded => true,
+                Attempt::Failed => false,
+                Attempt::Unsupported => return,
+            };
+            pending.success &= !has_succeeded;
+            let pause = if has_succeeded { longest_delay + RETRY_PAUSE } else { RETRY_PAUSE };
+            poll_followers(nodes, &mut pending, &write, &writes.marker, deadline.min(Instant::now() + pause)).await;
+            // If even the leader does not show a successful write, reads are no evidence.
+            if pending.is_empty()
+                || has_succeeded && nodes.shows(NodeId::Leader, &write, &writes.marker).await == Some(false)
+            {
+                return;
+            }
+            match nodes.restart_exited().await {
+                NodeStates::Running if Instant::now() >= deadline => return self.record_timeout(pending, quorum),
+                NodeStates::Running => {}
+                NodeStates::Restarted => {
+                    pending = self.expected(experiment, quorum);
+                    deadline = Instant::now() + FORMATION_LIMIT;
+                }
+                NodeStates::Crashed => return,
+            }
+        }
+    }
+
+    fn expected(&self, experiment: &Experiment, quorum: u32) -> Pending {
+        let known = ignore_poison(self.0.lock());
+        Pending {
+            success: known.failing_quorum.is_none_or(|failing| quorum < failing),
+            followers: NodeId::followers(experiment.followers)
+                .filter(|node| !known.unreached.contains(node))
+                .collect_btree(),
+        }
+    }
+
+    /// The machine may have caused the first timeout, so only later ones lower the expectations.
+    fn record_timeout(&self, pending: Pending, quorum: u32) {
+        let mut known = ignore_poison(self.0.lock());
+        if !std::mem::replace(&mut known.has_timed_out, true) {
+            return;
+        }
+        known.unreached.extend(pending.followers);
+        if pending.success {
+            known.failing_quorum = Some(known.failing_quorum.map_or(quorum, |failing| failing.min(quorum)));
+        }
+    }
+}
+
+/// Reads the pending followers until nothing is pending, or until `end`.
+async fn poll_followers(
+    nodes: &impl NewNodes,
+    pending: &mut Pending,
+    write: &PlannedWrite,
+    marker: &str,
+    end: Instant,
+) {
+    loop {
+        let shown = join_all(pending.followers.iter().map(|node| nodes.shows(*node, write, marker))).await;
+        let mut shown = shown.into_iter();
+        pending.followers.retain(|_| shown.next() == Some(Some(false)));
+        if pending.is_empty() || Instant::now() >= end {
+            return;
+        }
+        sleep(ARRIVAL_POLL).await;
+    }
+}

@@ -1,0 +1,104 @@
+use std::cell::{Cell, RefCell};
+
+use super::*;
+use labctl_core::model::Quorum;
+
+const NEVER: u64 = u64::MAX;
+
+/// A leader that replicates at once to the followers that it knows.
+struct Nodes {
+    start: Instant,
+    quorum: usize,
+    /// The second from which the leader knows each follower.
+    known_from_s: [u64; 5],
+    is_readable: bool,
+    state: NodeStates,
+    stored: RefCell<BTreeSet<NodeId>>,
+    writes: Cell<u32>,
+}
+
+impl Nodes {
+    fn new(quorum: usize, known_from_s: [u64; 5]) -> Self {
+        let (stored, writes) = Default::default();
+        Self {
+            start: Instant::now(),
+            quorum,
+            known_from_s,
+            is_readable: true,
+            state: NodeStates::Running,
+            stored,
+            writes,
+        }
+    }
+
+    /// The whole seconds for which `formation` waits.
+    async fn wait_s(&self, formation: &Formation) -> u64 {
+        let quorums = vec![Quorum::try_from(self.quorum as i64).unwrap()];
+        formation.wait(self, &Experiment { quorums, ..Experiment::default() }).await;
+        self.start.elapsed().as_secs()
+    }
+}
+
+impl NewNodes for Nodes {
+    async fn write(&self, _: &PlannedWrite) -> Attempt {
+        self.writes.set(self.writes.get() + 1);
+        let known = (0..5).filter(|index| self.start.elapsed().as_secs() >= self.known_from_s[*index as usize]);
+        let mut stored = self.stored.borrow_mut();
+        stored.extend(known.map(NodeId::Follower).chain([NodeId::Leader]));
+        if stored.len() > self.quorum { Attempt::Succeeded } else { Attempt::Failed }
+    }
+
+    async fn shows(&self, node: NodeId, _: &PlannedWrite, _: &str) -> Option<bool> {
+        if self.is_readable { Some(self.stored.borrow().contains(&node)) } else { None }
+    }
+
+    async fn restart_exited(&self) -> NodeStates {
+        self.state
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_formed_cluster_gets_one_write() {
+    let nodes = Nodes::new(3, [0; 5]);
+    assert_eq!((nodes.wait_s(&Formation::default()).await, nodes.writes.get()), (0, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_follower_is_awaited_at_every_start_although_writes_succeed() {
+    let formation = Formation::default();
+    for _ in 0..4 {
+        let nodes = Nodes::new(1, [0, 0, 0, 5, 14]);
+        assert_eq!((nodes.wait_s(&formation).await, nodes.stored.borrow().len()), (14, 6));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unreadable_followers_need_only_a_success() {
+    let nodes = Nodes { is_readable: false, ..Nodes::new(1, [4, 9, 9, 9, 9]) };
+    assert_eq!(nodes.wait_s(&Formation::default()).await, 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_crash_ends_the_wait() {
+    let nodes = Nodes { state: NodeStates::Crashed, ..Nodes::new(1, [NEVER; 5]) };
+    assert_eq!(nodes.wait_s(&Formation::default()).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_never_replicates_costs_at_most_three_waits() {
+    for (known_from_s, expected_s) in [([0, 0, 0, 0, NEVER], 45), ([NEVER; 5], 30)] {
+        let (formation, mut total_s) = (Formation::default(), 0);
+        for quorum in [1, 1, 3, 5].repeat(5) {
+            total_s += Nodes::new(quorum, known_from_s).wait_s(&formation).await;
+        }
+        assert_eq!(total_s, expected_s);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn giving_up_on_one_follower_does_not_affect_the_others() {
+    let formation = Formation::default();
+    for expected_s in [15, 15, 7] {
+        assert_eq!(Nodes::new(1, [0, 0, 0, 7, NEVER]).wait_s(&formation).await, expected_s);
+    }
+}
