@@ -1,5 +1,6 @@
 //! Saved data after a spreadsheet or an editor has saved it again.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use labctl::data::RunData;
@@ -51,6 +52,57 @@ fn row_order_case_separators_and_byte_order_marks_do_not_matter() {
             fs::write(lab.path("data/W1").join(name), changed).unwrap();
         }
         assert!(RunData::load(&lab.path("data/W1")).unwrap() == original, "{network}");
+    }
+}
+
+/// Sorts a table by one column and then by others, so that the last column takes precedence.
+fn sorted(table: &[u8], first: usize, is_descending: bool, then: &[usize]) -> Vec<u8> {
+    let mut reader = csv::Reader::from_reader(table);
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    writer.write_record(reader.headers().unwrap()).unwrap();
+    let mut rows: Vec<_> = reader.records().map(Result::unwrap).collect();
+    for column in [&[first], then].concat() {
+        rows.sort_by_cached_key(|row| (row[column].parse::<i64>().ok(), row[column].to_owned()));
+        if is_descending && column == first {
+            rows.reverse();
+        }
+    }
+    rows.iter().for_each(|row| writer.write_record(row).unwrap());
+    writer.into_inner().unwrap()
+}
+
+#[test]
+fn sorting_never_causes_a_contradiction() {
+    // The end of a pause delivers many messages in one microsecond.
+    for (seed, network) in [(1, "order = 'arrival'"), (2, "order = 'version'"), (3, "catch_up = 'snapshot'")] {
+        let lab = Lab::new(&format!(
+            "default = 'a'
+             [experiment.a]
+             backend = 'sim'
+             seed = {seed}
+             followers = 2
+             network = {{ {network} }}
+             workload = {{ writes = 40, keys = 5 }}
+             fault = [{{ at = 10, until = 39, node = 'f2', kind = 'pause' }}]"
+        ));
+        lab.ok(&["run", "1", "--no-report"]);
+        let run = lab.path("data/W1");
+        let arrivals: Vec<_> = RunData::load(&run).unwrap().arrivals.iter().collect();
+        let moments: BTreeSet<_> = arrivals.iter().map(|row| (row.follower, row.at_us, row.key.as_str())).collect();
+        assert!(moments.len() < arrivals.len(), "{network}: no key has simultaneous arrivals");
+        for (name, table) in files(&run).iter().filter(|(name, _)| name.extension() == Some("csv".as_ref())) {
+            let columns = csv::Reader::from_reader(&table[..]).headers().unwrap().len();
+            // Sorting by time and follower gives a chronological file in which only simultaneous arrivals have moved.
+            let later_sorts: &[&[usize]] = if name.ends_with("arrivals.csv") { &[&[], &[4, 0]] } else { &[&[]] };
+            for (column, is_descending) in (0..columns).flat_map(|column| [(column, false), (column, true)]) {
+                for then in later_sorts {
+                    fs::write(run.join(name), sorted(table, column, is_descending, then)).unwrap();
+                    let found = RunData::load(&run).unwrap().cross_check();
+                    assert_eq!(found, [], "{network}: {name:?} by {column}, {is_descending}, {then:?}");
+                }
+            }
+            fs::write(run.join(name), table).unwrap();
+        }
     }
 }
 

@@ -1,6 +1,9 @@
 //! Restores the order in which labctl saved a run's rows, since a spreadsheet may have sorted them by another column.
 
-use super::{FaultRow, RunData};
+use hashbrown::HashMap;
+
+use super::{ArrivalRow, FaultRow, RunData, Snapshot};
+use crate::model::ReplicationOrder;
 
 impl RunData {
     pub(super) fn sort_rows(&mut self) {
@@ -11,15 +14,41 @@ impl RunData {
             self.replication = self.replication.sorted_by_key(|row| (row.write, row.follower, row.version)).collect();
         }
         // Only the file's order shows which of two events in one microsecond came first, so a chronological file is
-        // left as it is. Otherwise, simultaneous events are given an order in which they could have happened.
-        if !self.arrivals.is_sorted_by_key(|row| (row.follower, row.at_us)) {
-            self.arrivals =
-                self.arrivals.sorted_by_key(|row| (row.follower, row.at_us, !row.applied, row.version)).collect();
-        }
+        // left as it is, unless that order is impossible. Otherwise, simultaneous events are given an order in which they
+        // could have happened.
         if !self.faults.is_sorted_by_key(|row| row.begun_us) {
             self.faults.sort_by_key(|row| (row.begun_us, row.ended_us, is_recovery(row), row.node));
         }
+        if !self.arrivals.is_sorted_by_key(|row| (row.follower, row.at_us))
+            || (self.has_simultaneous_arrivals_of_a_key() && !self.cross_check().is_empty())
+        {
+            self.arrivals = self
+                .arrivals
+                .sorted_by_key(|row| (row.follower, row.at_us, !row.applied, self.survival(&row), row.version))
+                .collect();
+        }
     }
+
+    /// The arrivals must be sorted by follower and time.
+    fn has_simultaneous_arrivals_of_a_key(&self) -> bool {
+        let mut latest = HashMap::new();
+        self.arrivals
+            .iter()
+            .any(|row| latest.insert(row.key, (row.follower, row.at_us)) == Some((row.follower, row.at_us)))
+    }
+
+    /// Ranks an arrival by the last dump that contains it. If followers apply writes in arrival order, the write that
+    /// survived arrived last.
+    fn survival(&self, row: &ArrivalRow) -> (bool, bool) {
+        if self.manifest.config.network.order == ReplicationOrder::Version {
+            return (false, false);
+        }
+        (contains(&self.settled, row), contains(&self.at_last_ack, row))
+    }
+}
+
+fn contains(snapshot: &Snapshot, row: &ArrivalRow) -> bool {
+    snapshot.get(&row.follower).is_some_and(|dump| dump.versions.get(row.key.as_str()) == Some(&row.version.get()))
 }
 
 fn is_recovery(row: &FaultRow) -> bool {
