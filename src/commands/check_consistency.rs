@@ -118,7 +118,7 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
     if args.format == Format::Json {
         say_json(&checked)?;
     }
-    all.iter().for_each(SavedRuns::warn_about_excluded);
+    all.iter().for_each(SavedRuns::warn);
     all.iter().try_for_each(SavedRuns::check_sound)?;
     for run in checked.iter().filter(|run| !run.expectation_held) {
         note!(

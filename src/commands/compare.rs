@@ -96,7 +96,7 @@ fn load<R>(folder: &Path, keep: fn(RunData) -> R) -> Result<SavedRuns<R>, DataEr
         return Err(DataError::Missing { path: folder.to_owned(), what });
     };
     let saved = saved::read(name, folder, keep)?;
-    saved.warn_about_excluded();
+    saved.warn();
     if saved.runs.is_empty() {
         saved.check_sound()?;
     }

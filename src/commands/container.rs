@@ -52,9 +52,9 @@ pub(super) fn check_mounted(path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The name of the current directory, as the user knows it. In labctl's image, that is the name of the mount's source.
-pub(super) fn directory_name() -> Option<String> {
-    let mut directory = env::current_dir().ok()?;
+/// The name of a directory, as the user knows it. In labctl's image, that is the name of the mount's source.
+pub(super) fn directory_name(directory: &Path) -> Option<String> {
+    let mut directory = Path::new(".").join(directory).canonicalize().ok()?;
     if OwnContainer::image_command().is_some() {
         directory = mount_source(&directory, &read_proc("self/mountinfo").ok()?).unwrap_or(directory);
     }

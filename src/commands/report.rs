@@ -4,12 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use labctl_core::suggestion::Suggestion;
-use labctl_run::discovery;
 
 use super::cover::ChosenCover;
+use super::experiments;
 use super::output::{note, say, say_json};
 use super::saved::{self, SavedRuns};
-use super::{container, experiments};
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
 use crate::config::ExperimentName;
 use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA};
@@ -120,9 +119,6 @@ pub(super) fn write(
         .chain(old_schema_warning(&runs))
         .collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
-    if config.is_some_and(|config| config.system.name.as_str() == discovery::NAME) {
-        presentation.project = container::directory_name();
-    }
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
     let current = experiments::current_definition(paths, &name);
     let extras = Extras { notes: &notes, none_lost_from: promise, today: current.as_ref() };

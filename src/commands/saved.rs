@@ -8,7 +8,9 @@ use jiff::Timestamp;
 use super::output::note;
 use crate::commands::cli::ExperimentSelection;
 use crate::config::ExperimentName;
-use crate::data::{Conditions, Contradiction, DataError, DataFolder, ExperimentTests, Manifest, OneKey, RunData};
+use crate::data::{
+    Conditions, Contradiction, DataError, DataFolder, ExperimentTests, Manifest, OneKey, OutdatedRuns, RunData,
+};
 use crate::model::Quorum;
 
 /// The number of contradictions printed per run. The rest are only counted.
@@ -52,9 +54,17 @@ impl<R> SavedRuns<R> {
         Err(DataError::NoRuns { path: self.folder.path().to_owned(), what, command })
     }
 
+    /// Prints every warning about the saved runs. A report has its own warning about changed code.
+    pub(super) fn warn(&self) {
+        self.warn_about_excluded();
+        if let Some(outdated) = OutdatedRuns::among(self.checked.iter().map(|run| &run.manifest)) {
+            note!("warning: {}: {outdated}", self.folder.path().display());
+        }
+    }
+
     /// Warns about excluded runs and about contradictions within each run.
     pub(super) fn warn_about_excluded(&self) {
-        self.left_out.iter().for_each(|sentence| note!("{sentence}"));
+        self.left_out.iter().for_each(|sentence| note!("In {} {sentence}", self.folder.path().display()));
         for run in &self.checked {
             let path = self.folder.run(run.manifest.quorum);
             for contradiction in run.contradictions.iter().take(MAX_PRINTED) {
@@ -124,7 +134,7 @@ pub(super) fn read<R>(
     for (quorum, path) in folder.runs()? {
         let mut run = RunData { round: folder.round_number(), ..RunData::load(&path)? };
         if let Some(saved) = &tests
-            && saved.apply_to(&Conditions::of(&run.manifest))
+            && saved.apply_to_run(&run.manifest)
         {
             run.manifest.integration_tests = Some(saved.tests.clone());
         }
@@ -141,7 +151,7 @@ pub(super) fn read<R>(
         let files = CheckedFiles { manifest: run.manifest.clone(), contradictions: run.contradictions.clone() };
         runs.push((files, if run.has_sound_writes() { Ok(keep(run)) } else { Err(run) }));
     }
-    let (all, left_out) = same_conditions(&folder, runs);
+    let (all, left_out) = same_conditions(runs);
     let (mut runs, mut unsound, mut checked) = (Vec::new(), Vec::new(), Vec::new());
     for (files, run) in all {
         checked.push(files);
@@ -150,7 +160,7 @@ pub(super) fn read<R>(
             Err(run) => unsound.push(run),
         }
     }
-    let tests = tests.filter(|tests| checked.iter().any(|run| tests.apply_to(&Conditions::of(&run.manifest))));
+    let tests = tests.filter(|tests| checked.iter().any(|run| tests.apply_to_run(&run.manifest)));
     Ok(SavedRuns { name, folder, runs, checked, unsound, left_out, one_key: tests.and_then(|tests| tests.one_key) })
 }
 
@@ -159,7 +169,7 @@ type Checked<R> = (CheckedFiles, Result<R, RunData>);
 
 /// Selects the runs whose conditions match the newest run, and describes the others. If no run has a timestamp, the
 /// most common conditions are used.
-fn same_conditions<R>(folder: &DataFolder, runs: Vec<Checked<R>>) -> (Vec<Checked<R>>, Vec<String>) {
+fn same_conditions<R>(runs: Vec<Checked<R>>) -> (Vec<Checked<R>>, Vec<String>) {
     let mut groups: BTreeMap<Conditions, Vec<Checked<R>>> = BTreeMap::new();
     for run in runs {
         groups.entry(Conditions::of(&run.0.manifest)).or_default().push(run);
@@ -174,8 +184,7 @@ fn same_conditions<R>(folder: &DataFolder, runs: Vec<Checked<R>>) -> (Vec<Checke
         |runs: &[Checked<R>]| runs.iter().map(|run| run.0.manifest.quorum.to_string()).collect::<Vec<_>>().join(", ");
     let sentence = |(others, runs): (&Conditions, &Vec<Checked<R>>)| {
         format!(
-            "In {} W = {} {} excluded: the conditions differ from those of W = {} ({})",
-            folder.path().display(),
+            "W = {} {} excluded: the conditions differ from those of W = {} ({})",
             list(runs),
             if runs.len() == 1 { "is" } else { "are" },
             list(&chosen),

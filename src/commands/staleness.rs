@@ -86,7 +86,7 @@ pub(super) fn staleness(paths: &Paths, args: &StalenessArgs) -> anyhow::Result<E
         ),
         Format::Json => say_json(&printed)?,
     }
-    all.iter().for_each(SavedRuns::warn_about_excluded);
+    all.iter().for_each(SavedRuns::warn);
     all.iter().try_for_each(SavedRuns::check_sound)?;
     all.iter().try_for_each(SavedRuns::check_complete)?;
     Ok(Exit::Success)

@@ -27,6 +27,7 @@ mod overrides;
 mod oversized;
 #[cfg(target_os = "linux")]
 mod processes;
+mod projects;
 mod proxies;
 mod released;
 mod reporting;

@@ -1,7 +1,6 @@
 //! Generates `recipe.toml`, a configuration file that reproduces a saved run.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Expect, Experiment, FollowersByQuorum, SCHEMA, Successor, SystemConfig, SystemSettings};
@@ -34,8 +33,8 @@ struct SystemTable<'a> {
 
 /// Serializes the fully resolved experiment, so that it depends on no other configuration.
 ///
-/// A manifest records neither limits, zones nor the directory of the system's files, so these come from `current`, the
-/// experiment's present definition.
+/// A manifest records neither limits nor zones, so these come from `current`, the experiment's present definition. So does
+/// the directory of the system's files, because the data may have been moved.
 pub(crate) fn recipe(
     manifest: &Manifest,
     current: Option<&Experiment>,
@@ -52,7 +51,7 @@ pub(crate) fn recipe(
     let name = manifest.experiment.as_str();
     let mut system = manifest.config.masked().system;
     system.settings.take_fingerprints();
-    let folder = current.map_or(Path::new(""), |current| current.system.settings.folder());
+    let folder = current.unwrap_or(&manifest.config).system.settings.folder();
     let relative_to = if system.settings.has_paths() { presentation.relative_to_report(folder) } else { None };
     let relative_to = relative_to.map(|path| path.display().to_string()).filter(|path| !path.is_empty());
     let table = if system == SystemConfig::default() { None } else { Some(&system) };
@@ -129,6 +128,7 @@ fn zones(zones: &Zones) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
 
     use tokio_util::sync::CancellationToken;
 

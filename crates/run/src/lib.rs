@@ -21,7 +21,8 @@ pub mod mapping;
 pub mod nodes;
 pub mod probe;
 pub mod sim;
-mod sources;
+#[doc(hidden)]
+pub mod sources;
 #[doc(hidden)]
 pub mod start;
 

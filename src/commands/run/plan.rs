@@ -1,9 +1,11 @@
 //! Builds a plan for each selected experiment, and describes the plans.
 
 use anyhow::anyhow;
+use labctl_run::discovery;
 use labctl_run::execute::{Plan, Round};
 
 use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
+use crate::commands::container;
 use crate::commands::experiments::{self, network_in_words};
 use crate::commands::output::{self, note};
 use crate::config::{Config, Overrides, SystemConfig};
@@ -44,6 +46,9 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
         plan.data = Some(DataFolder::for_experiment(&paths.data, &plan.name, &config.default));
         plan.resume = args.resume;
         plan.swarm = Some(config.swarm.clone());
+        if plan.experiment.system.name.as_str() == discovery::NAME {
+            plan.project_name = container::directory_name(plan.experiment.system.settings.folder());
+        }
         plans.push(plan);
     }
     Ok(plans)

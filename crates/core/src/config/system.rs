@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use super::reader::{Fields, Problems};
 use super::secrets::{self, Secrets, VariableError};
 use super::setting::Setting;
-use crate::model::SystemName;
+use crate::model::{Project, SystemName};
 
 /// The key under which saved settings list the fingerprints of their variables.
 const FINGERPRINTS: &str = "env_fingerprints";
@@ -70,6 +70,9 @@ pub struct SystemSettings {
     /// Whether `{env:NAME}` has a value. Only the user's own configuration file may read the environment.
     #[serde(skip)]
     reads_environment: bool,
+    /// The project that a run measured. `manifest.json` has it as a separate object, so that it affects no configuration hash.
+    #[serde(skip)]
+    pub(crate) project: Option<Box<Project>>,
 }
 
 /// Equality ignores the location of the configuration file.

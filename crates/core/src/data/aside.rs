@@ -186,8 +186,11 @@ impl Archive {
         }
         for name in &metadata.written_by_labctl {
             // Only runs are directories. A directory that no longer contains a run is treated as the user's.
-            if path.join(name).is_dir() {
-                let within = foreign_in_run(&path.join(name)).unwrap_or_else(|_| Some(vec![String::new()]));
+            let run = path.join(name);
+            if run.is_dir() {
+                let within = foreign_in_run(&run).unwrap_or_else(|_| Some(vec![String::new()]));
+                foreign_files
+                    .extend(Checksums::read(&run).edited(&run).map(|file| name.join(file).display().to_string()));
                 foreign_files.extend(within.into_iter().flatten().map(|file| name.join(file).display().to_string()));
             }
         }

@@ -1,4 +1,6 @@
 //! `.checksums`, which records the SHA-256 of each file as labctl wrote it, in the format of `sha256sum`.
+//!
+//! Git and editors convert line endings, so a file still matches its checksum after such a conversion.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -41,7 +43,7 @@ impl Checksums {
             for entry in fs::read_dir(&path)? {
                 self.add_existing(folder, &name.join(entry?.file_name()))?;
             }
-        } else if let Some(sum) = sha256_of_file(&path) {
+        } else if let Some(sum) = sha256_of_text(&path) {
             self.0.insert(name.to_owned(), sum);
         }
         Ok(())
@@ -49,7 +51,9 @@ impl Checksums {
 
     /// Whether the file `name` in `folder` has its recorded content.
     pub fn matches(&self, folder: &Path, name: &Path) -> bool {
-        self.0.get(name).is_some_and(|sum| sha256_of_file(&folder.join(name)).as_ref() == Some(sum))
+        let Some(sum) = self.0.get(name) else { return false };
+        let path = folder.join(name);
+        sha256_of_text(&path).as_ref() == Some(sum) || sha256_of_file(&path, None).as_ref() == Some(sum)
     }
 
     /// The listed files that still exist, but with other content.
@@ -63,8 +67,12 @@ impl Checksums {
     }
 }
 
-/// Returns `None` unless `path` is a readable regular file.
-fn sha256_of_file(path: &Path) -> Option<String> {
+/// The SHA-256 of a file without its carriage returns. Returns `None` unless `path` is a readable regular file.
+pub fn sha256_of_text(path: &Path) -> Option<String> {
+    sha256_of_file(path, Some(b'\r'))
+}
+
+fn sha256_of_file(path: &Path, ignored: Option<u8>) -> Option<String> {
     if !path.is_file() {
         return None;
     }
@@ -72,7 +80,12 @@ fn sha256_of_file(path: &Path) -> Option<String> {
     let mut hasher = Sha256::new();
     while let chunk @ [_, ..] = file.fill_buf().ok()? {
         let length = chunk.len();
-        hasher.update(chunk);
+        match ignored {
+            Some(ignored) if chunk.contains(&ignored) => {
+                chunk.split(|byte| *byte == ignored).for_each(|part| hasher.update(part));
+            }
+            _ => hasher.update(chunk),
+        }
         file.consume(length);
     }
     Some(hasher.finalize().iter().map(|byte| format!("{byte:02x}")).collect())

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::files::read_json;
 use super::own_files::TESTS_FILE;
-use super::{Conditions, DataError, DataFolder, IntegrationTests, Manifest, read, save_integration_tests};
-use crate::model::Quorum;
+use super::{Checksums, Conditions, DataError, DataFolder, IntegrationTests, Manifest, read, save_integration_tests};
+use crate::model::{Fingerprint, Quorum};
 use crate::output;
 
 /// The result of the `one-key` check on a user's node: several concurrent writes to one key at W = 1. The assignment does
@@ -30,8 +30,11 @@ pub struct ExperimentTests {
     /// Absent for labnode, and for results of labctl 0.2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub one_key: Option<OneKey>,
-    /// The run that preceded the tests. The results apply to every run with the same conditions.
+    /// The run that preceded the tests. The results apply to every run with the same conditions and code.
     pub(super) after_run: Manifest,
+    /// The user's code that was tested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<Fingerprint>,
 }
 
 impl ExperimentTests {
@@ -49,6 +52,11 @@ impl ExperimentTests {
         Conditions::of(&self.after_run) == *conditions
     }
 
+    pub fn apply_to_run(&self, run: &Manifest) -> bool {
+        let versions = self.fingerprint.as_ref().zip(run.fingerprint());
+        self.apply_to(&Conditions::of(run)) && versions.is_none_or(|(tested, run)| tested.changed_files(run).is_empty())
+    }
+
     /// Saves the results of tests that followed the run at `quorum`.
     pub fn save(
         folder: &DataFolder,
@@ -58,6 +66,10 @@ impl ExperimentTests {
     ) -> Result<(), DataError> {
         let run = folder.run(quorum);
         Self::new(tests, one_key, read::manifest(&run)?).write(folder)?;
+        // A resumed run may have been edited, and rewriting its manifest could lose the edit.
+        if Checksums::read(&run).edited(&run).any(|name| name.ends_with("manifest.json")) {
+            return Ok(());
+        }
         // Programs written for labctl 0.2 read the results from the last run's manifest.
         save_integration_tests(&run, tests)
     }
@@ -80,7 +92,8 @@ impl ExperimentTests {
     }
 
     fn new(tests: &IntegrationTests, one_key: Option<OneKey>, run: Manifest) -> Self {
-        Self { tests: tests.clone(), one_key, after_run: Manifest { integration_tests: None, ..run } }
+        let fingerprint = run.fingerprint().cloned();
+        Self { tests: tests.clone(), one_key, fingerprint, after_run: Manifest { integration_tests: None, ..run } }
     }
 
     fn write(&self, folder: &DataFolder) -> Result<(), DataError> {

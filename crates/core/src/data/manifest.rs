@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::integration::IntegrationTests;
 use crate::config::{Experiment, ExperimentName};
 use crate::model::{
-    BackendFacts, Capabilities, ClockFacts, Micros, NodeId, Quorum, Settling, SystemFacts, SystemName, TimeSpan, sha256,
+    BackendFacts, Capabilities, ClockFacts, Fingerprint, Micros, NodeId, Project, Quorum, Settling, SystemFacts,
+    SystemName, TimeSpan, sha256,
 };
 
 /// The schema of the run directories that this labctl writes, and the newest that it reads.
@@ -172,6 +173,23 @@ impl Manifest {
     pub fn newest_tests<'a>(manifests: impl IntoIterator<Item = &'a Self>) -> Option<&'a IntegrationTests> {
         let tested = manifests.into_iter().filter(|manifest| manifest.integration_tests.is_some());
         tested.max_by_key(|manifest| &manifest.started)?.integration_tests.as_ref()
+    }
+
+    /// The user's project. `None` for built-in systems, and for runs of labctl 0.4 and earlier.
+    #[doc(hidden)]
+    pub fn project(&self) -> Option<&Project> {
+        self.config.system.settings.project.as_deref()
+    }
+
+    #[doc(hidden)]
+    pub fn set_project(&mut self, project: Option<Project>) {
+        self.config.system.settings.project = project.map(Box::new);
+    }
+
+    /// Identifies the version of the user's code that the run measured.
+    #[doc(hidden)]
+    pub fn fingerprint(&self) -> Option<&Fingerprint> {
+        self.project()?.fingerprint.as_ref()
     }
 
     /// The name of the measured system.

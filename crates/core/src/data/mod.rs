@@ -19,6 +19,7 @@ mod rows;
 mod staging;
 #[cfg(test)]
 mod tests;
+mod versions;
 mod without_trace;
 mod write;
 
@@ -33,7 +34,7 @@ pub use without_trace::without_trace;
 
 pub use aside::{Archive, ArchiveRequest};
 #[doc(hidden)]
-pub use checksums::Checksums;
+pub use checksums::{Checksums, sha256_of_text};
 pub use conditions::{Conditions, seed_of_round};
 pub use cross_check::{Contradiction, RunFile};
 #[doc(hidden)]
@@ -48,6 +49,8 @@ pub use manifest::{
 };
 pub use placement::Placement;
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
+#[doc(hidden)]
+pub use versions::OutdatedRuns;
 pub use write::{StagedRun, save_integration_tests};
 
 pub use crate::config::FaultEvent;

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use super::{DataError, read};
+use super::{Checksums, DataError, read};
 use crate::model::NodeId;
 
 /// The file in `logs/` that lists the logs of the run.
@@ -16,7 +16,8 @@ pub(super) const TESTS_FILE: &str = "integration-tests.json";
 const EARLIER_LOGS: [&str; 3] = ["adapter", "leader-info", "members"];
 
 /// The files and folders of a run that labctl writes, besides the nodes' dumps.
-const OWN_NAMES: [&str; 12] = [
+const OWN_NAMES: [&str; 13] = [
+    Checksums::FILE,
     "manifest.json",
     "writes.csv",
     "reads.csv",
@@ -71,17 +72,6 @@ pub(super) fn foreign_in_run(path: &Path) -> Result<Option<Vec<String>>, DataErr
     }
     names.sort();
     Ok(Some(names))
-}
-
-/// The reason to archive the run at `path` instead of replacing it. Returns `None` if the run does not exist, or is
-/// intact and contains only labctl's files.
-pub(super) fn archive_reason(path: &Path) -> Result<Option<String>, DataError> {
-    let Some(foreign) = foreign_in_run(path)? else { return Ok(None) };
-    if !foreign.is_empty() {
-        return Ok(Some(format!("contains {}, which labctl did not write", foreign.join(", "))));
-    }
-    let is_damaged = path.join("writes.csv").exists() && read::manifest(path).is_err();
-    Ok(is_damaged.then(|| "is damaged: its manifest.json cannot be read".to_owned()))
 }
 
 /// Whether a file manager creates a file of this name when it merely displays or copies a directory.

@@ -7,7 +7,8 @@ use rustix::fs::{Access, access};
 
 use super::aside::{ArchiveRequest, next_archive_path};
 use super::conditions::Conditions;
-use super::own_files::{archive_reason, foreign_in_run};
+use super::own_files::foreign_in_run;
+use super::write::archive_reason;
 use super::{DataError, DataFolder, ExperimentTests, Manifest, own_files, read};
 use crate::collections::CollectBTree as _;
 use crate::config::ExperimentName;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use labctl_history::Kind;
 
@@ -11,9 +11,9 @@ use super::files::{invalid, read_csv, read_json, read_rows};
 use super::manifest::OLDEST_SCHEMA;
 use super::{
     ArrivalRow, COMPOSE_LOG, ClientHistory, DataError, EXAMPLE_WRITE_LOG, FailoverRecord, FaultRow, HistoryRow,
-    Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot, WriteRow, at_once,
+    Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot, WriteRow, aside, at_once,
 };
-use crate::model::{Micros, NodeId, Packed, RowIndex, TIME_LIMIT, TimeSpan};
+use crate::model::{Micros, NodeId, Packed, Project, RowIndex, TIME_LIMIT, TimeSpan};
 
 /// The error text for a time greater than [`TIME_LIMIT`].
 const OVER_TEN_YEARS: &str = "an out-of-range time (over ten years)";
@@ -85,7 +85,7 @@ pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
         let message = format!("this data has schema {schema}, but this labctl reads {OLDEST_SCHEMA} to {SCHEMA}");
         return Err(invalid(&path, 1, &message));
     }
-    let manifest: Manifest = read_json(&path)?;
+    let mut manifest: Manifest = read_json(&path)?;
     if manifest.schema > OLDEST_SCHEMA && manifest.system.is_none() {
         let message = format!("`system` is missing: it is required in schema {schema}");
         return Err(invalid(&path, 1, &message));
@@ -93,7 +93,23 @@ pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
     if [manifest.load_us, manifest.settle_us, manifest.wall_us].iter().any(|time| *time > TIME_LIMIT) {
         return Err(invalid(&path, 1, OVER_TEN_YEARS));
     }
+    #[derive(serde::Deserialize)]
+    struct WithProject {
+        project: Option<Project>,
+    }
+    let WithProject { project } = read_json(&path)?;
+    if let Some(directory) = project.as_ref().and_then(|project| ancestor(folder, project.levels_up?)) {
+        manifest.config.system.settings.set_folder(directory);
+    }
+    manifest.set_project(project);
     Ok(manifest)
+}
+
+/// The directory that is `levels` above a run, or above the place from which the run was archived.
+fn ancestor(run: &Path, levels: usize) -> Option<PathBuf> {
+    let run = std::path::absolute(run).ok()?;
+    let run: PathBuf = run.iter().filter(|name| !name.to_string_lossy().starts_with(aside::PREFIX)).collect();
+    run.ancestors().nth(levels).map(Path::to_owned)
 }
 
 /// The absolute distance of a timestamp from the start of the run.

@@ -9,19 +9,19 @@ use serde::Serialize;
 use tempfile::TempDir;
 
 use super::aside::ArchiveRequest;
-use super::own_files::{LOG_INDEX, archive_reason};
+use super::own_files::{LOG_INDEX, foreign_in_run};
 use super::staging;
 use super::{
-    ArrivalRow, DataError, FaultRow, HistoryRow, IntegrationTests, Manifest, ReadRow, ReplicationRow, RunData,
-    Snapshot, WriteRow, at_once, read,
+    ArrivalRow, Checksums, DataError, FaultRow, HistoryRow, IntegrationTests, Manifest, ReadRow, ReplicationRow,
+    RunData, Snapshot, WriteRow, at_once, read,
 };
-use crate::model::Columns;
+use crate::model::{Columns, Project};
 use crate::output::sync_folder;
 use crate::platform::exchange;
 
 impl RunData {
-    /// Saves the run to `path`, atomically replacing any previous run. If the previous run is damaged or contains files
-    /// that labctl did not write, it is archived and its new path is returned. On failure, the previous run is
+    /// Saves the run to `path`, atomically replacing any previous run. If the previous run is damaged, edited or
+    /// contains files that labctl did not write, it is archived and its new path is returned. On failure, the previous run is
     /// preserved.
     pub fn save(&self, path: &Path) -> Result<Option<PathBuf>, DataError> {
         self.stage(path)?.put_in_place()
@@ -40,7 +40,7 @@ impl RunData {
     }
 
     fn write_files(&self, folder: &Path) -> Result<(), DataError> {
-        write_json(&folder.join("manifest.json"), &self.manifest)?;
+        write_manifest(folder, &self.manifest)?;
         write_csv::<WriteRow>(&folder.join("writes.csv"), self.writes.iter())?;
         if self.manifest.capabilities().trace {
             let (replication, arrivals) = at_once(
@@ -70,6 +70,9 @@ impl RunData {
             write_with(&logs.join(format!("{node}.log")), |file| file.write_all(log))?;
         }
         write_with(&logs.join(LOG_INDEX), |file| self.logs.keys().try_for_each(|node| writeln!(file, "{node}.log")))?;
+        let mut checksums = Checksums::default();
+        checksums.add_existing(folder, Path::new("")).map_err(DataError::io(folder, "list"))?;
+        write_checksums(folder, &checksums)?;
         [logs.as_path(), folder].into_iter().try_for_each(sync)
     }
 }
@@ -99,14 +102,68 @@ impl StagedRun {
     }
 }
 
+/// The reason to archive the run at `path` instead of replacing it. Returns `None` if the run does not exist, or is
+/// as labctl wrote it.
+pub(super) fn archive_reason(path: &Path) -> Result<Option<String>, DataError> {
+    let Some(foreign) = foreign_in_run(path)? else { return Ok(None) };
+    if !foreign.is_empty() {
+        return Ok(Some(format!("contains {}, which labctl did not write", foreign.join(", "))));
+    }
+    if path.join("writes.csv").exists() && read::manifest(path).is_err() {
+        return Ok(Some("is damaged: its manifest.json cannot be read".to_owned()));
+    }
+    let checksums = Checksums::read(path);
+    if checksums.is_empty() {
+        let may_be_edited = path.join("writes.csv").exists() && !is_in_saved_form(path);
+        return Ok(may_be_edited.then(|| "has no checksums, and may have been edited".to_owned()));
+    }
+    let edited: Vec<_> = checksums.edited(path).map(|name| name.to_string_lossy()).collect();
+    Ok(if edited.is_empty() { None } else { Some(format!("has edits in {}", edited.join(", "))) })
+}
+
+/// Whether saving the run again would produce the same files. For a run without checksums, this detects added columns and
+/// sorted or reformatted rows.
+fn is_in_saved_form(path: &Path) -> bool {
+    let (Ok(run), Ok(copy)) = (RunData::load(path), tempfile::tempdir()) else { return false };
+    // Most logs are not loaded, so the copy has another index.
+    run.write_files(copy.path()).is_ok()
+        && Checksums::read(copy.path()).edited(path).all(|name| name.starts_with("logs"))
+}
+
 /// Adds the results of the integration tests to the manifest of the run at `path`, atomically.
 pub fn save_integration_tests(path: &Path, tests: &IntegrationTests) -> Result<(), DataError> {
     let manifest = Manifest { integration_tests: Some(tests.clone()), ..read::manifest(path)? };
     let folder = staging::create_next_to(path).map_err(DataError::io(path, "create a staging folder"))?;
-    let (staged, saved) = (folder.path().join("manifest.json"), path.join("manifest.json"));
-    write_json(&staged, &manifest)?;
-    fs::rename(&staged, &saved).map_err(DataError::io(&saved, "write"))?;
+    let staged = folder.path();
+    write_manifest(staged, &manifest)?;
+    let mut names = vec!["manifest.json"];
+    let mut checksums = Checksums::read(path);
+    // The checksum of an edited manifest is kept, so that the edit is still detected.
+    if checksums.matches(path, Path::new(names[0])) {
+        checksums.add_existing(staged, Path::new(names[0])).map_err(DataError::io(staged, "list"))?;
+        write_checksums(staged, &checksums)?;
+        names.push(Checksums::FILE);
+    }
+    for name in names {
+        let saved = path.join(name);
+        fs::rename(staged.join(name), &saved).map_err(DataError::io(&saved, "write"))?;
+    }
     sync(path)
+}
+
+fn write_manifest(folder: &Path, manifest: &Manifest) -> Result<(), DataError> {
+    #[derive(Serialize)]
+    struct WithProject<'a> {
+        #[serde(flatten)]
+        manifest: &'a Manifest,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        project: Option<&'a Project>,
+    }
+    write_json(&folder.join("manifest.json"), &WithProject { manifest, project: manifest.project() })
+}
+
+fn write_checksums(folder: &Path, checksums: &Checksums) -> Result<(), DataError> {
+    write_with(&folder.join(Checksums::FILE), |file| file.write_all(checksums.text().as_bytes()))
 }
 
 fn parent(path: &Path) -> &Path {

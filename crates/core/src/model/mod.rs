@@ -14,6 +14,7 @@ mod node_id;
 mod node_spec;
 mod numbers;
 mod packed;
+mod project;
 mod replication;
 mod row_index;
 #[cfg(feature = "schema")]
@@ -45,6 +46,8 @@ pub use node_spec::{
 pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};
 pub use packed::pack_fields;
 pub use packed::{Pack, Packed};
+#[doc(hidden)]
+pub use project::{Fingerprint, Project, file_list};
 pub(crate) use replication::uniform_between;
 pub use replication::{
     CatchUp, Delays, Distribution, FAMILIES, Family, LinkDelays, LinkOrder, Millis, Number, OrderedDirection,

@@ -67,6 +67,9 @@ fn conditions(manifest: &Manifest) -> BTreeMap<String, String> {
             flatten(name, value, &mut flat);
         }
     }
+    if let Some(fingerprint) = manifest.fingerprint() {
+        flatten("project.fingerprint.sha256", &fingerprint.sha256().into(), &mut flat);
+    }
     flat
 }
 
@@ -116,7 +119,7 @@ pub struct DifferingCondition {
 }
 
 /// Categories by path prefix. Other paths are ignored because they are irrelevant to the comparison or redundant.
-const CONCERNS: [(&str, Option<Concern>); 16] = [
+const CONCERNS: [(&str, Option<Concern>); 17] = [
     ("backend.image", None),
     ("backend.reason", None),
     ("backend", Some(Concern::Machine)),
@@ -130,6 +133,7 @@ const CONCERNS: [(&str, Option<Concern>); 16] = [
     ("host", Some(Concern::Machine)),
     ("jobs", Some(Concern::Machine)),
     ("labctl_version", Some(Concern::Labctl)),
+    ("project", Some(Concern::System)),
     ("seed", Some(Concern::Seed)),
     ("system.name", Some(Concern::System)),
     ("system.version", Some(Concern::System)),

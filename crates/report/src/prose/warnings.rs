@@ -9,7 +9,7 @@ use crate::prose::node_warnings::{node_warnings, unexpected_latency};
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{FaultEvent, GapKind, Manifest, RunFile, Unreadable};
+use labctl_core::data::{FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{CLIENT_BOUND, DriverCost, LATE_MS, MACHINE_SATURATED, OpenLoop};
@@ -30,10 +30,12 @@ pub fn warnings(report: &Report) -> Vec<String> {
     warnings
 }
 
-/// The warnings about defects of the nodes and incomplete data, which precede the report's summary.
+/// The warnings about changed code, defects of the nodes and incomplete data, which precede the report's summary.
 pub(crate) fn failures(report: &Report) -> Vec<String> {
     let breaches = report.all_rounds().filter_map(|run| run.durability()?.breach);
-    let mut warnings: Vec<String> = breaches.map(|breach| format!("{breach}.")).collect();
+    let outdated = OutdatedRuns::among(report.all_rounds().map(|run| &run.manifest));
+    let mut warnings = Vec::from_iter(outdated.map(|outdated| outdated.to_string()));
+    warnings.extend(breaches.map(|breach| format!("{breach}.")));
     warnings.extend(node_warnings(report));
     let per_run = report.all_rounds().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
     for (text, quorums) in group_quorums(per_run) {

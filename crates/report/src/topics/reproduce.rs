@@ -145,6 +145,7 @@ fn conditions(manifest: &Manifest) -> Table {
         ("node image", backend.image.clone()),
         ("system", manifest.system.as_ref().map(|system| labels::system(&system.name, &system.version))),
         ("node SHA-256", manifest.node_sha256.clone()),
+        ("source SHA-256", manifest.fingerprint().map(|fingerprint| fingerprint.sha256().to_owned())),
         ("configuration SHA-256", Some(manifest.config_sha256.clone())),
         ("labctl", Some(manifest.labctl_version.clone())),
         ("commit", git.map(|git| format!("{}{}", git.commit, if git.dirty { ", with local changes" } else { "" }))),

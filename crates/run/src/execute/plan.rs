@@ -32,6 +32,9 @@ pub struct Plan {
     /// The integration tests to run after the first round.
     pub tests: Option<&'static dyn TestSuite>,
     pub swarm: Option<SwarmSettings>,
+    /// The name of the directory that contains the user's own node, unless the user has named the system.
+    #[doc(hidden)]
+    pub project_name: Option<String>,
 }
 
 impl Plan {
@@ -48,6 +51,7 @@ impl Plan {
             resume: false,
             tests: None,
             swarm: None,
+            project_name: None,
         }
     }
 }

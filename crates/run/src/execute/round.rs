@@ -1,24 +1,26 @@
 //! One repetition of an experiment: which saved runs it keeps, and which of its runs may overlap.
 
+use std::collections::BTreeSet;
 use std::iter::once;
 use std::num::NonZeroU32;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::data::{Conditions, DataFolder, Manifest, RunData, config_sha256, seed_of_round};
-use labctl_core::model::{NodeAction, NodeId, Quorum, SystemName, ignore_poison};
+use labctl_core::data::{Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round};
+use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, SystemName, ignore_poison};
 use labctl_metrics::Prediction;
 use tokio_util::sync::CancellationToken;
 
 use super::plan::Plan;
 use super::removals::Removals;
 use super::turns::Overlap;
+use crate::machine;
 use crate::nodes::SharedCluster;
-use crate::{machine, sources};
+use crate::sources::Sources;
 use labctl_systems::{System, system_of};
 
 /// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
@@ -42,8 +44,8 @@ pub struct Round {
     /// The data directory of this round.
     pub data: Option<DataFolder>,
     pub(super) system: Arc<dyn System>,
-    /// The source files of a user's own node.
-    pub(super) sources: Vec<String>,
+    /// The source files of a user's own node, as they were before any node started.
+    pub(super) sources: Option<Sources>,
     /// Nodes that the previous run left running for reuse.
     pub(super) running: RunningNodes,
     /// The paused nodes of the run at W = 1, if the integration tests reuse them.
@@ -63,7 +65,7 @@ impl Round {
             plan: plan.clone(),
             number,
             data: plan.data.as_ref().map(|data| data.round(number)),
-            sources: sources::find(system.as_ref(), &experiment),
+            sources: Sources::of_system(system.as_ref(), &experiment),
             // Proxies keep the seed that they started with, so random delays require new nodes in each round.
             shares_rounds: running.is_some() && experiment.network.has_constant_delays(experiment.followers.get()),
             running: running.unwrap_or_default(),
@@ -76,6 +78,26 @@ impl Round {
 
     pub(super) fn conditions(&self, backend: &dyn Backend) -> Conditions {
         Conditions::new(&self.experiment, backend.name(), backend.node_sha256())
+    }
+
+    /// Describes the user's project for a run that has just finished.
+    pub(super) fn project(&self, run: &Manifest) -> Option<Project> {
+        let settings = &self.experiment.system.settings;
+        if !settings.has_paths() {
+            return None;
+        }
+        let is_isolated = run.backend.name == "compose" && self.system.isolates_project();
+        Some(Project {
+            name: self.plan.project_name.clone(),
+            levels_up: self.data.as_ref().and_then(|data| levels_up(&data.run(run.quorum), settings.folder())),
+            fingerprint: self.sources.as_ref().map(|sources| sources.after_running(is_isolated)),
+        })
+    }
+
+    /// The files that have changed since `earlier` was saved. Empty if either version is unknown.
+    pub(super) fn changes_since(&self, earlier: Option<&Fingerprint>) -> BTreeSet<String> {
+        let versions = earlier.zip(self.sources.as_ref());
+        versions.map(|(earlier, sources)| earlier.outdated_files(&sources.fingerprint)).unwrap_or_default()
     }
 
     /// Fails if this machine cannot hold the largest cluster of the round.
@@ -187,6 +209,7 @@ impl Round {
             self.check_resumable(&path, &earlier, &self.conditions(backend))?;
             kept.push(quorum);
         }
+        self.check_resumable_code()?;
         Ok(kept)
     }
 
@@ -204,6 +227,22 @@ impl Round {
             let conditions = Conditions::new(&self.experiment, &backend, earlier.node_sha256.clone());
             self.check_resumable(&path, &earlier, &conditions)?;
         }
+        self.check_resumable_code()
+    }
+
+    fn check_resumable_code(&self) -> anyhow::Result<()> {
+        let Some(data) = &self.data else { return Ok(()) };
+        let mut outdated = OutdatedRuns::default();
+        for (quorum, path) in self.resumable_runs() {
+            outdated.add(quorum, self.changes_since(Manifest::load(&path)?.fingerprint()));
+        }
+        ensure!(
+            outdated.is_empty(),
+            "{}: the saved runs were made with another version of {}; run without --resume to repeat {}",
+            data.path().display(),
+            outdated.files(),
+            outdated.quorums()
+        );
         Ok(())
     }
 
@@ -230,6 +269,14 @@ impl Round {
         );
         Ok(())
     }
+}
+
+/// The depth of `run` below `project`, or `None` if it is elsewhere.
+fn levels_up(run: &Path, project: &Path) -> Option<usize> {
+    let project = Path::new(".").join(project).canonicalize().ok()?;
+    let run = std::path::absolute(run).ok()?;
+    let within = run.strip_prefix(project).ok()?;
+    if within.components().any(|part| part == Component::ParentDir) { None } else { Some(within.iter().count()) }
 }
 
 /// The expected writes per second without overhead, or `None` if the rate cannot be predicted.

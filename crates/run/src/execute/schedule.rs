@@ -211,19 +211,21 @@ fn spawn_run(
             return Ok(simulate_watched(&round.plan.name, &experiment, quorum, progress.as_ref(), &cancel)?);
         }
         let serves_tests = round.serves_tests(quorum, backend.as_ref());
+        let sources = round.sources.as_ref().map(|sources| sources.fingerprint.files()).unwrap_or_default();
         let run = ClusterRun {
             name: &round.plan.name,
             experiment: &experiment,
             quorum,
             system: round.system.as_ref(),
             backend: backend.as_ref(),
-            sources: &round.sources,
+            sources: &sources,
             running: if serves_tests { &round.kept_for_tests } else { &round.running },
             keeps_nodes: serves_tests || round.keeps_nodes_after(quorum),
             warn: note,
         };
         let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
-        let data = Handle::current().block_on(run.run_with(removals, turn, progress.as_ref(), &cancel))?;
+        let mut data = Handle::current().block_on(run.run_with(removals, turn, progress.as_ref(), &cancel))?;
+        data.manifest.set_project(round.project(&data.manifest));
         if serves_tests {
             Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
         }
@@ -273,6 +275,7 @@ async fn run_tests(
         && let Some(data) = &round.data
         && let Ok(Some(saved)) = ExperimentTests::read(data)
         && saved.apply_to(&round.conditions(backend))
+        && round.changes_since(saved.fingerprint.as_ref()).is_empty()
     {
         return Ok(Some(saved.tests));
     }

@@ -1,6 +1,7 @@
 //! Tests for saving, replacing, archiving, finding and locking run directories.
 
 use super::*;
+use crate::model::{Fingerprint, Project};
 
 #[test]
 fn saving_again_replaces_the_run_without_leftovers() {
@@ -32,6 +33,65 @@ fn a_run_with_user_files_is_archived() {
     assert_eq!(names_in(&data), ["W3", "aside.1", "aside.2", "aside.3", "aside.4"]);
     assert_eq!(DataFolder::at(&data).runs().unwrap(), [(quorum(3), path)], "archives are not listed as runs");
     assert_eq!(DataFolder::experiments(&data).unwrap().len(), 1);
+}
+
+#[test]
+fn an_edited_run_is_archived_and_listed_as_the_users() {
+    for (name, from, to) in
+        [("writes.csv", ",5000,", ",4000,"), ("at-last-ack/f1.json", "v99", "v98"), ("logs/leader.log", "line", "note")]
+    {
+        let (folder, path) = saved();
+        edit(&path.join(name), |text| text.replacen(from, to, 1));
+        let archived = run().save(&path).unwrap().unwrap();
+        assert!(fs::read_to_string(archived.join(name)).unwrap().contains(to), "{name}");
+        let listed = Archive::list(&folder.path().join("data")).unwrap().pop().unwrap();
+        assert_eq!(
+            (listed.what, listed.foreign_files),
+            (format!("W3 has edits in {name}"), vec![format!("W3/{name}")])
+        );
+    }
+}
+
+#[test]
+fn converted_line_endings_are_no_edit() {
+    let (_folder, path) = saved();
+    let run = RunData { logs: [("leader".to_owned(), b"mixed\r\nendings\n".to_vec())].into(), ..run() };
+    run.save(&path).unwrap();
+    for ending in ["\n", "\r\n"] {
+        for name in ["writes.csv", "manifest.json", "logs/leader.log", "logs/.index", ".checksums"] {
+            edit(&path.join(name), |text| text.replace("\r\n", "\n").replace('\n', ending));
+        }
+        assert_eq!(run.save(&path).unwrap(), None);
+    }
+}
+
+#[test]
+fn a_run_without_checksums_is_archived_if_it_was_reformatted() {
+    let (_folder, path) = saved();
+    fs::remove_file(path.join(Checksums::FILE)).unwrap();
+    assert_eq!(run().save(&path).unwrap(), None);
+    fs::remove_file(path.join(Checksums::FILE)).unwrap();
+    edit(&path.join("arrivals.csv"), |text| text.replace('\n', ",mine\n"));
+    assert!(run().save(&path).unwrap().is_some());
+}
+
+#[test]
+fn integration_tests_apply_only_to_the_code_that_they_tested() {
+    let of_code = |code: &str| {
+        let mut run = run();
+        let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), code.to_owned())].into()));
+        run.manifest.set_project(Some(Project { fingerprint, ..Project::default() }));
+        run
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let data = DataFolder::at(folder.path());
+    of_code("a").save(&data.run(quorum(3))).unwrap();
+    ExperimentTests::save(&data, quorum(3), &IntegrationTests(Vec::new()), None).unwrap();
+    let tests = ExperimentTests::read(&data).unwrap().unwrap();
+    assert_eq!([of_code("a"), of_code("b"), run()].map(|run| tests.apply_to_run(&run.manifest)), [true, false, true]);
+    // Adding the results to the manifest keeps the fingerprint, and is no edit.
+    assert_eq!(Manifest::load(&data.run(quorum(3))).unwrap().project(), of_code("a").manifest.project());
+    assert_eq!(run().save(&data.run(quorum(3))).unwrap(), None);
 }
 
 #[test]

@@ -1,0 +1,60 @@
+//! Finds the runs that measured an earlier version of a user's code.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use super::Manifest;
+use crate::model::{Quorum, file_list};
+
+/// The runs whose code differs from that of the newest run. It is displayed as a warning.
+#[derive(Debug, Default)]
+pub struct OutdatedRuns {
+    files: BTreeSet<String>,
+    quorums: BTreeSet<Quorum>,
+}
+
+impl OutdatedRuns {
+    /// Returns `None` if all runs measured the same code. Runs without a fingerprint are ignored.
+    pub fn among<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Option<Self> {
+        let runs: Vec<_> = manifests.into_iter().filter_map(|run| Some((run, run.fingerprint()?))).collect();
+        let (_, newest) = runs.iter().max_by_key(|(run, _)| &run.started)?;
+        let mut outdated = Self::default();
+        for (run, fingerprint) in &runs {
+            outdated.add(run.quorum, fingerprint.changed_files(newest));
+        }
+        if outdated.is_empty() { None } else { Some(outdated) }
+    }
+
+    /// Adds a run, unless none of its files has changed.
+    pub fn add(&mut self, quorum: Quorum, changed_files: BTreeSet<String>) {
+        if !changed_files.is_empty() {
+            self.quorums.insert(quorum);
+            self.files.extend(changed_files);
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.quorums.is_empty()
+    }
+
+    /// For example, `W = 1, 2`.
+    pub fn quorums(&self) -> String {
+        format!("W = {}", self.quorums.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+    }
+
+    pub fn files(&self) -> String {
+        file_list(&self.files)
+    }
+}
+
+impl fmt::Display for OutdatedRuns {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "The runs were not made with the same code, so their results may not be comparable. Repeat {}, which \
+             measured an earlier version of {}.",
+            self.quorums(),
+            self.files()
+        )
+    }
+}

@@ -1,0 +1,79 @@
+//! The runs of a user's own node record its project, so that a report never depends on the present state of the project.
+
+use std::fs;
+
+use crate::lab::{Lab, copy, files};
+use crate::program;
+
+/// A project in `lab4/` whose node is a script. Like a code generator, the script writes a source file at each start.
+fn project() -> Lab {
+    let lab = Lab::new(
+        r#"default = "mine"
+        [experiment.mine]
+        system = "mine"
+        followers = 2
+        quorums = [1, 2]
+        backend = "process"
+        workload.writes = 3
+        network.max_delay_ms = 5
+        [system.mine]
+        kind = "http"
+        preset = "lab"
+        settle_quiet_s = 0.1
+        start.command = ["sh", "node.sh"]"#,
+    );
+    lab.shell("mkdir lab4 && mv experiments.toml lab4");
+    fs::write(lab.path("lab4/node.sh"), format!("echo $$ >>state.js\nexec '{}' node\n", program::labctl())).unwrap();
+    lab
+}
+
+/// Runs a script in the project, and returns all of its output.
+#[track_caller]
+fn output(lab: &Lab, script: &str, code: i32) -> String {
+    let ended = lab.shell(&format!("cd lab4 && {script}"));
+    assert_eq!(ended.code, Some(code), "{script}: {ended:?}");
+    ended.stdout + &ended.stderr
+}
+
+#[test]
+fn runs_of_different_code_are_never_combined_silently() {
+    const WARNING: &str = "Repeat W = 1, which measured an earlier version of `node.sh`.";
+    let lab = project();
+    output(&lab, "labctl run 1,2 --no-report", 0);
+    output(&lab, "echo notes >report-notes.md && touch node.sh && labctl run 1,2 --resume --no-report", 0);
+
+    lab.edit("lab4/node.sh", |script| format!("# fixed\n{script}"));
+    for options in ["--no-report", "--dry-run"] {
+        let refusal = output(&lab, &format!("labctl run 1,2 --resume {options}"), 2);
+        assert!(refusal.contains("version of `node.sh`; run without --resume to repeat W = 1, 2"), "{refusal}");
+    }
+    let terminal = output(&lab, "labctl run 2", 0).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(terminal.contains(WARNING), "{terminal}");
+    assert!(lab.read("lab4/report/report.md").contains(WARNING));
+    assert!(output(&lab, "labctl staleness", 0).contains("`node.sh`"));
+
+    let repeated = output(&lab, "labctl run 1 --no-report && labctl staleness", 0);
+    assert!(!repeated.contains("node.sh") && !lab.path("lab4/data/aside.1").exists(), "{repeated}");
+
+    // Earlier releases saved no fingerprint.
+    lab.edit("lab4/data/W1/manifest.json", |manifest| manifest.replace("\"project\"", "\"unknown\""));
+    assert!(!output(&lab, "echo >>node.sh && labctl run 1 --resume --no-report", 0).contains("node.sh"));
+}
+
+#[test]
+fn a_report_is_the_same_in_any_directory_and_environment() {
+    let lab = project();
+    output(&lab, "labctl run 1,2", 0);
+    let original = files(&lab.path("lab4/report"));
+    assert!(lab.read("lab4/report/report.md").contains("Project `lab4`"));
+    copy(&lab.path("lab4/data"), &lab.path("Downloads/data"));
+    output(&lab, "cd ../Downloads && export TZ=Asia/Tokyo LANG=de_DE.UTF-8 COLUMNS=40 HOME=/ && labctl report", 0);
+    assert!(files(&lab.path("Downloads/report")) == original);
+
+    // With the same options, the working directory makes no difference either.
+    let report = format!("labctl report --data '{0}/data' --report '{0}/again'", lab.path("lab4").display());
+    output(&lab, &report, 0);
+    let from_the_project = files(&lab.path("lab4/again"));
+    output(&lab, &format!("rm -r again && cd .. && {report}"), 0);
+    assert!(files(&lab.path("lab4/again")) == from_the_project);
+}
