@@ -14,9 +14,11 @@ use super::signals::{self, Activity};
 use super::{experiments, heartbeat};
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
 use crate::config::{BackendChoice, Config, Marking};
-use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
-use crate::model::SystemName;
-use crate::systems::KINDS;
+use crate::conformance::{
+    Assignment, Checkout, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster,
+};
+use crate::model::{Hosting, SystemName};
+use crate::systems::{KINDS, system_of};
 
 const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv --write 'markdown=feedback/{node}.md'";
 
@@ -106,6 +108,7 @@ async fn check_each(
     GradeFiles::check_paths(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
     for assignment in assignments {
+        let checkout = folder.or_else(|| own_code(assignment)).map(Checkout::read);
         let candidate = match (lab, args.mapping.as_deref()) {
             (Some(file), None) => {
                 experiments::note_unused_mapping(file);
@@ -114,7 +117,10 @@ async fn check_each(
             (Some(_), mapping) => grader.submission(assignment, Some(Path::new(".")), mapping).await?,
             (None, mapping) => grader.submission(assignment, args.folder.as_deref(), mapping).await?,
         };
-        let grade = grader.grade_concurrently(&candidate, jobs(args)).await?;
+        let mut grade = grader.grade_concurrently(&candidate, jobs(args)).await?;
+        if let Some(checkout) = &checkout {
+            grade.set_version(checkout);
+        }
         if args.format == Format::Text {
             let is_own = lab.is_some() || args.folder.is_some() || args.mapping.is_some();
             print_node(&grade, marking, !is_own && assignment.experiment.system.kind.as_str() == SystemName::LABNODE);
@@ -125,6 +131,13 @@ async fn check_each(
     let (files, earlier) = GradeFiles::open_when_free(outputs, marking, false, grader).await?;
     files.save_nodes(earlier, &grades, folder)?;
     Ok(grades)
+}
+
+/// The directory of the configuration's own nodes. `None` for a built-in system, and for nodes that are already running.
+fn own_code<'a>(assignment: &'a Assignment<'_>) -> Option<&'a Path> {
+    let experiment = &assignment.experiment;
+    let is_started = matches!(system_of(experiment).ok()?.hosting(experiment), Hosting::Started { .. });
+    if is_started && experiment.system.settings.has_paths() { Some(experiment.system.settings.folder()) } else { None }
 }
 
 async fn grade_class(
@@ -172,6 +185,9 @@ fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
         issue.cause.lines(&report.repeat).into_iter().chain(issue.also_affects()).for_each(|line| say!("  {line}"));
     }
     grade.remarks().iter().for_each(|remark| say!("\nnote: {remark}"));
+    if let Some(line) = grade.commit_line() {
+        say!("\n{line}");
+    }
     let ((passed, required), score) = (report.passed(), report.score(marking));
     let subject = if is_built_in { "labctl's built-in node, in experiment " } else { "" };
     say!("\n{subject}{}: {}, {passed} of {required} checks passed, {score}", report.node, report.verdict().word());

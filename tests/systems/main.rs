@@ -35,6 +35,7 @@ mod read_levels;
 mod redis;
 mod redis_settings;
 mod refusals;
+mod resubmissions;
 mod secrets;
 mod shapes;
 mod start;

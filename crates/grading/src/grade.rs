@@ -2,16 +2,24 @@
 //!
 //! Results merge by check. A verdict is replaced only by another verdict, so an interrupted or partial regrading loses
 //! nothing. A verdict that still awaits its replacement is marked as outdated, which lets `--resume` finish the regrading.
+//!
+//! All verdicts of a grade describe one version of the submission. The first verdict on another version therefore moves the
+//! existing verdicts to the grade's history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::path::PathBuf;
 
 use labctl_core::config::{CheckName, Marking};
+use labctl_core::model::file_list;
+use labctl_text::count;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
+use crate::version::{Checkout, Version};
 
 pub(crate) const PENDING: &str = "not graded yet";
+const NOT_REPEATED: &str = "not yet checked on the new version";
 
 /// A report, and the facts that a teacher needs to interpret it. In JSON, it extends the report's object.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -32,8 +40,27 @@ pub struct Grade {
     pub(crate) source: Option<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unlisted: bool,
+    /// The version of the submission that the verdicts describe.
+    #[serde(flatten)]
+    pub(crate) version: Version,
+    /// The checks whose verdict comes from a release that recorded no version.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) unversioned: BTreeSet<CheckName>,
+    /// The files that the latest resubmission changed.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) changed_files: BTreeSet<String>,
+    /// The results that resubmissions have replaced, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) earlier_versions: Vec<EarlierVersion>,
     #[serde(skip)]
     pub(crate) record_folder: RecordFolder,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct EarlierVersion {
+    #[serde(flatten)]
+    version: Version,
+    checks: Vec<CheckReport>,
 }
 
 /// The directory of the record from which a grade was read. It does not affect whether two grades are equal.
@@ -55,6 +82,10 @@ impl From<NodeReport> for Grade {
             outdated: BTreeMap::new(),
             source: None,
             unlisted: false,
+            version: Version::default(),
+            unversioned: BTreeSet::new(),
+            changed_files: BTreeSet::new(),
+            earlier_versions: Vec::new(),
             record_folder: RecordFolder::default(),
         }
     }
@@ -74,14 +105,39 @@ impl Grade {
         self.report.is_complete(marking) && !outdated.any(|check| check.counts(marking))
     }
 
-    /// The notes, followed by a warning if some verdicts are outdated.
+    /// Records that these results describe the code in `checkout`.
+    #[doc(hidden)]
+    pub fn set_version(&mut self, checkout: &Checkout) {
+        // Discovery isolates the nodes.
+        self.version = checkout.version(!self.discovered.is_empty());
+    }
+
+    /// A line that names the graded commit, if the submission is a Git repository.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn commit_line(&self) -> Option<String> {
+        let mut line = format!("Commit: {}", self.version.commit.as_ref()?);
+        if self.version.dirty {
+            line += " with uncommitted changes";
+        }
+        if !self.unversioned.is_empty() {
+            line +=
+                &format!(" (unknown for {} from an earlier grading)", count(self.unversioned.len() as u64, "check"));
+        }
+        Some(line)
+    }
+
+    /// The notes, followed by warnings about a resubmission and outdated verdicts.
     #[must_use]
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = self.notes.clone();
+        if !self.changed_files.is_empty() {
+            remarks.push(format!("resubmission: {} changed after an earlier grading", file_list(&self.changed_files)));
+        }
         if let Some(why) = self.outdated.values().next() {
-            let (count, total) = (self.outdated.len(), self.report.checks.len());
+            let (kept, total) = (self.outdated.len(), self.report.checks.len());
             let why = why.lines().next().unwrap_or_default();
-            remarks.push(format!("earlier result kept for {count} of {total} checks ({why})"));
+            remarks.push(format!("earlier result kept for {kept} of {total} checks ({why})"));
         }
         remarks
     }
@@ -129,19 +185,57 @@ impl Grade {
         }
     }
 
+    /// Requests new verdicts for all checks because these files have changed. Does nothing if there are none.
+    pub(crate) fn resubmit(&mut self, changed_files: BTreeSet<String>) {
+        if !changed_files.is_empty() && self.has_verdicts() {
+            self.changed_files = changed_files;
+            self.reopen_all();
+        }
+    }
+
+    pub(crate) fn reopen_all(&mut self) {
+        for check in self.report.checks.clone() {
+            self.reopen(&check);
+        }
+    }
+
     /// Merges newer results for the same student.
     pub(crate) fn record(&mut self, newer: Self) {
         let has_verdicts = newer.has_verdicts();
+        let changed_files = self.version.changed_files(&newer.version);
+        if has_verdicts && self.has_verdicts() && !changed_files.is_empty() {
+            self.changed_files = changed_files;
+            self.archive_verdicts();
+        } else {
+            self.resubmit(changed_files);
+        }
         if has_verdicts {
             self.notes = newer.notes;
         }
-        // The mapping belongs to the verdicts, so an attempt without any does not replace it.
+        // The mapping and the version belong to the verdicts, so an attempt without any does not replace them.
         if has_verdicts || !self.has_verdicts() {
             self.discovered = newer.discovered;
+            if self.version.fingerprint.is_none() && newer.version.fingerprint.is_some() {
+                let judged = self.report.checks.iter().filter(|check| !check.is_not_judged());
+                self.unversioned.extend(judged.map(|check| check.check));
+            }
+            self.version = newer.version;
         }
         for check in newer.report.checks {
             self.record_check(check);
         }
+    }
+
+    fn archive_verdicts(&mut self) {
+        let version = mem::take(&mut self.version);
+        self.earlier_versions.push(EarlierVersion { version, checks: self.report.checks.clone() });
+        for check in &mut self.report.checks {
+            let verdict = CheckVerdict::not_judged(NOT_REPEATED);
+            *check =
+                CheckReport { verdict, seeds: Vec::new(), failed_seeds: Vec::new(), seconds: 0.0, ..check.clone() };
+        }
+        self.outdated.clear();
+        self.unversioned.clear();
     }
 
     fn record_check(&mut self, newer: CheckReport) {
@@ -154,6 +248,7 @@ impl Grade {
             CheckVerdict::NotJudged { why } if !earlier.is_not_judged() => drop(self.outdated.insert(newer.check, why)),
             _ => {
                 self.outdated.remove(&newer.check);
+                self.unversioned.remove(&newer.check);
                 *earlier = newer;
             }
         }
@@ -162,6 +257,8 @@ impl Grade {
 
 #[cfg(test)]
 mod tests {
+    use labctl_core::model::Fingerprint;
+
     use super::*;
     use crate::CHECKS;
 
@@ -185,6 +282,48 @@ mod tests {
             (CheckName::NotEarly, CheckVerdict::Passes),
         ];
         assert_eq!(merged, grade(&expected));
+    }
+
+    fn of_version(code: &str, verdicts: &[(CheckName, CheckVerdict)]) -> Grade {
+        let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), code.to_owned())].into()));
+        Grade { version: Version { fingerprint, commit: Some(code.to_owned()), dirty: false }, ..grade(verdicts) }
+    }
+
+    const BOTH_PASS: [(CheckName, CheckVerdict); 2] =
+        [(CheckName::Replication, CheckVerdict::Passes), (CheckName::NotEarly, CheckVerdict::Passes)];
+
+    #[test]
+    fn a_total_describes_one_version() {
+        let marking = Marking::default();
+        let mut merged = of_version("a", &BOTH_PASS);
+        merged.record(of_version("b", &[(CheckName::Replication, CheckVerdict::not_judged("no network"))]));
+        assert_eq!(merged.commit_line().unwrap(), "Commit: a");
+        assert_eq!(
+            merged.summary(&marking),
+            "resubmission: `node.py` changed after an earlier grading; earlier result kept for 2 of 2 checks (no network)"
+        );
+
+        merged.record(of_version("b", &BOTH_PASS[..1]));
+        let mut merged: Grade = serde_json::from_str(&serde_json::to_string(&merged).unwrap()).unwrap();
+        assert_eq!(
+            (merged.commit_line().unwrap(), merged.report.score(&marking)),
+            ("Commit: b".into(), "not graded".into())
+        );
+        let first = of_version("a", &BOTH_PASS);
+        assert_eq!(merged.earlier_versions, [EarlierVersion { version: first.version, checks: first.report.checks }]);
+
+        merged.record(of_version("b", &BOTH_PASS[1..]));
+        assert!(merged.is_final(&marking) && merged.earlier_versions.len() == 1);
+    }
+
+    #[test]
+    fn a_grade_without_a_version_keeps_its_total() {
+        let mut merged = grade(&BOTH_PASS);
+        merged.record(of_version("a", &BOTH_PASS[..1]));
+        assert!(merged.is_final(&Marking::default()) && merged.remarks().is_empty());
+        assert_eq!(merged.commit_line().unwrap(), "Commit: a (unknown for 1 check from an earlier grading)");
+        merged.record(of_version("a", &BOTH_PASS[1..]));
+        assert_eq!(merged, of_version("a", &BOTH_PASS));
     }
 
     #[test]

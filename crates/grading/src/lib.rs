@@ -25,6 +25,7 @@ mod schedule;
 mod startup;
 mod test_cluster;
 mod verdict;
+mod version;
 
 pub use assignment_tests::AssignmentTests;
 pub use candidate::{Assignment, Candidate};
@@ -39,6 +40,8 @@ pub use integration::IntegrationRun;
 pub use test_cluster::NodeControl as NodePower;
 pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};
+#[doc(hidden)]
+pub use version::Checkout;
 
 labctl_core::former_names! {
     Bench<'a> = TestCluster;

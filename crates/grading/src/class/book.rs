@@ -50,7 +50,7 @@ impl<'a> Book<'a> {
 }
 
 /// Pairs each new entry with the student's earlier grade. The entries list the selected checks, and all of those are
-/// reopened unless `resume` is set. If the submission has changed, so are all earlier checks. Every student also
+/// reopened unless `resume` is set. If the command that checks the submission has changed, so are all earlier checks. Every student also
 /// awaits the checks that the others have.
 ///
 /// Returns the grades in the order of `entries`, and the earlier grades of students who are no longer listed.
@@ -64,9 +64,7 @@ pub(super) fn carry_over(entries: Vec<Grade>, mut earlier: Vec<Grade>, resume: b
         let mut grade = Grade { source: entry.source, unlisted: false, ..earlier };
         grade.report.node = entry.report.node;
         if !is_same_command(&grade, &entry.report.repeat) {
-            for check in grade.report.checks.clone() {
-                grade.reopen(&check);
-            }
+            grade.reopen_all();
         }
         grade.report.repeat = entry.report.repeat;
         if !resume {

@@ -11,7 +11,7 @@ mod sandbox;
 mod tests;
 
 use std::num::NonZeroU32;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
@@ -19,7 +19,9 @@ use labctl_clusters::{ClusterError, images_built_from, remove_images};
 use labctl_core::config::CheckName;
 use labctl_core::model::Hosting;
 use labctl_core::programs::shell_word;
+use labctl_run::sources::Sources;
 use labctl_run::systems::system_of;
+use tempfile::TempDir;
 use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
@@ -37,6 +39,7 @@ use crate::grade::{Grade, PENDING};
 use crate::grader::Grader;
 use crate::schedule::Overlap;
 use crate::verdict::NodeReport;
+use crate::version::Checkout;
 
 /// The time limit for one submission. It must leave time for every check to time out twice, so that a node that hangs
 /// still gets a grade.
@@ -53,7 +56,7 @@ pub struct Class<'a> {
 /// How [`Class::update`] proceeds.
 #[derive(Debug, Clone, Copy)]
 pub struct ClassOptions {
-    /// Whether to skip the checks that already have an up-to-date verdict.
+    /// Whether to skip the checks that already have an up-to-date verdict on the current code.
     pub resume: bool,
     /// How many submissions to grade at a time. `None` means as many as the machine has room for.
     pub jobs: Option<NonZeroU32>,
@@ -95,14 +98,13 @@ impl Class<'_> {
         self.resolve_mappings(&mut roster)?;
         roster.warnings.iter().for_each(|warning| notify(&format!("warning: {warning}")));
         let sandbox = Sandbox::new(self.assignment.uses_processes(), notify).await?;
-        let (grades, tasks) = self.plan(&roster.submissions, earlier, options.resume);
+        let (grades, tasks) = self.plan(&roster.submissions, earlier, options.resume).await;
         let (mut book, stop) = (Book::new(grades, save), cancel.child_token());
         let grade = async |task: &Task, overlap: &Overlap| {
             let submission = &roster.submissions[task.index];
             // Only a submission that starts alone overlaps its clusters, which limits the number of Docker networks.
             let jobs = if options.jobs.is_none() && !overlap.has_occurred() { "auto" } else { "1" };
-            let graded = self.grade_submission(submission, &task.checks, jobs, &sandbox, &stop).await;
-            graded.unwrap_or_else(|error| self.not_judged(submission, &task.checks, &format!("{error:#}")))
+            self.grade_submission(submission, &task.checks, jobs, &sandbox, &stop).await
         };
         let passes = Passes { marking: &self.assignment.config.marking, deadline, notify, stop: &stop };
         passes.run(tasks, options.jobs, &mut book, grade).await?;
@@ -146,12 +148,15 @@ impl Class<'_> {
     }
 
     /// Returns the initial grades, and a task for each available submission that lacks a verdict.
-    fn plan(&self, submissions: &[Submission], earlier: Vec<Grade>, resume: bool) -> (Vec<Grade>, Vec<Task>) {
+    async fn plan(&self, submissions: &[Submission], earlier: Vec<Grade>, resume: bool) -> (Vec<Grade>, Vec<Task>) {
         let selected: Vec<CheckName> = self.grader.checks().map(|check| check.name).collect();
         let entries = submissions.iter().map(|submission| self.not_judged(submission, &selected, PENDING));
         let (mut grades, unlisted) = carry_over(entries.collect(), earlier, resume);
         let mut tasks = Vec::new();
         for (index, (submission, grade)) in submissions.iter().zip(&mut grades).enumerate() {
+            if !selected.iter().all(|check| grade.awaits(*check)) {
+                self.detect_resubmission(submission, grade).await;
+            }
             let checks: Vec<CheckName> = selected.iter().copied().filter(|check| grade.awaits(*check)).collect();
             if let Source::Unavailable(reason) = &submission.source {
                 grade.record(self.not_judged(submission, &checks, reason));
@@ -170,6 +175,32 @@ impl Class<'_> {
             grades.push(Grade { unlisted: true, ..grade });
         }
         (grades, tasks)
+    }
+
+    /// Reopens the checks of a submission whose code has changed. A submission that cannot be fetched keeps its grade.
+    async fn detect_resubmission(&self, submission: &Submission, grade: &mut Grade) {
+        let Some(graded) = &grade.version.fingerprint else { return };
+        match self.fetch(&submission.source, self.grader.cancel).await {
+            Ok((folder, _clone)) => grade.resubmit(graded.outdated_files(&Sources::read(&folder).fingerprint)),
+            Err(_) if self.grader.cancel.is_cancelled() => {}
+            Err(error) => (self.grader.notify)(&format!(
+                "warning: cannot check whether {} has changed the submission: {error:#}",
+                submission.student
+            )),
+        }
+    }
+
+    /// Returns the submission's directory and, for a repository, the clone that must outlive its use.
+    async fn fetch(&self, source: &Source, cancel: &CancellationToken) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
+        match source {
+            Source::Folder(folder) => Ok((folder.clone(), None)),
+            Source::Repository(url) => {
+                let cloned = cancel.run_until_cancelled(repository::clone(url, self.time_left())).await;
+                let clone = cloned.ok_or(ClusterError::Interrupted)??;
+                Ok((clone.path().to_owned(), Some(clone)))
+            }
+            Source::Unavailable(reason) => bail!("{reason}"),
+        }
     }
 
     /// The shell command that checks a submission again.
@@ -196,7 +227,7 @@ impl Class<'_> {
         left.map_or(SUBMISSION_TIMEOUT, |left| left.min(SUBMISSION_TIMEOUT))
     }
 
-    /// `jobs` is the value of `--jobs` for the submission's clusters. An error means that it could not be judged.
+    /// `jobs` is the value of `--jobs` for the submission's clusters.
     async fn grade_submission(
         &self,
         submission: &Submission,
@@ -204,18 +235,39 @@ impl Class<'_> {
         jobs: &str,
         sandbox: &Sandbox,
         cancel: &CancellationToken,
-    ) -> anyhow::Result<Grade> {
-        let mapping = submission.mapping.as_deref();
-        let checkout;
-        let folder = match &submission.source {
-            Source::Folder(folder) => folder,
-            Source::Repository(url) => {
-                let cloned = cancel.run_until_cancelled(repository::clone(url, self.time_left())).await;
-                checkout = cloned.ok_or(ClusterError::Interrupted)??;
-                checkout.path()
-            }
-            Source::Unavailable(reason) => bail!("{reason}"),
+    ) -> Grade {
+        let (folder, clone) = match self.fetch(&submission.source, cancel).await {
+            Ok(fetched) => fetched,
+            Err(error) => return self.not_judged(submission, checks, &format!("{error:#}")),
         };
+        let checkout = block_in_place(|| Checkout::read(&folder));
+        let graded = self.grade_folder(&folder, submission.mapping.as_deref(), checks, jobs, sandbox, cancel).await;
+        let mut grade = graded.unwrap_or_else(|error| {
+            let mut reason = format!("{error:#}");
+            if clone.is_some() {
+                // The temporary directory means nothing to a reader.
+                let path = folder.display().to_string();
+                reason = reason.replace(&format!("{path}/"), "").replace(&path, "the repository's default branch");
+            }
+            self.not_judged(submission, checks, &reason)
+        });
+        // A child process that finishes has recorded the version itself.
+        if grade.version.fingerprint.is_none() {
+            grade.set_version(&checkout);
+        }
+        grade
+    }
+
+    /// An error means that the submission could not be judged.
+    async fn grade_folder(
+        &self,
+        folder: &Path,
+        mapping: Option<&str>,
+        checks: &[CheckName],
+        jobs: &str,
+        sandbox: &Sandbox,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<Grade> {
         let compose_file = match self.assignment.lab_in(folder, mapping)? {
             Some(file) => Some(file),
             None => compose_file(&self.assignment.candidate(Some(folder), mapping)?.experiment),

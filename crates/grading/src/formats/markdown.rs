@@ -14,6 +14,7 @@ pub(super) fn markdown(grades: &[Grade], marking: &Marking) -> String {
         let node = &grade.report;
         let marked = MarkedNodes { nodes: slice::from_ref(node), marking };
         let _ = writeln!(text, "## {}: {}, {}\n", escape(&node.node), node.verdict().word(), node.score(marking));
+        text.extend(grade.commit_line().map(|line| format!("{}\n\n", line.replace(is_markup, " "))));
         text.extend(grade.remarks().iter().map(|remark| format!("Note: {}\n\n", escape(remark))));
         text.push_str("| Check | Requirement | Verdict |\n|---|---|---|\n");
         for check in &node.checks {
@@ -28,6 +29,11 @@ pub(super) fn markdown(grades: &[Grade], marking: &Marking) -> String {
         text.push('\n');
     }
     text
+}
+
+/// A commit has no such characters, unless the record was edited.
+fn is_markup(c: char) -> bool {
+    !c.is_ascii_alphanumeric() && !":()".contains(c)
 }
 
 fn escape(text: &str) -> String {
