@@ -7,6 +7,7 @@ use labctl_report::number::{count, listed};
 
 use crate::evaluate::{QuorumRow, median};
 use crate::latency::Pairing;
+use crate::leader_move;
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
 
@@ -23,7 +24,9 @@ pub fn conditions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> 
         )
     });
     let degraded = nearest.and_then(|nearest| degraded_latency(question, row, &nearest.label));
-    [selection, failover(question, row), remote_zone_outage(question, voters, row), degraded, small_sample(question)]
+    let slow_leader = leader_move::condition(question, voters, row);
+    let zone_outage = remote_zone_outage(question, voters, row);
+    [slow_leader, selection, failover(question, row), zone_outage, degraded, small_sample(question)]
         .into_iter()
         .flatten()
         .collect()

@@ -11,6 +11,7 @@ mod caveats;
 mod evaluate;
 mod experiment;
 mod latency;
+mod leader_move;
 mod output;
 mod question;
 mod recommend;

@@ -150,6 +150,13 @@ impl Question {
             true => ("the leader's zone".to_owned(), " in other zones"),
             false => (count(failed, "node"), ""),
         };
+        let required = if self.limits.writes_may_pause { failed } else { 2 * failed };
+        if followers >= required {
+            return None;
+        }
+        if let Some(reason) = self.oversized_zone() {
+            return Some(reason);
+        }
         if failed > followers {
             let verb = if followers == 1 { "is" } else { "are" };
             return Some(format!(
@@ -157,14 +164,37 @@ impl Question {
                 count(followers, "follower")
             ));
         }
-        if !self.limits.writes_may_pause && followers < 2 * failed {
-            return Some(format!(
-                "to stay durable and writable after the loss of {failure}, the cluster needs at least {} \
-                 followers{place}, not {followers}; add followers or pass --writes-may-pause",
-                2 * failed
-            ));
+        let outside = if self.limits.survive == Some(Survive::Zone) { " outside the leader's zone," } else { "" };
+        Some(format!(
+            "to stay durable and writable after the loss of {failure}, the cluster needs at least {required} \
+             followers{place}, not {followers}; add followers{outside} or pass --writes-may-pause"
+        ))
+    }
+
+    /// Why a store that must survive the loss of any zone cannot survive its largest one, and the remedy.
+    pub(crate) fn oversized_zone(&self) -> Option<String> {
+        let store = self.store.filter(|store| store.rules.leader_moves())?;
+        let zones = self.zones(&self.voters());
+        let sizes = zones.names().into_iter().filter_map(|zone| Some((zones.nodes(zone)?.len() as u32, zone)));
+        let (size, zone) = sizes.max()?;
+        let followers = self.replicas.len() as u32;
+        let can_be_durable = (size..=followers).any(|quorum| (store.supports)(quorum, followers));
+        let is_survivable = 2 * size <= followers || (can_be_durable && self.limits.writes_may_pause);
+        if self.limits.survive != Some(Survive::Zone) || is_survivable {
+            return None;
         }
-        None
+        let remedy = match zones.names().len() {
+            1 => "spread the nodes over three zones",
+            2 => "more followers in two zones cannot help, so use a third zone",
+            _ => "move or add nodes to the other zones",
+        };
+        let alternative = if can_be_durable { ", or pass --writes-may-pause" } else { "" };
+        Some(format!(
+            "to survive the loss of any zone, {} needs fewer than half of its nodes in each, but {zone} has {size} of \
+             {}; {remedy}{alternative}",
+            store.title,
+            followers + 1
+        ))
     }
 
     pub(crate) fn validate(&self) -> Result<(), AdviceError> {

@@ -2,6 +2,7 @@
 
 use labctl_core::model::store::{Instructions, Rules, SettingRequest, StoreModel};
 use labctl_metrics::{JudgedQuorums, QuorumChoice};
+use labctl_report::number::capitalized;
 
 use crate::caveats;
 use crate::evaluate::{Evaluator, QuorumRow, median};
@@ -42,9 +43,10 @@ pub struct FollowerRow {
 }
 
 impl Advice {
-    /// The overall result, or `None` if there are no limits.
+    /// The overall result for the W that can be recommended, or `None` if there are no limits.
     pub fn choice(&self) -> Option<QuorumChoice> {
-        self.verdicts.choice()
+        let has_limits = self.rows.iter().any(|row| !row.limits.is_empty());
+        self.verdicts.choice().or(has_limits.then_some(QuorumChoice::NotJudged))
     }
 
     /// The store's setting, if a safe one can be given.
@@ -53,7 +55,8 @@ impl Advice {
     }
 }
 
-/// Recommends the smallest W that meets the limits. For a store that elects its leader, a majority is preferred.
+/// Recommends the smallest W that meets the limits. For a store that elects its leader, a majority is preferred. For
+/// a leaderless store, only a majority and all replicas are considered.
 ///
 /// # Errors
 /// If there are no followers or too many, if zones are missing, or if no saved run has a usable W.
@@ -68,10 +71,13 @@ pub fn advise(question: &Question) -> Result<Advice, AdviceError> {
 
     let may_roll_back =
         |row: &&QuorumRow| question.rules() == Rules::Election && row.quorum < Rules::majority_quorum(row.followers);
-    let chosen = rows.iter().filter(|row| row.meets_limits()).min_by_key(may_roll_back);
+    let eligible: Vec<&QuorumRow> = rows.iter().filter(|row| is_recommendable(question.store, row)).collect();
+    let chosen = eligible.iter().copied().filter(|row| row.meets_limits()).min_by_key(may_roll_back);
     let instructions = chosen.and_then(|row| instructions(question, &voters, row));
 
-    let mut conditions = question.warnings.clone();
+    let mut conditions = question.store.map(|store| (store.premises)(voters.len() as u32 + 1)).unwrap_or_default();
+    conditions.extend(question.warnings.clone());
+    conditions.extend(question.oversized_zone().map(|reason| format!("{}.", capitalized(&reason))));
     conditions.extend(instructions.iter().flat_map(|instructions| instructions.conditions.clone()));
     conditions.extend(chosen.into_iter().flat_map(|row| caveats::conditions(question, &voters, row)));
     Ok(Advice {
@@ -82,9 +88,15 @@ pub fn advise(question: &Question) -> Result<Advice, AdviceError> {
         instructions,
         conditions,
         notes: [question.notes.clone(), caveats::assumptions(question, evaluator.pairing())].concat(),
-        verdicts: verdicts(question, &rows),
+        verdicts: verdicts(question, &eligible),
         rows,
     })
+}
+
+/// A leaderless store's other levels are fixed numbers, which mean all replicas if a key has fewer than assumed.
+pub(crate) fn is_recommendable(store: Option<&StoreModel>, row: &QuorumRow) -> bool {
+    store.is_none_or(|store| store.rules != Rules::Leaderless)
+        || [Rules::majority_quorum(row.followers), row.followers].contains(&row.quorum)
 }
 
 /// The W that the store supports. For saved runs, these are limited to the W that were measured.
@@ -128,7 +140,7 @@ fn follower_row(replica: &Replica, voters: &[&Replica]) -> FollowerRow {
     }
 }
 
-fn verdicts(question: &Question, rows: &[QuorumRow]) -> JudgedQuorums {
+fn verdicts(question: &Question, rows: &[&QuorumRow]) -> JudgedQuorums {
     JudgedQuorums {
         rows: rows.iter().filter(|row| !row.limits.is_empty()).map(|row| (row.quorum, row.limits.clone())).collect(),
         median_ms: question.limits.median_ms.map(|limit| limit.get()),

@@ -164,3 +164,93 @@ fn one_slow_probe_does_not_set_the_etcd_heartbeat() {
     let text = with_p99(cluster("etcd", [steady(1.0), spiky]), 10.0).recommendation();
     assert!(text.contains("--heartbeat-interval=150 --election-timeout=1500 "), "{text}");
 }
+
+#[test]
+fn cassandra_gets_only_levels_that_follow_the_replication_factor() {
+    for followers in 1..=9 {
+        for (failed, writes_may_pause) in (1..=followers).flat_map(|failed| [(failed, false), (failed, true)]) {
+            let mut question = cluster("cassandra", (0..followers).map(|_| steady(1.0)));
+            (question.limits.survive, question.limits.writes_may_pause) =
+                (Some(Survive::Nodes(failed)), writes_may_pause);
+            let advice = advise(&question).unwrap();
+            let text = advice.recommendation() + &advice.steps();
+            assert!(!text.contains("TWO") && !text.contains("THREE"), "{text}");
+            assert_eq!(advice.quorum.is_some(), writes_may_pause || 2 * failed <= followers, "{text}");
+        }
+    }
+}
+
+#[test]
+fn cassandra_in_two_data_centers_is_pointed_to_local_quorum() {
+    let advice = with_p99(cluster("cassandra", [1.0, 1.0, 70.0, 70.0, 70.0].map(steady)), 10.0);
+    assert_eq!((advice.quorum, advice.choice()), (None, Some(QuorumChoice::AllFail)));
+    assert_eq!(advice.sentence(), "Neither QUORUM nor ALL meets your limits.");
+    assert!(advice.conditions[1].contains("For LOCAL_QUORUM, pass only"));
+    assert!(advice.rows[1].meets_limits() && advice.quorum_table().contains("THREE"));
+}
+
+#[test]
+fn the_first_condition_is_the_replication_factor() {
+    for (store, limit_ms) in [("cassandra", 9.0), ("kafka", 9.0), ("kafka", 0.5)] {
+        let question = Question { warnings: vec!["A warning.".to_owned()], ..cluster(store, [1.0; 5].map(steady)) };
+        let text = with_p99(question, limit_ms).recommendation();
+        let first = text.lines().find(|line| line.starts_with("- ")).unwrap();
+        assert!(first.contains("replication factor of 6") && first.contains("--exclude"), "{text}");
+    }
+}
+
+fn leader_condition(store: &str, delays: impl IntoIterator<Item = Delay>, limit_ms: f64) -> Option<String> {
+    let advice = with_p99(cluster(store, delays), limit_ms);
+    assert!(advice.quorum.is_some(), "{}", advice.to_text());
+    advice.conditions.into_iter().find(|condition| condition.contains("is elected leader"))
+}
+
+#[test]
+fn a_member_that_would_be_a_slow_leader_is_named_with_the_remedy() {
+    for (store, delays, members, remedy) in [
+        ("etcd", &[1.0, 150.0][..], "db3 (estimated p99 299 ms)", "move-leader"),
+        ("etcd", &[90.0, 1.0, 2.0, 50.0], "db2 (estimated p99 178 ms) or db5 (estimated p99 98.0 ms)", "move-leader"),
+        ("mongodb", &[150.0, 1.0], "db2 (estimated p99 299 ms)", "lower priority"),
+        ("kafka", &[1.0, 50.0], "db3 (estimated p99 99.0 ms)", "kafka-reassign-partitions.sh"),
+    ] {
+        let condition = leader_condition(store, delays.iter().copied().map(steady), 75.0).unwrap();
+        assert!(condition.starts_with(&format!("If {members} is")) && condition.contains(remedy), "{condition}");
+    }
+}
+
+#[test]
+fn nearby_members_and_fixed_leaders_get_no_condition_on_elections() {
+    assert_eq!(leader_condition("etcd", [1.0, 30.0].map(steady), 75.0), None);
+    assert_eq!(leader_condition("postgres", [1.0, 150.0].map(steady), 75.0), None);
+    // Most of each round trip is a disk flush.
+    assert_eq!(leader_condition("etcd", [16.0, 17.0].map(steady), 20.0), None);
+    // Any leader's quorum hides stalls that do not coincide.
+    let stalling = |phase| Delay::from_rounds((0..300).map(|round| Some(if round % 20 == phase { 50.0 } else { 1.0 })));
+    assert_eq!(leader_condition("etcd", [0, 7].map(stalling), 20.0), None);
+}
+
+#[test]
+fn the_remedy_for_a_zone_that_is_too_large_is_one_that_works() {
+    let remedy = |store, regions: &str| {
+        let mut question = sources::from_regions(&regions.split(',').map(str::to_owned).collect::<Vec<_>>()).unwrap();
+        (question.store, question.limits.survive) = (StoreModel::named(store), Some(Survive::Zone));
+        question.shortage().unwrap_or_else(|| advise(&question).unwrap().recommendation())
+    };
+    for store in ["etcd", "mongodb", "kafka", "cassandra"] {
+        for regions in ["us-east-1:2,us-east-2:2", "us-east-1:0,us-east-2:2", "us-east-1:1,us-east-2:2"] {
+            assert!(remedy(store, regions).contains("use a third zone"), "{store} {regions}");
+        }
+        assert!(remedy(store, "us-east-1:2,us-east-2:1,eu-west-1:1").contains("to the other zones"));
+        assert!(remedy(store, "us-east-1:1,us-east-2:2,eu-west-1:1").starts_with("Recommended"));
+    }
+    assert!(!remedy("etcd", "us-east-1:2,us-east-2:2").contains("--writes-may-pause"));
+    assert!(remedy("mongodb", "us-east-1:2,us-east-2:2").contains("--writes-may-pause"));
+    assert!(remedy("redis", "us-east-1:1,us-east-2:2").contains("add followers outside the leader's zone"));
+    assert!(remedy("redis", "us-east-1:1,us-east-2:3").starts_with("Recommended"));
+}
+
+#[test]
+fn mongodb_counts_only_members_that_vote_and_hold_data() {
+    let advice = with_p99(cluster("mongodb", [1.0; 2].map(steady)), 10.0);
+    assert!(advice.conditions[0].starts_with("All 3 counted members must vote and hold data"));
+}

@@ -17,8 +17,10 @@ impl Advice {
             Some(store) if store.best_effort => "Failures survived\n(best effort)",
             _ => "Node failures\nwithout loss",
         };
+        let leaderless = self.store.filter(|store| !store.has_leader);
         let columns: [Column<'_, QuorumRow>; _] = [
             ("\nW", &|row| Some(row.quorum.to_string())),
+            ("\nLevel", &|row| (leaderless?.term)(row.quorum, row.followers)),
             ("Median\n(ms)", &|row| Some(latency(&row.latency.median))),
             ("p99\n(ms)", &|row| Some(latency(&row.latency.p99))),
             ("Nearest down:\nmedian / p99", &|row| (!self.is_measured).then(|| nearest_down(row))),

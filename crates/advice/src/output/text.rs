@@ -4,7 +4,7 @@ use labctl_metrics::{LimitVerdict, QuorumChoice};
 use labctl_report::number::listed;
 
 use crate::evaluate::QuorumRow;
-use crate::recommend::Advice;
+use crate::recommend::{Advice, is_recommendable};
 
 impl Advice {
     /// The complete advice: the recommendation, both tables, the steps and the notes.
@@ -22,16 +22,18 @@ impl Advice {
 
     /// The result in one line.
     pub fn sentence(&self) -> String {
+        let (passing, fixed_levels) = self.passing_rows();
         let Some(quorum) = self.quorum else {
             let sentence = match self.choice() {
                 None => "Give a limit, such as --p99 60ms or --survive 1, to get a recommendation.",
+                Some(QuorumChoice::AllFail) if !fixed_levels.is_empty() => "Neither QUORUM nor ALL meets your limits.",
+                Some(_) if !fixed_levels.is_empty() => "Neither QUORUM nor ALL is known to meet your limits.",
                 Some(QuorumChoice::AllFail) => "No W meets your limits.",
                 Some(_) => "No W is known to meet your limits.",
             };
             return sentence.to_owned();
         };
-        let passing: Vec<String> =
-            self.rows.iter().filter(|row| row.meets_limits()).map(|row| format!("W={}", row.quorum)).collect();
+        let passing: Vec<String> = passing.iter().map(|row| format!("W={}", row.quorum)).collect();
         let alternatives = if passing.len() == 1 { "It meets".to_owned() } else { format!("{} meet", listed(passing)) };
         let caveat = self.store.filter(|store| store.best_effort).map(|store| {
             format!(
@@ -42,19 +44,25 @@ impl Advice {
         format!("Recommended: W={quorum}. {alternatives} your limits.{}", caveat.unwrap_or_default())
     }
 
+    /// The rows that meet the limits: those that can be recommended, and the others.
+    fn passing_rows(&self) -> (Vec<&QuorumRow>, Vec<&QuorumRow>) {
+        self.rows.iter().filter(|row| row.meets_limits()).partition(|row| is_recommendable(self.store, row))
+    }
+
     /// The sentence, the setting and its conditions.
     pub fn recommendation(&self) -> String {
         let mut lines = vec![self.sentence()];
-        if let Some(store) = self.store.filter(|_| self.quorum.is_some()) {
+        let configured = self.store.filter(|_| self.quorum.is_some());
+        if let Some(store) = configured {
             lines.push(format!("{}: {}", store.title, self.setting().unwrap_or("no safe setting can be given yet.")));
-            if !store.tested {
-                lines.push(format!(
-                    "- The steps follow the {} documentation and were not tested on a real server.",
-                    store.title
-                ));
-            }
         }
         lines.extend(self.conditions.iter().map(|condition| format!("- {condition}")));
+        if let Some(store) = configured.filter(|store| !store.tested) {
+            lines.push(format!(
+                "- The steps follow the {} documentation and were not tested on a real server.",
+                store.title
+            ));
+        }
         lines.join("\n")
     }
 
@@ -69,10 +77,18 @@ impl Advice {
                 }
             }
         }
-        groups
+        let mut lines: Vec<String> = groups
             .into_iter()
             .map(|((subject, reason), quorums)| format!("{subject} at W={}: {reason}.", listed(quorums)))
-            .collect()
+            .collect();
+        let (_, fixed_levels) = self.passing_rows();
+        if !fixed_levels.is_empty() {
+            lines.push(format!(
+                "Not recommended at W={}: a fixed number of replicas does not follow the replication factor.",
+                listed(fixed_levels.iter().map(|row| row.quorum))
+            ));
+        }
+        lines
     }
 
     /// The steps to prepare, apply, verify and undo the setting. Empty if there are none.

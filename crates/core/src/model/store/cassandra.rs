@@ -1,7 +1,7 @@
 //! Cassandra's consistency levels. See <https://cassandra.apache.org/doc/latest/cassandra/architecture/dynamo.html>.
 
 use super::definition::Target::Leader;
-use super::definition::{Instructions, SettingRequest, StoreModel};
+use super::definition::{Instructions, SettingRequest, StoreModel, replication_factor_premise};
 use super::rules::Rules;
 
 pub(super) const CASSANDRA: StoreModel = StoreModel {
@@ -10,10 +10,16 @@ pub(super) const CASSANDRA: StoreModel = StoreModel {
     successor: "any other node can coordinate the next write",
     tested: true,
     supports: |quorum, followers| level(quorum + 1, followers + 1).is_some(),
+    term: |quorum, followers| level(quorum + 1, followers + 1).map(str::to_owned),
+    premises: |nodes| vec![replication_factor_premise(nodes), LOCAL_QUORUM.to_owned()],
     ..StoreModel::new("cassandra", "Cassandra", Rules::Leaderless, instructions)
 };
 
 const DEFAULT_WRITE_TIMEOUT_MS: u64 = 2000;
+
+const LOCAL_QUORUM: &str = "These levels count replicas in all data centers. For LOCAL_QUORUM, pass only the replicas in \
+    the coordinator's data center, and use LOCAL_QUORUM wherever the answer says QUORUM. That level can lose \
+    acknowledged writes if the data center fails, and reads in other data centers can be stale.";
 
 /// The consistency level that waits for exactly this number of replicas.
 fn level(replicas: u32, replication_factor: u32) -> Option<&'static str> {
@@ -29,14 +35,19 @@ fn level(replicas: u32, replication_factor: u32) -> Option<&'static str> {
 
 fn instructions(request: &SettingRequest<'_>) -> Instructions {
     let nodes = request.nodes();
-    let read_replicas = Rules::Leaderless.nodes_per_read(request.quorum, request.followers);
-    let [write, read] = [request.quorum + 1, read_replicas].map(|replicas| level(replicas, nodes).unwrap_or("ALL"));
+    let write = level(request.quorum + 1, nodes).unwrap_or("ALL");
+    // Reads at TWO or THREE would stop overlapping the writes if the replication factor were raised.
+    let read = match Rules::Leaderless.nodes_per_read(request.quorum, request.followers) {
+        1 => "ONE",
+        replicas if replicas <= nodes / 2 + 1 => "QUORUM",
+        _ => "ALL",
+    };
     let setting = format!("CONSISTENCY {write}");
 
     let mut conditions = vec![
         format!("Read at consistency level {read} to see every acknowledged write."),
-        "These levels count replicas in all data centers. LOCAL_QUORUM avoids the remote round trip, but can lose writes if the local data center fails.".to_owned(),
-        "By default, the commit log is flushed every 10 s, so a power failure on all replicas can lose writes.".to_owned(),
+        "By default, the commit log is flushed every 10 s, so a power failure on all replicas can lose writes."
+            .to_owned(),
     ];
     if request.timeout_ms() > DEFAULT_WRITE_TIMEOUT_MS {
         conditions.push(format!(
@@ -47,7 +58,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
     Instructions {
         conditions,
         prepare: vec![Leader.step(
-            format!("In cqlsh, note the current level, and check that the total replication factor is {nodes}:"),
+            format!("In cqlsh, note the current level. If the total replication factor is not {nodes}, see the first condition:"),
             &["CONSISTENCY", "SELECT keyspace_name, replication FROM system_schema.keyspaces;"],
         )],
         apply: vec![Leader.step(

@@ -39,6 +39,15 @@ pub struct StoreModel {
     pub supports: fn(quorum: u32, followers: u32) -> bool,
     /// The maximum number of network round trips per write.
     pub max_round_trips: u32,
+    /// The name of one W in the store's own notation, such as `QUORUM` or `w: 3`, if it has one.
+    #[doc(hidden)]
+    pub term: fn(quorum: u32, followers: u32) -> Option<String>,
+    /// The conditions on which the result at every W depends, for this number of nodes.
+    #[doc(hidden)]
+    pub premises: fn(nodes: u32) -> Vec<String>,
+    /// A sentence on how to keep the leader away from a distant node, if the store elects its leader.
+    #[doc(hidden)]
+    pub leader_placement: Option<&'static str>,
     pub(super) instructions: fn(&SettingRequest<'_>) -> Instructions,
 }
 
@@ -68,6 +77,9 @@ impl StoreModel {
             max_voting_followers: None,
             supports: |_, _| true,
             max_round_trips: 1,
+            term: |_, _| None,
+            premises: |_| Vec::new(),
+            leader_placement: None,
             instructions,
         }
     }
@@ -89,6 +101,14 @@ impl StoreModel {
         })?
         .setting
     }
+}
+
+/// The premise of a store in which only some nodes may hold each partition.
+pub(super) fn replication_factor_premise(nodes: u32) -> String {
+    format!(
+        "This assumes a replication factor of {nodes}. If yours is R, pass only R - 1 followers, the most distant that \
+         can share a partition: use --exclude, --followers or the counts in --regions."
+    )
 }
 
 /// A write quorum over named followers.

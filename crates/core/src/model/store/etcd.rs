@@ -11,6 +11,10 @@ pub(super) const ETCD: StoreModel = StoreModel {
     supports: |quorum, followers| quorum == Rules::majority_quorum(followers),
     // labctl runs etcd only with one constant delay for all links.
     system: None,
+    leader_placement: Some(
+        "After each restart or election, find the leader with `etcdctl endpoint status --cluster -w table`, and move \
+         it back with `etcdctl --endpoints LEADER_URL move-leader NEARBY_MEMBER_ID`.",
+    ),
     ..StoreModel::new("etcd", "etcd", Rules::Election, instructions)
 };
 

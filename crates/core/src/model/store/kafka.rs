@@ -1,7 +1,7 @@
 //! Kafka's in-sync replicas. See <https://kafka.apache.org/documentation/#replication>.
 
 use super::definition::Target::Leader;
-use super::definition::{Instructions, SettingRequest, StoreModel};
+use super::definition::{Instructions, SettingRequest, StoreModel, replication_factor_premise};
 use super::rules::Rules;
 
 pub(super) const KAFKA: StoreModel = StoreModel {
@@ -10,6 +10,11 @@ pub(super) const KAFKA: StoreModel = StoreModel {
     successor: "the controller chooses an in-sync replica or, since Kafka 4, an eligible leader replica. Both have every \
                 acknowledged write, but the last known leader, which is the last resort, may not",
     system: None,
+    premises: |nodes| vec![replication_factor_premise(nodes)],
+    leader_placement: Some(
+        "List a nearby broker first in each partition's replicas (kafka-reassign-partitions.sh), and keep \
+         auto.leader.rebalance.enable on, so that leadership returns to it.",
+    ),
     ..StoreModel::new("kafka", "Kafka", Rules::InSyncSet, instructions)
 };
 
@@ -30,7 +35,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         ],
         prepare: vec![Leader.step(
             format!(
-                "Set BROKER and TOPIC. Note the configuration, and check that each Isr lists {} brokers:",
+                "Set BROKER and TOPIC. Note the configuration, and continue only if each Isr lists {} brokers:",
                 request.nodes()
             ),
             &[&format!("{TOPICS} --describe")],

@@ -14,6 +14,11 @@ pub(super) const MONGODB: StoreModel = StoreModel {
     // Measured on MongoDB 8.0; see docs/databases.md. "majority" takes one round trip only if there is a single writer.
     max_round_trips: 2,
     majority_option: Some("w = \"majority\""),
+    term: |quorum, _| Some(format!("w: {}", quorum + 1)),
+    leader_placement: Some(
+        "Use rs.reconfig() to give such a member a lower priority than the nearby ones, such as 0.5, so that one of \
+         them takes over again.",
+    ),
     ..StoreModel::new("mongodb", "MongoDB", Rules::Election, instructions)
 };
 
@@ -24,6 +29,11 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
     let setting = format!("{{ {concern} }}");
 
     let mut conditions = vec![
+        format!(
+            "All {} counted members must vote and hold data, and no other member may vote. An arbiter acknowledges no \
+             write, so this write concern can time out after one failure; replace an arbiter with a secondary first.",
+            request.nodes()
+        ),
         format!(
             "The replica set has a primary only while {} of its {} members are connected.",
             majority + 1,
@@ -41,7 +51,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
     Instructions {
         conditions,
         prepare: vec![Leader.step(
-            format!("Check that there are {} members, each with one vote, and no arbiter:", request.nodes()),
+            format!("Check that exactly {} members have a vote, and that none is an arbiter:", request.nodes()),
             &["db.adminCommand({ replSetGetConfig: 1 })"],
         )],
         apply: vec![Leader.step("Pass the write concern above as an option of each write or transaction.", &[])],

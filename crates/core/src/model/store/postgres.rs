@@ -15,6 +15,9 @@ pub(super) const POSTGRES: StoreModel = StoreModel {
     selects_followers: true,
     needs_names: true,
     tested: true,
+    term: |quorum, _| {
+        Some(if quorum == 0 { "synchronous_standby_names = ''".to_owned() } else { format!("ANY {quorum} (...)") })
+    },
     ..StoreModel::new("postgres", "PostgreSQL", Rules::Promotion, instructions)
 };
 

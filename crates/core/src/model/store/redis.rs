@@ -10,6 +10,7 @@ pub(super) const REDIS: StoreModel = StoreModel {
     successor: "Sentinel promotes by `replica-priority`, and prefers the most up-to-date replica only if priorities are equal",
     best_effort: true,
     tested: true,
+    term: |quorum, _| Some(format!("WAIT {quorum}")),
     ..StoreModel::new("redis", "Redis", Rules::Promotion, instructions)
 };
 
