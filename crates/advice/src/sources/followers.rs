@@ -75,7 +75,11 @@ fn check_responds(host: &Host) -> Result<(), AdviceError> {
             "has no lag values; query the view during writes, as a member of pg_read_all_stats".to_owned()
         }
         (_, _, 0) => "has no probes; check that the tool ran without errors".to_owned(),
-        (_, _, lost) => format!("responded to none of {lost} probes; measure it again"),
+        (_, _, lost) if host.is_standby => format!("responded to none of {lost} probes; measure it again"),
+        (_, _, lost) => format!(
+            "responded to none of {lost} probes; if it is up, measure it again with a probe timeout above its round \
+             trip, such as `fping -t 2000`"
+        ),
     };
     let name = &host.measured.name;
     Err(AdviceError(format!("{name} {problem}, or pass --exclude {}", shell_word(name))))

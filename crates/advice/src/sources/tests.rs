@@ -103,6 +103,7 @@ fn ambiguous_input_is_refused_with_the_cause() {
         ("host,rtt_ms,status\na,1,0", "success or failure"),
         ("db2 : 1\ndb2.example.com : 1", "may be the same machine"),
         ("db4: Name or service not known\ndb2 : 1", "db4 could not be resolved"),
+        ("db2 : 1 1\ndb3 : - -", "a probe timeout above its round trip"),
         ("ping: socket: Operation not permitted", "ping did not start"),
         ("host,rtt_ms\nit's,", r"--exclude 'it'\''s'"),
         ("host,rtt_ms\na,postgres://me:hunter2@db1", "`postgres://***@db1`"),
