@@ -23,6 +23,7 @@ mod latency;
 mod measurement;
 mod output;
 mod postgres;
+mod probe_user;
 mod redis;
 mod report;
 mod sampler;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::manager::{Manager, Provider};
 use super::names::{StandbyNames, WILDCARD};
 use super::patroni::Patroni;
+use crate::probe_user;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Description {
@@ -92,6 +93,11 @@ pub(super) fn literal(value: &str) -> String {
     format!("'{}'", value.replace('\'', "''"))
 }
 
+/// The statement that creates a role for measurements. It fails if the role exists.
+pub(super) fn create_role(current_role: &str) -> String {
+    format!("CREATE ROLE {} LOGIN PASSWORD '...' IN ROLE pg_monitor;", probe_user::name(current_role))
+}
+
 fn identifier_as_literal(identifier: &str) -> String {
     // The prefix is U& if the name has Unicode escapes, which mean the same in a literal.
     match identifier.strip_suffix('"').and_then(|start| start.split_once('"')) {
@@ -142,9 +148,9 @@ impl ServerSettings {
         if self.list().quorum == 0 { self.provider() } else { None }
     }
 
-    /// The statement after which labctl's role can see which file sets a value.
-    pub(super) fn grant(&self) -> String {
-        format!("GRANT pg_monitor TO {};", self.login)
+    /// A clause on how to get a role that can see which file sets a value.
+    pub(super) fn role_advice(&self) -> String {
+        probe_user::advice(&create_role(&self.login))
     }
 
     pub(super) fn is_own(&self, entry: &Override) -> bool {

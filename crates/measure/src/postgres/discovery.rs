@@ -4,12 +4,13 @@ use labctl_core::input::excerpt;
 use labctl_core::model::store::check_standby_name;
 use tokio_postgres::SimpleQueryRow;
 
-use super::description::{Description, Override, Sender, ServerSettings, Setting, Source};
+use super::description::{Description, Override, Sender, ServerSettings, Setting, Source, create_role};
 use super::manager::Manager;
 use super::policy::policy;
 use crate::configuration::{Configuration, Store};
 use crate::error::Error;
 use crate::measurement::{Cluster, Standby};
+use crate::probe_user;
 
 /// The text of a column, which is empty for NULL.
 pub(super) fn cell<'a>(row: &'a SimpleQueryRow, column: &str) -> &'a str {
@@ -41,9 +42,9 @@ pub(super) fn check_access(catalog: &Catalog) -> Result<(), Error> {
     // Without the privilege, the server returns NULL instead of an error.
     if rows.iter().any(|row| cell(row, "state").is_empty()) {
         return Err(Error::Invalid(format!(
-            "role {} cannot see the standbys' progress; ask an administrator to run: {}",
+            "role {} cannot see the standbys' progress; {}",
             cell(server, "role"),
-            statistics_grant(server)
+            probe_user::advice(&create_role(cell(server, "login")))
         )));
     }
     Ok(())
@@ -173,21 +174,13 @@ fn major_version(server: &SimpleQueryRow) -> u32 {
     digits.and_then(|major| major.parse().ok()).unwrap_or_default()
 }
 
-/// Membership alone does not help a `NOINHERIT` role.
-fn statistics_grant(server: &SimpleQueryRow) -> String {
-    let role = cell(server, "role");
-    match (major_version(server), cell(server, "rolinherit")) {
-        (16.., _) => format!("GRANT pg_monitor TO {role} WITH INHERIT TRUE;"),
-        (_, "f") => format!("GRANT pg_monitor TO {role}; ALTER ROLE {role} INHERIT;"),
-        _ => format!("GRANT pg_monitor TO {role};"),
-    }
-}
-
-/// The statement that allows the probe write. The function gained a fourth parameter in PostgreSQL 17.
+/// The statements that create a role that may make the probe write. The function gained a parameter in PostgreSQL 17.
 pub(super) fn write_grant(server: &SimpleQueryRow) -> String {
     let flush = if major_version(server) >= 17 { ", boolean" } else { "" };
+    let login = cell(server, "login");
     format!(
-        "GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text{flush}) TO {};",
-        cell(server, "role")
+        "{} GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text{flush}) TO {};",
+        create_role(login),
+        probe_user::name(login)
     )
 }

@@ -38,6 +38,7 @@ use self::statements::{
 use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
 use crate::measurement::Cluster;
+use crate::probe_user;
 use crate::transport::Driver;
 use labctl_core::collections::CollectBTree as _;
 
@@ -180,10 +181,10 @@ impl Session {
         let grant = self.grant.as_ref().filter(|_| message.contains("pg_logical_emit_message"));
         match (error.code(), grant) {
             (Some(&SqlState::INSUFFICIENT_PRIVILEGE), Some(grant)) => {
-                Error::Invalid(format!("{message}; ask an administrator to run: {grant}"))
+                Error::Invalid(format!("{message}; {}", probe_user::advice(grant)))
             }
             (Some(&SqlState::INSUFFICIENT_PRIVILEGE), None) => {
-                Error::Invalid(format!("{message}; ask an administrator to grant this role the missing privilege"))
+                Error::Invalid(format!("{message}; measure as a separate role that has this privilege"))
             }
             (
                 Some(&(SqlState::UNDEFINED_FUNCTION | SqlState::UNDEFINED_COLUMN | SqlState::FEATURE_NOT_SUPPORTED)),

@@ -4,8 +4,7 @@
 //! transaction mode. In particular, a session-level `SET` would disable synchronous commits for the pooler's next client.
 
 pub(super) const SERVER: &str = "SELECT pg_is_in_recovery() AS in_recovery, current_setting('server_version') AS version, \
-    quote_ident(current_user) AS role, quote_ident(session_user) AS login, rolinherit FROM pg_roles \
-    WHERE rolname = current_user";
+    quote_ident(current_user) AS role, quote_ident(session_user) AS login";
 
 /// `sourcefile` is NULL unless the role is a member of `pg_read_all_settings`.
 pub(super) const SETTINGS: &str = "SELECT name, setting, source, sourcefile FROM pg_settings WHERE name IN \

@@ -89,8 +89,8 @@ pub(super) fn alter_system(instructions: &mut Instructions, old: &ServerSettings
 
     if changes.iter().any(|(_, old, _)| old.source == Source::UnknownFile) {
         instructions.conditions.push(format!(
-            "Undo restores the value, but in postgresql.auto.conf. To restore its file too, run `{}` while commits work, and measure again.",
-            old.grant()
+            "Undo restores the value, but in postgresql.auto.conf. To restore its file too, wait until commits work and {}",
+            old.role_advice()
         ));
     }
 }

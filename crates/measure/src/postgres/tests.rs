@@ -155,7 +155,7 @@ fn undo_restores_the_value_at_its_level() {
         let measurement = measurement("a,\"it's\"", |settings| settings.standby_names.source = source);
         let assessment = assess(&measurement, &survive_one());
         assert_eq!(commands(&assessment)[1], undo);
-        assert_eq!(assessment.summary().contains("GRANT pg_monitor TO probe;"), source == Source::UnknownFile);
+        assert_eq!(assessment.summary().contains("CREATE ROLE labctl_probe "), source == Source::UnknownFile);
     }
 }
 

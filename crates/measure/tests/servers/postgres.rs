@@ -172,20 +172,26 @@ fn connections_follow_libpq() {
     assert_refused(&url.replace(PASSWORD, "wrong-horse"), "password authentication failed");
     assert_refused(&url.replace(PASSWORD, ""), "set PGPASSWORD");
 
-    primary.sql("ALTER ROLE probe NOINHERIT");
-    for privilege in
-        ["pg_read_all_stats FROM probe", "ALL ON FUNCTION pg_logical_emit_message(boolean, text, text) FROM PUBLIC"]
-    {
-        let has_flush_parameter = primary.sql("SHOW server_version_num").as_str() >= "170000";
-        let signature_end = if has_flush_parameter { "text, boolean)" } else { "text)" };
-        primary.sql(&format!("REVOKE {}", privilege.replace("text)", signature_end)));
-        primary.sql(&assert_refused(&url, "to run: "));
-        measure(&url);
-    }
+    a_missing_privilege_leads_to_a_separate_role(&site, &primary);
     a_failed_statement_is_not_a_lost_connection(&primary);
     credentials_come_from_the_environment(&site, &primary);
     no_setting_leaks_through_pgbouncer(&site, &primary);
     each_sslmode_keeps_its_meaning(&site, &primary);
+}
+
+fn a_missing_privilege_leads_to_a_separate_role(site: &Site, primary: &Postgres<'_>) {
+    let rules = site.read("primary/pg_hba.conf") + "host all labctl_probe 127.0.0.1/32 scram-sha-256\n";
+    site.write("primary/pg_hba.conf", &rules);
+    primary.sql("SELECT pg_reload_conf()");
+    let flush = if primary.sql("SHOW server_version_num").as_str() >= "170000" { ", boolean" } else { "" };
+    let function = format!("ALL ON FUNCTION pg_logical_emit_message(boolean, text, text{flush})");
+    for (privilege, grantee) in [("pg_read_all_stats", "probe"), (&function, "PUBLIC")] {
+        primary.sql(&format!("REVOKE {privilege} FROM {grantee}"));
+        primary.sql(&assert_refused(&primary.url(), "to run: ").replace("...", PASSWORD));
+        measure(&primary.url().replace("//probe:", "//labctl_probe:"));
+        assert_refused(&primary.url(), "a separate user");
+        primary.sql(&format!("GRANT {privilege} TO {grantee}; DROP OWNED BY labctl_probe; DROP ROLE labctl_probe"));
+    }
 }
 
 fn a_failed_statement_is_not_a_lost_connection(primary: &Postgres<'_>) {

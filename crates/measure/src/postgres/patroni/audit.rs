@@ -62,8 +62,8 @@ pub(in crate::postgres) fn check(
     if audit.fallback != Fallback::None && settings.standby_names.source == Source::UnknownFile {
         audit.fallback = Fallback::Unknown(format!(
             "Patroni must replace a failed standby, which it cannot do if ALTER SYSTEM set the names; to let labctl \
-             see that, run: {}",
-            settings.grant()
+             see that, {}",
+            settings.role_advice()
         ));
     } else {
         audit.policy.warnings.push(describe_fallback(patroni));
@@ -215,7 +215,7 @@ fn check_agreement(patroni: &Patroni, settings: &ServerSettings, audit: &mut Aud
 }
 
 fn unknown_source(settings: &ServerSettings) -> String {
-    format!("ALTER SYSTEM may have set the names. To let labctl see that, run: {}", settings.grant())
+    format!("ALTER SYSTEM may have set the names. To let labctl see that, {}", settings.role_advice())
 }
 
 impl Patroni {

@@ -207,7 +207,7 @@ fn names_that_may_be_overridden_never_pass_on_trust() {
             managed(names, source, &responses(json!({ "synchronous_mode": true }), synchronous, &json!({})));
         let assessment = assess(&measurement, &limits);
         assert_eq!(outcome(&assessment), expected, "{names} {source:?}");
-        assert_eq!(assessment.summary().contains("GRANT pg_monitor"), expected.ends_with("none"));
+        assert_eq!(assessment.summary().contains("IN ROLE pg_monitor"), expected.ends_with("none"));
         assert_eq!(commands(&assessment)[0].contains("RESET"), source == Source::AlterSystem);
     }
 }
