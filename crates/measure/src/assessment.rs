@@ -125,6 +125,9 @@ impl<'a> Assessment<'a> {
         if let Some(instructions) = &advice.instructions {
             advice.conditions.clone_from(&instructions.conditions);
         }
+        for row in &mut advice.rows {
+            audit.discount_unpromotable(&question.limits, row);
+        }
         if let Some(index) = LimitKind::survive_index(&question.limits)
             && audit.is_replicated_elsewhere
         {

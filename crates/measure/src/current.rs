@@ -18,6 +18,10 @@ pub(crate) struct Audit {
     pub(crate) worst_choice: Vec<Replica>,
     /// Whether a provider can replicate outside the database, so that the quorum says nothing about durability.
     pub(crate) is_replicated_elsewhere: bool,
+    /// The number of replicas that can confirm a write but cannot be promoted.
+    pub(crate) unpromotable: u32,
+    /// The smallest W that meets the `survive` limit in spite of those replicas.
+    pub(crate) min_quorum: u32,
     /// Why failures can lose or stop writes.
     pub(crate) faults: Vec<String>,
     /// Why failures can stop writes, unless a manager changes the setting.
@@ -61,6 +65,20 @@ impl Audit {
                 format!("Latency is estimated for {others}, which can become synchronous at any restart and stay so.");
             self.policy.warnings.insert(0, line);
             self.worst_choice = choices.into_iter().cloned().collect();
+        }
+    }
+
+    /// Corrects a row that was computed as if every replica could be promoted.
+    pub(crate) fn discount_unpromotable(&self, limits: &Expect, row: &mut QuorumRow) {
+        row.failures_without_loss = row.failures_without_loss.map(|nodes| nodes.saturating_sub(self.unpromotable));
+        if let Some(survive) = LimitKind::survive_index(limits).and_then(|index| row.limits.get_mut(index))
+            && row.quorum < self.min_quorum
+            && !matches!(survive.verdict, LimitVerdict::Fails(_))
+        {
+            survive.verdict = LimitVerdict::Fails(format!(
+                "below W={}, a confirmed write may survive only on replicas that cannot be promoted",
+                self.min_quorum
+            ));
         }
     }
 
@@ -126,6 +144,7 @@ impl Current {
         } else if policy.by_priority {
             row.nearest_down = with_next_in_line(question, &candidates, policy.quorum);
         }
+        audit.discount_unpromotable(&question.limits, &mut row);
         if audit.is_replicated_elsewhere {
             row.failures_without_loss = None;
         }

@@ -1,8 +1,9 @@
 //! Checks `WAIT` together with persistence and `min-replicas-to-write`, and finds the smallest change.
 
-use labctl_advice::{Advice, Question, conditions};
-use labctl_core::model::store::{Instructions, SettingRequest, StoreModel, Target};
-use labctl_report::number::count;
+use labctl_advice::{Advice, Question, advise, conditions};
+use labctl_core::config::Survive;
+use labctl_core::model::store::{Instructions, SettingRequest, Step, StoreModel, Target};
+use labctl_report::number::{count, listed};
 
 use super::description::Description;
 use crate::advisor::{Advisor, Plan, step};
@@ -35,6 +36,12 @@ impl Advisor for Description {
                     .push(format!("min-replicas-to-write is {minimum}, which allows writes after the failure"));
             }
         }
+        if !self.unpromotable().is_empty() {
+            audit.unpromotable = self.unpromotable().len() as u32;
+            audit.min_quorum = self.min_wait(question);
+            let replicas = listed(self.unpromotable());
+            audit.policy.warnings.push(format!("WAIT counts {replicas}, which cannot be promoted (nofailover)."));
+        }
         if failures(question) > 0 {
             self.check_restart(&mut audit);
             self.check_failover(question, &mut audit);
@@ -48,7 +55,10 @@ impl Advisor for Description {
 
     fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
         let wait_alone = Audit { policy: measurement.cluster.policy.clone(), ..Audit::default() };
-        let keeps_wait = Current::new(measurement, question, &wait_alone).passes();
+        let raised = self.raise_wait(question, advice);
+        let advice = raised.as_ref().unwrap_or(advice);
+        let keeps_wait = Current::new(measurement, question, &wait_alone).passes()
+            && (raised.is_none() || self.wait >= self.min_wait(question));
         let mut plan = Plan { quorum: self.wait, instructions: Instructions::default() };
         if !keeps_wait {
             let row = advice.rows.iter().find(|row| Some(row.quorum) == advice.quorum)?;
@@ -58,6 +68,9 @@ impl Advisor for Description {
             let caveat = "A timeout is not an error. Treat a write as unconfirmed if WAIT returns less than";
             plan.instructions.conditions = vec![format!("{caveat} {}.", row.quorum)];
             plan.instructions.conditions.extend(conditions(question, &question.voters(), row));
+        }
+        if plan.quorum < self.min_wait(question) {
+            allow_failover(&mut plan.instructions, self.unpromotable());
         }
         if failures(question) > 0 && self.append_only == Some(false) && !self.manual_restart {
             enable_append_only(&mut plan.instructions);
@@ -96,6 +109,36 @@ impl Advisor for Description {
 }
 
 impl Description {
+    fn unpromotable(&self) -> &[String] {
+        self.unpromotable.as_deref().unwrap_or_default()
+    }
+
+    /// The smallest `WAIT` after which a write must be on a replica that survives the failures and can be promoted.
+    fn min_wait(&self, question: &Question) -> u32 {
+        let failed = failures(question);
+        let mut surviving: Vec<&String> = self.unpromotable().iter().collect();
+        if question.limits.survive == Some(Survive::Zone) {
+            for replica in question.replicas.iter().filter(|replica| replica.zone == question.leader_zone) {
+                surviving.retain(|address| **address != replica.label);
+            }
+        }
+        if failed == 0 { 0 } else { failed + surviving.len() as u32 }
+    }
+
+    /// The advice for a `WAIT` that makes up for the replicas that cannot be promoted, if one meets the limits. It is
+    /// preferred to clearing their flag, which is usually set for a reason.
+    fn raise_wait(&self, question: &Question, advice: &Advice) -> Option<Advice> {
+        let min_wait = self.min_wait(question);
+        if min_wait == failures(question) {
+            return None;
+        }
+        let mut stricter = question.clone();
+        stricter.limits.survive = Some(Survive::Nodes(min_wait));
+        stricter.limits.writes_may_pause = true;
+        let raised = advise(&stricter).ok()?;
+        advice.rows.iter().any(|row| Some(row.quorum) == raised.quorum && row.meets_limits()).then_some(raised)
+    }
+
     /// A primary that restarts without its data makes the replicas discard theirs.
     fn check_restart(&self, audit: &mut Audit) {
         match self.append_only {
@@ -126,6 +169,14 @@ impl Description {
                             replica-priority is equal and not 0.";
             return audit.assume("how failover works", sentence);
         };
+        if self.unpromotable.is_none() {
+            let doubt = "this measurement does not record which replicas can be promoted; measure again";
+            audit.doubts.push(doubt.to_owned());
+        }
+        audit.assume(
+            "how failover works",
+            "Whether the most up-to-date replica wins the election. Redis Cluster only lets it start first.",
+        );
         if shards > 1 {
             audit.assume("the other shards", "The other shards of this Redis Cluster. Measure each primary.");
         }
@@ -149,6 +200,24 @@ fn enable_append_only(instructions: &mut Instructions) {
                   --manual-restart instead.";
     instructions.conditions.push(caveat.to_owned());
     instructions.setting.get_or_insert("appendonly yes".to_owned());
+}
+
+fn allow_failover(instructions: &mut Instructions, replicas: &[String]) {
+    let text = format!("On {}, and in the configuration file:", listed(replicas));
+    let [apply, undo] = ["no", "yes"].map(|value| Step {
+        on: Target::Followers,
+        ..step(&text, [format!("CONFIG SET cluster-replica-no-failover {value}")])
+    });
+    instructions.apply.push(apply);
+    let text = "On the primary, within cluster-node-timeout, none of its replicas may show nofailover:";
+    instructions.verify.push(step(text, ["CLUSTER NODES"]));
+    instructions.undo.insert(0, undo);
+    instructions.conditions.push(format!(
+        "This lets {} become the primary. If that is not acceptable, add replicas that can be promoted instead, and \
+         measure again.",
+        listed(replicas)
+    ));
+    instructions.setting.get_or_insert("cluster-replica-no-failover no".to_owned());
 }
 
 fn lower_minimum(instructions: &mut Instructions, from: u32, to: u32) {

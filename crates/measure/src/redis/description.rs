@@ -17,4 +17,8 @@ pub(crate) struct Description {
     /// The number of primaries that own slots, if this is a Redis Cluster.
     #[serde(default)]
     pub(crate) shards: Option<u32>,
+    /// The addresses of the shard's replicas that are flagged `nofailover`. `None` outside a Redis Cluster, and in files
+    /// from earlier versions.
+    #[serde(default)]
+    pub(crate) unpromotable: Option<Vec<String>>,
 }

@@ -6,6 +6,8 @@ pub(crate) mod description;
 mod info;
 mod settings;
 mod shard;
+#[cfg(test)]
+mod tests;
 
 use std::time::Instant;
 
@@ -22,6 +24,7 @@ use self::shard::Shard;
 use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
 use crate::measurement::Cluster;
+use crate::probe_user;
 use crate::tls::CLIENT_CERTIFICATE_ADVICE;
 use crate::transport::Driver;
 use crate::url::Declarations;
@@ -54,7 +57,7 @@ impl Database for Settings {
             connection,
             driver,
             key: Key::unique(),
-            grant: grant(self) + if server.is_cluster() { " +cluster|nodes" } else { "" },
+            grant: grant(self),
             address: self.address(),
             wait: self.wait,
             declared: self.declared.clone(),
@@ -134,17 +137,18 @@ async fn send(connection: &MultiplexedConnection, commands: &[Command<'_>]) -> R
     Ok(Info(text))
 }
 
-/// The command that gives the user the minimum privileges.
+/// The command that creates a user for measurements. Without `reset`, it would add to the rights of a user of that name.
 fn grant(settings: &Settings) -> String {
     let select = if settings.database == 0 { "" } else { " +select" };
-    format!("ACL SETUSER {} ~labctl:* +info +set +wait{select}", settings.user.as_deref().unwrap_or("default"))
+    let user = probe_user::name(settings.user.as_deref().unwrap_or_default());
+    format!("ACL SETUSER {user} reset on >... ~labctl:* +info +set +wait +cluster|nodes{select}")
 }
 
 fn explain(error: &RedisError, grant: &str) -> Error {
     let detail = error.detail().unwrap_or_default().trim_end_matches('.');
     match error.code() {
         Some("NOAUTH") => Error::invalid("the server requires a password; set REDISCLI_AUTH"),
-        Some("NOPERM") => Error::Invalid(format!("{detail}; ask an administrator to run: {grant}")),
+        Some("NOPERM") => Error::Invalid(format!("{detail}; {}", probe_user::advice(grant))),
         Some("ERR") => Error::Invalid(format!("{detail}; --dry-run lists the commands that the server must accept")),
         Some("READONLY" | "UNBLOCKED") => {
             Error::Unavailable("the primary has become a replica; measure the new primary".to_owned())
@@ -175,12 +179,14 @@ impl Session {
             Some(_) => self.min_replicas()?.or(self.declared.min_replicas),
             None => Some(0),
         };
+        let shard = self.shard()?;
         let description = Description {
             wait: self.wait,
             min_replicas,
             append_only: Some(self.request(&[Command::PersistenceInfo])?.is_append_only()),
             manual_restart: self.declared.manual_restart,
-            shards: self.shard()?.map(|shard| shard.primaries),
+            shards: shard.as_ref().map(|shard| shard.primaries),
+            unpromotable: shard.map(|shard| shard.unpromotable),
         };
         info::cluster(self.address.clone(), &self.server, &replication, description)
     }

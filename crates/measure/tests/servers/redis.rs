@@ -87,12 +87,18 @@ fn connections_follow_redis_cli() {
     assert_refused(&url("probe:wrong-horse@"), "authentication failed");
     assert_refused(&format!("redis://127.0.0.1:{}", primary.tls_port), "use rediss://");
 
-    let url = primary.url() + "/3";
-    for rule in ["-select", "-info", "-wait", "resetkeys"] {
-        primary.cli(&format!("ACL SETUSER probe {rule}"));
-        primary.cli(&assert_refused(&url, "to run: "));
-        measure(&url);
+    for rule in ["-select", "-info", "-wait", "resetkeys ~app:*", "allkeys -set"] {
+        primary.cli(&format!("ACL SETUSER probe resetkeys ~labctl:* +select +info +set +wait {rule}"));
+        let rights = primary.cli("ACL GETUSER probe");
+        measure(&create_advised_user(&primary, &(primary.url() + "/3")));
+        assert_eq!(primary.cli("ACL GETUSER probe"), rights);
     }
+}
+
+/// Follows the advice for a URL whose user lacks a privilege, and returns the URL of the new user.
+fn create_advised_user(primary: &Redis<'_>, url: &str) -> String {
+    assert_eq!(primary.cli(&assert_refused(url, "to run: ").replace("...", PASSWORD)), "OK");
+    url.replace("//probe:", "//labctl_probe:")
 }
 
 #[test]
@@ -113,12 +119,46 @@ fn a_cluster_primary_gets_a_key_in_its_own_slots() {
     let site = Site::default();
     let options = format!("--cluster-enabled yes --cluster-port {} --cluster-require-full-coverage no", free_port());
     let primary = Redis::start(&site, &options);
-    primary.cli(&assert_refused(&primary.url(), "to run: "));
-    assert_refused(&primary.url(), "owns no slots");
+    let url = create_advised_user(&primary, &primary.url());
+    assert_refused(&url, "owns no slots");
     primary.cli("CLUSTER ADDSLOTS 4711");
     wait_until("the cluster", || primary.cli("CLUSTER INFO").contains("cluster_state:ok"));
-    assert_eq!(measure_declared(&primary.url(), None, &Declarations::default()).rounds.len(), 1);
+    assert_eq!(measure_declared(&url, None, &Declarations::default()).rounds.len(), 1);
     assert!(primary.cli("INFO commandstats").contains("cmdstat_set:calls=1,"));
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn a_cluster_replica_that_cannot_be_promoted_does_not_protect_a_write() {
+    let site = Site::default();
+    let bus_ports = [(); 3].map(|()| free_port());
+    let [primary, flagged, other] = bus_ports.map(|port| {
+        let files = format!("--cluster-config-file {port}.nodes --appendonly yes --appenddirname {port}.aof");
+        Redis::start(&site, &format!("--cluster-enabled yes --cluster-port {port} {files}"))
+    });
+    primary.cli("CLUSTER ADDSLOTSRANGE 0 16383");
+    flagged.cli("CONFIG SET cluster-replica-no-failover yes");
+    let id = primary.cli("CLUSTER MYID");
+    for replica in [&flagged, &other] {
+        replica.cli(&format!("CLUSTER MEET 127.0.0.1 {} {}", primary.port, bus_ports[0]));
+        wait_until("the handshake", || replica.cli("CLUSTER NODES").contains(&id));
+        replica.cli(&format!("CLUSTER REPLICATE {id}"));
+    }
+    wait_until("the shard", || {
+        primary.cli("INFO replication").matches("state=online").count() == 2
+            && primary.cli("CLUSTER NODES").matches("slave").count() == 2
+            && primary.cli("CLUSTER INFO").contains("cluster_state:ok")
+    });
+    let url = create_advised_user(&primary, &primary.url());
+    let measurement = measure_declared(&url, Some(1), &Declarations::default());
+    assert_reports(&measurement, &["does not meet", &format!("{}, which cannot be promoted", flagged.port)]);
+
+    for command in commands(&survive_one(&measurement).advice.instructions.unwrap().apply) {
+        flagged.cli(command);
+    }
+    wait_until("the cleared flag", || !primary.cli("CLUSTER NODES").contains("nofailover"));
+    // Only the doubt about an election with a single shard remains.
+    assert_reports(&measure_declared(&url, Some(1), &Declarations::default()), &["is not known to meet", "1 shard"]);
 }
 
 #[test]

@@ -1,0 +1,74 @@
+//! Verdicts and advice for described shards. `tests/servers` checks the descriptions of real ones.
+
+use labctl_core::config::{Expect, Survive};
+use labctl_metrics::LimitVerdict;
+
+use super::description::Description;
+use super::info::{Info, cluster};
+use crate::{Assessment, Measurement, Round};
+
+/// Replicas r:1, r:2 and so on. `None` stands for a file that does not record which of them can be promoted.
+fn shard(replicas: usize, unpromotable: Option<usize>, wait: u32) -> Measurement {
+    let description = Description {
+        wait,
+        min_replicas: Some(0),
+        append_only: Some(true),
+        manual_restart: false,
+        shards: Some(9),
+        unpromotable: unpromotable.map(|count| (1..=count).map(|port| format!("r:{port}")).collect()),
+    };
+    let lines: Vec<String> =
+        (1..=replicas).map(|port| format!("slave{port}:ip=r,port={port},state=online,offset=0")).collect();
+    let cluster = cluster(String::new(), &Info(String::new()), &Info(lines.join("\n")), description).unwrap();
+    let round = Round { local_ms: 1.0, acknowledged_ms: vec![Some(2.0); replicas], resolution_ms: 0.5 };
+    Measurement { afterwards: Some(cluster.clone()), cluster, rounds: vec![round; 10], ..Measurement::default() }
+}
+
+fn surviving(survive: Survive, writes_may_pause: bool) -> Expect {
+    Expect { survive: Some(survive), writes_may_pause, ..Expect::default() }
+}
+
+#[test]
+fn a_confirmed_write_must_be_on_a_replica_that_can_be_promoted() {
+    const CLEAR: &str = "CONFIG SET cluster-replica-no-failover no";
+    for (replicas, flagged, wait, failed, may_pause, expected) in [
+        (2, 0, 1, 1, false, &[][..]),
+        (2, 1, 1, 1, false, &[CLEAR]),
+        (2, 1, 0, 1, false, &["WAIT 1 1000", CLEAR]),
+        (2, 1, 1, 1, true, &["WAIT 2 1000"]),
+        (2, 1, 2, 1, true, &[]),
+        (2, 2, 2, 1, true, &[CLEAR]),
+        (3, 1, 0, 1, false, &["WAIT 2 1000"]),
+        (3, 1, 2, 1, false, &[]),
+        (3, 1, 3, 1, false, &["WAIT 2 1000"]),
+        (5, 1, 2, 2, false, &["WAIT 3 1000"]),
+    ] {
+        let measurement = shard(replicas, Some(flagged), wait);
+        let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(failed), may_pause), &[]).unwrap();
+        let text = assessment.summary();
+        assert_eq!(assessment.current.passes(), expected.is_empty(), "{text}");
+        for row in &assessment.advice.rows {
+            assert_eq!(row.failures_without_loss, Some(row.quorum.saturating_sub(flagged as u32)));
+            assert!(!row.meets_limits() || row.failures_without_loss >= Some(failed), "{text}");
+        }
+        let steps = assessment.advice.instructions.unwrap().apply;
+        assert_eq!(steps.iter().flat_map(|step| &step.commands).collect::<Vec<_>>(), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_replica_that_fails_with_its_zone_is_not_counted_twice() {
+    let measurement = shard(3, Some(1), 2);
+    for (zones, passes) in [(["r:1=a", "r:2=b"], true), (["r:1=b", "r:2=a"], false)] {
+        let zones = [zones[0], zones[1], "r:3=b", "leader=a"].map(str::to_owned);
+        let assessment = Assessment::new(&measurement, &surviving(Survive::Zone, true), &zones).unwrap();
+        assert_eq!(assessment.current.passes(), passes, "{}", assessment.summary());
+    }
+}
+
+#[test]
+fn a_shard_whose_flags_were_not_recorded_is_inconclusive() {
+    let measurement = shard(2, None, 1);
+    let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[]).unwrap();
+    assert!(matches!(assessment.current.verdict(), Some(LimitVerdict::NotJudged(_))));
+}
