@@ -87,6 +87,20 @@ fn cassandra_converges_because_the_newest_write_wins() {
 }
 
 #[test]
+fn each_quorum_is_named_once_in_the_terms_of_the_database() {
+    for (experiment, terms) in [
+        ("cassandra", "W = 1 is `TWO`."),
+        ("cassandra-failover", "W = 2 is `QUORUM` and W = 3 is `ALL`."),
+        ("mongodb-rollback", "W = 2 is `w: 3`"),
+        ("redis", "W = 5 is `WAIT 5`"),
+        ("etcd", "W = 2 is a majority of 5 members"),
+    ] {
+        let markdown = saved_report(experiment).markdown;
+        assert_eq!(markdown.matches(terms).count(), 1, "{markdown}");
+    }
+}
+
+#[test]
 fn cassandra_cannot_write_to_all_replicas_after_its_coordinator_fails() {
     assert_summary(
         &saved_report("cassandra-failover"),

@@ -31,6 +31,8 @@ pub(super) struct Setup {
     /// For example, `5 followers`.
     followers: String,
     quorums: String,
+    /// Each W in a database's own terms, or an empty string for other systems.
+    quorum_terms: String,
     includes_asynchronous: bool,
     rounds: usize,
     writes: String,
@@ -87,6 +89,7 @@ impl Setup {
             seed: manifest.seed.to_string(),
             followers: method::followers(&report.runs),
             quorums: listed(report.runs.iter().map(|run| run.quorum)),
+            quorum_terms: listed(report.runs.iter().filter_map(quorum_term)),
             includes_asynchronous: run.quorum == 0,
             rounds: report.round_count(),
             writes: count(config.workload.writes.get().into(), "write"),
@@ -111,6 +114,15 @@ impl Setup {
             system_notes: method::system(&report.runs).unwrap_or_default(),
         }
     }
+}
+
+fn quorum_term(run: &RunReport) -> Option<String> {
+    let store = StoreModel::named(run.manifest.config.system.kind.as_str())?;
+    let term = match run.manifest.capabilities().quorum {
+        QuorumControl::Majority => format!("a majority of {} members", run.followers() + 1),
+        _ => format!("`{}`", (store.term)(run.quorum, run.followers())?),
+    };
+    Some(format!("W = {} is {term}", run.quorum))
 }
 
 fn rotation(workload: &Workload) -> Option<String> {
