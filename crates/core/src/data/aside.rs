@@ -9,12 +9,9 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::own_files::{foreign_in_run, is_file_manager_metadata};
-use super::{Checksums, DataError, entries, read};
+use super::{ARCHIVE_PREFIX, Checksums, DataError, entries, read};
 use crate::config::ExperimentName;
 use crate::output::sync_folder;
-
-/// The prefix of archive names. It cannot occur in an experiment name.
-pub(super) const PREFIX: &str = "aside.";
 
 /// The archive's metadata file. A directory without this file was not created by labctl.
 const METADATA_FILE: &str = "aside.json";
@@ -120,7 +117,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
 
 /// The first unused archive path in `folder`.
 pub(super) fn next_archive_path(folder: &Path) -> PathBuf {
-    let named = |i: u32| folder.join(format!("{PREFIX}{i}"));
+    let named = |i: u32| folder.join(format!("{ARCHIVE_PREFIX}{i}"));
     (1..).map(named).find(|path| fs::symlink_metadata(path).is_err()).unwrap_or_else(|| named(0))
 }
 
@@ -158,7 +155,7 @@ impl Archive {
             if !entry.file_type().map_err(DataError::io(folder, "list"))?.is_dir() {
                 continue;
             }
-            if name.starts_with(PREFIX) {
+            if name.starts_with(ARCHIVE_PREFIX) {
                 found.extend(Self::read(&entry.path())?);
             } else if name.starts_with('W') {
                 found.extend(Self::read_legacy(&entry.path(), &name)?);

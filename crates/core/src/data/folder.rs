@@ -5,7 +5,7 @@ use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
 use super::own_files::{TESTS_FILE, is_file_manager_metadata};
-use super::{DataError, Lock, Manifest, aside, entries, read, staging};
+use super::{ARCHIVE_PREFIX, DataError, Lock, Manifest, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 use crate::programs::shell_word;
@@ -167,7 +167,7 @@ impl DataFolder {
             .map(|entry| entry.file_name().to_string_lossy().into_owned())
             .filter(|name| name != TESTS_FILE)
             .filter(|name| {
-                !name.starts_with('.') && !name.starts_with(aside::PREFIX) && !is_file_manager_metadata(name)
+                !name.starts_with('.') && !name.starts_with(ARCHIVE_PREFIX) && !is_file_manager_metadata(name)
             })
             .collect();
         names.sort();
@@ -189,7 +189,7 @@ fn folders_in(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);
     let is_hidden = |entry: &DirEntry| {
         let name = entry.file_name();
-        [".", aside::PREFIX].iter().any(|prefix| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
+        [".", ARCHIVE_PREFIX].iter().any(|prefix| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
     };
     let mut folders: Vec<PathBuf> =
         entries.filter(|entry| !is_hidden(entry)).map(|entry| entry.path()).filter(|path| path.is_dir()).collect();

@@ -73,6 +73,9 @@ pub type Snapshot = BTreeMap<NodeId, StoreDump>;
 /// The leader's name in files, services and figures.
 pub const LEADER: &str = "leader";
 
+/// The prefix of archive names. It cannot occur in an experiment name.
+const ARCHIVE_PREFIX: &str = "aside.";
+
 /// The log with an excerpt of a user's Compose file, which the report quotes.
 #[doc(hidden)]
 pub const COMPOSE_LOG: &str = "compose-excerpt";

@@ -10,8 +10,8 @@ use super::cross_check::MessageIndex;
 use super::files::{invalid, read_csv, read_json, read_rows};
 use super::manifest::OLDEST_SCHEMA;
 use super::{
-    ArrivalRow, COMPOSE_LOG, ClientHistory, DataError, EXAMPLE_WRITE_LOG, FailoverRecord, FaultRow, HistoryRow,
-    Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot, WriteRow, aside, at_once,
+    ARCHIVE_PREFIX, ArrivalRow, COMPOSE_LOG, ClientHistory, DataError, EXAMPLE_WRITE_LOG, FailoverRecord, FaultRow,
+    HistoryRow, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot, WriteRow, at_once,
 };
 use crate::model::{Micros, NodeId, Packed, Project, RowIndex, TIME_LIMIT, TimeSpan};
 
@@ -108,7 +108,7 @@ pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
 /// The directory that is `levels` above a run, or above the place from which the run was archived.
 fn ancestor(run: &Path, levels: usize) -> Option<PathBuf> {
     let run = std::path::absolute(run).ok()?;
-    let run: PathBuf = run.iter().filter(|name| !name.to_string_lossy().starts_with(aside::PREFIX)).collect();
+    let run: PathBuf = run.iter().filter(|name| !name.to_string_lossy().starts_with(ARCHIVE_PREFIX)).collect();
     run.ancestors().nth(levels).map(Path::to_owned)
 }
 
