@@ -33,8 +33,7 @@ pub fn warnings(report: &Report) -> Vec<String> {
 /// The warnings about changed code, defects of the nodes and incomplete data, which precede the report's summary.
 pub(crate) fn failures(report: &Report) -> Vec<String> {
     let breaches = report.all_rounds().filter_map(|run| run.durability()?.breach);
-    let outdated = OutdatedRuns::among(report.all_rounds().map(|run| &run.manifest));
-    let mut warnings = Vec::from_iter(outdated.map(|outdated| outdated.to_string()));
+    let mut warnings = Vec::from_iter(changed_code(report));
     warnings.extend(breaches.map(|breach| format!("{breach}.")));
     warnings.extend(node_warnings(report));
     let per_run = report.all_rounds().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
@@ -248,6 +247,15 @@ fn unexpected_election(run: &RunReport) -> Option<String> {
     let text = "the nodes elected a new leader. Delays are injected only on the original leader's links, so the \
         results mix delayed and undelayed writes.";
     Some(text.to_owned())
+}
+
+/// Warns about runs that measured an earlier version of the user's code.
+fn changed_code(report: &Report) -> Option<String> {
+    let outdated = OutdatedRuns::among(report.all_rounds().map(|run| &run.manifest))?;
+    if report.rounds.is_empty() {
+        return Some(outdated.to_string());
+    }
+    Some(format!("{outdated} Pass `--rounds {}` to repeat every round.", report.round_count()))
 }
 
 /// Warns about conditions that differ between the runs.
