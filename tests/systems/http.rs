@@ -234,11 +234,22 @@ fn unexpected_response_names_the_failed_rule() {
     require::python();
     let entries = "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot ";
     assert_run_fails("html", &[entries, "cannot index", "the response was: <!DOCTYPE html>"]);
-    assert_run_fails("everything", &[entries, "the response was: {\"status\": \"ok\"}"]);
+    assert_run_fails("everything", &["contains no written key: {\"status\": \"ok\"}", "set `dump.entries`"]);
     assert_run_fails(
         "redirect",
         &["writes received a response", "redirects to /elsewhere, which labctl does not follow"],
     );
+}
+
+#[test]
+#[ignore = "needs python"]
+fn the_preset_accepts_a_dump_that_is_a_plain_dictionary() {
+    require::python();
+    let (lab, ended) = run_misbehaving("plain-dump");
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    assert_eq!(final_values(&lab, 1, "leader").len(), 100);
+    assert_eq!(final_values(&lab, 1, "f1"), final_values(&lab, 1, "leader"));
+    assert_run_fails("other-dump", &["the response was: {\"role\": ", "set `dump.entries`"]);
 }
 
 #[test]

@@ -86,6 +86,10 @@ class Node(BaseHTTPRequestHandler):
             self.answer(414, b"")
         elif bad == "large" and self.path == "/debug/store":
             self.answer(200, b'{"store":{"k0":"' + b"x" * 100_000_000 + b'"}}')
+        elif bad == "plain-dump" and self.path == "/debug/store":
+            self.answer(200, dict(store))
+        elif bad == "other-dump" and self.path == "/debug/store":
+            self.answer(200, {"role": role, "data": dict(store)})
         elif bad == "refuses" and is_write:
             self.answer(501, b"<b>no `PUT` here</b>", "text/html")
         elif bad == "unread" and role == "follower" and self.command == "GET" and self.path != "/":

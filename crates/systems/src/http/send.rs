@@ -36,6 +36,7 @@ pub(super) struct HttpSession {
     /// Provides the file location of each rule.
     table: SystemSettings,
     filters: FilterPool,
+    lenient_entries: Option<Filter>,
     pub(super) followers: Followers,
     /// The quorum that the system is configured with: W, or W + 1 if the system counts the leader.
     quorum: u32,
@@ -78,6 +79,7 @@ impl HttpSession {
             settings: settings.clone(),
             table: experiment.system.settings.clone(),
             filters: FilterPool::new(labctl),
+            lenient_entries: settings.lenient_entries(),
             followers: experiment.followers,
             quorum: quorum.as_counted(settings.counts_leader),
             write_limit: experiment.network.global_request_timeout_s.duration(),
@@ -210,12 +212,35 @@ impl HttpSession {
         let is_log = self.settings.state == State::Log;
         let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
             let mut judged = judge::dump(exchange, &rules.entries, is_log, response, outputs);
+            if self.lenient_entries.is_some() && exchange.accepts(response.status) {
+                judged.result = self.check_lenient_dump(node, judged.result, response);
+            }
             judged.result = judged.result.and_then(|entries| self.with_versions(entries));
             judged
         };
-        let filters = (vec![("dump.entries", &rules.entries)], Take::All);
+        let filters = (vec![("dump.entries", self.lenient_entries.as_ref().unwrap_or(&rules.entries))], Take::All);
         let describe = |entries: &Entries| format!("{} entries", entries.store.len());
         self.exchange(node, exchange.fill(&self.values()), DUMP, filters, judge, describe).await
+    }
+
+    /// Adds a remedy to an error, and refuses a message such as `{"status": "ok"}`, which is also a plain dictionary.
+    fn check_lenient_dump(
+        &self,
+        node: NodeId,
+        dump: Result<Entries, String>,
+        response: &HttpResponse,
+    ) -> Result<Entries, String> {
+        const REMEDY: &str = r#"return {"k0": "v0"} or {"store": {"k0": "v0"}}, or set `dump.entries`"#;
+        let entries = dump.map_err(|problem| format!("{problem}; {REMEDY}"))?;
+        let written = ignore_poison(self.keys.lock());
+        let is_unrelated = !written.is_empty() && !entries.store.keys().any(|key| written.contains(key));
+        if node.is_leader() && is_unrelated && !entries.store.is_empty() {
+            let body = String::from_utf8_lossy(&response.body);
+            if !body.contains(r#""store""#) {
+                return Err(format!("the response contains no written key: {}; {REMEDY}", shortened(&body)));
+            }
+        }
+        Ok(entries)
     }
 
     /// Requires a version on every entry if writes have versions, and otherwise discards all versions.

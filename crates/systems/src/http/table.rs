@@ -31,6 +31,19 @@ const LAB_ENVIRONMENT: [(&str, &str); 11] = [
     ("DELAY_SEED", "{seed}"),
 ];
 
+/// The preset's `dump.entries`. Saved runs record it among their conditions, so it cannot change.
+const LAB_ENTRIES: &str = ".store | to_entries[]";
+/// The filter that runs in its place. It also accepts a plain dictionary, because the assignment specifies no format.
+const LENIENT_ENTRIES: &str = r#"(objects | select(all(.[]; type == "string"))) // .store | to_entries[]"#;
+
+impl HttpSettings {
+    /// The filter that replaces `dump.entries`, if that setting has the preset's value.
+    pub(super) fn lenient_entries(&self) -> Option<Filter> {
+        let is_default = self.preset == Some(Preset::Lab) && self.dump.as_ref()?.entries.as_str() == LAB_ENTRIES;
+        if is_default { Some(Filter::constant(LENIENT_ENTRIES)) } else { None }
+    }
+}
+
 /// The defaults that a preset supplies.
 struct PresetDefaults {
     delays: DelaysBy,
@@ -68,7 +81,7 @@ impl PresetDefaults {
                 by: DumpBy::Request,
                 of: DumpOf::All,
                 exchange: Some(Exchange::constant("GET /debug/store", None)),
-                entries: Filter::constant(".store | to_entries[]"),
+                entries: Filter::constant(LAB_ENTRIES),
             }),
         }
     }
