@@ -1,6 +1,5 @@
 //! The `labctl` binary.
 
-use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::error::ContextValue;
@@ -16,8 +15,7 @@ fn main() -> ExitCode {
     match commands::run_with(cli, &additions) {
         Ok(code) => code,
         Err(error) => {
-            // If stderr is closed, the exit code still reports the failure.
-            let _ = writeln!(std::io::stderr(), "labctl: {}", exit::message(&error));
+            commands::print_error(&exit::message(&error));
             exit::code(&error).into()
         }
     }

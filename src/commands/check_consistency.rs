@@ -136,8 +136,8 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
     Ok(Exit::Success)
 }
 
-const LEGEND: &str = "A divergent value is older than the leader's, missing, or foreign\n(the leader never had it). \
-    \"at last ack\" is when the last write was acknowledged, and \"settled\" is\nafter replication has finished.";
+const LEGEND: &str = "A divergent value is older than the leader's, missing, or foreign (the leader never had it). \
+    \"at last ack\" is when the last write was acknowledged, and \"settled\" is after replication has finished.";
 
 /// The verdict if only some followers could be read. It does not meet an expectation of consistency.
 const PARTIAL: &str = "consistent where readable";

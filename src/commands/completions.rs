@@ -4,7 +4,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Arg, Command, CommandFactory as _, ValueHint};
 use clap_complete::{Shell, generate};
 
-use super::output::say;
+use super::output::verbatim;
 use crate::catalog;
 use crate::commands::cli::{Cli, Exit};
 use crate::model::STORES;
@@ -20,7 +20,7 @@ pub(super) fn print(shell: Shell) -> Exit {
         .subcommands(public.map(|command| command.clone().mut_args(with_candidates)));
     let mut script = Vec::new();
     generate(shell, &mut completed, "labctl", &mut script);
-    say!("{}", String::from_utf8_lossy(&script).trim_end());
+    verbatim(String::from_utf8_lossy(&script).trim_end());
     Exit::Success
 }
 

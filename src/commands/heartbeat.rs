@@ -1,25 +1,50 @@
-//! Progress messages that keep a log from falling silent, which CI systems and their users take for a hang.
+//! Shows that labctl is still working, because users and CI systems take a silence for a hang.
 
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
+use indicatif::ProgressBar;
+use tokio::task::JoinHandle;
 use tokio::time::sleep;
-use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::output::{last_printed, note};
+use super::output::{bar_style, bars, last_printed, note};
 
 const MAX_SILENCE: Duration = Duration::from_secs(15);
+const TICK: Duration = Duration::from_secs(1);
 
-/// Without a terminal, prints a line after each silence until the guard is dropped.
-pub(super) fn start() -> DropGuard {
-    let stop = CancellationToken::new();
-    if !io::stderr().is_terminal() {
-        tokio::spawn(stop.clone().run_until_cancelled_owned(beat()));
-    }
-    stop.drop_guard()
+/// The heartbeat ends when this is dropped.
+pub(super) struct Heartbeat {
+    task: JoinHandle<()>,
+    counter: ProgressBar,
 }
 
-async fn beat() {
+/// On a terminal, counts the seconds below the other output. Elsewhere, prints a line after each silence.
+pub(super) fn start() -> Heartbeat {
+    let counter = bars().add(ProgressBar::no_length().with_style(bar_style("{msg}")));
+    let task = if io::stderr().is_terminal() && !bars().is_hidden() {
+        tokio::spawn(count_seconds(counter.clone()))
+    } else {
+        tokio::spawn(break_silences())
+    };
+    Heartbeat { task, counter }
+}
+
+impl Drop for Heartbeat {
+    fn drop(&mut self) {
+        self.task.abort();
+        self.counter.finish_and_clear();
+    }
+}
+
+async fn count_seconds(counter: ProgressBar) {
+    let start = Instant::now();
+    loop {
+        sleep(TICK).await;
+        counter.set_message(format!("labctl: still working after {} s", start.elapsed().as_secs()));
+    }
+}
+
+async fn break_silences() {
     let start = Instant::now();
     loop {
         let silence = last_printed().unwrap_or(start).elapsed();

@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::advise;
-use super::output::{bar_style, bars, note, say, say_json};
+use super::output::{bar_style, bars, note, say, say_json, verbatim};
 use super::signals::{Activity, cancel_on_signal};
 use crate::commands::cli::{Exit, Format, Measure, MeasureAdditions, Paths};
 use crate::config::{Expect, Successor, Survive};
@@ -32,7 +32,7 @@ pub(super) async fn run(paths: &Paths, args: &Measure, additions: &MeasureAdditi
     if args.dry_run {
         let [once, per_write, per_poll] = database.statements();
         match args.format {
-            Format::Text => say!("{}", schedule.describe(&*database)),
+            Format::Text => verbatim(schedule.describe(&*database)),
             Format::Json => say_json(&json!({ "once": once, "per_write": per_write, "per_poll": per_poll }))?,
         }
         return Ok(Exit::Success);
@@ -165,7 +165,7 @@ fn present(
     let data = data.map(|directory| directory.display().to_string());
     match args.format {
         Format::Text => {
-            say!("{}", if details { assessment.to_text() } else { assessment.summary() });
+            verbatim(if details { assessment.to_text() } else { assessment.summary() });
             if let Some((page, data)) = page.zip(data) {
                 say!("Report: {page}\nFor the details, or to try other limits: {}", details_command(&data, args));
             } else if !details {

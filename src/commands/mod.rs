@@ -27,6 +27,7 @@ mod signals;
 mod staleness;
 mod suggestion;
 mod up;
+mod wrapping;
 
 use std::env;
 use std::io::IsTerminal;
@@ -38,6 +39,8 @@ use clap::CommandFactory;
 use labctl_run::execute::remote;
 
 use self::output::note;
+#[doc(hidden)]
+pub use self::output::print_error;
 pub use self::output::usage;
 use crate::clusters::{Supervision, supervise, supervise_session};
 use crate::commands::cli::{Additions, Cli, Command, Exit};

@@ -9,12 +9,15 @@ use std::sync::{LazyLock, Mutex};
 use std::time::Instant;
 
 use anyhow::Context;
-use comfy_table::{CellAlignment, ContentArrangement, LineStyle, Table, TableStyle, presets};
+use comfy_table::{
+    Cell, CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle, Width, presets,
+};
 use indicatif::{MultiProgress, ProgressStyle};
 use labctl_core::output;
 use labctl_text::wrap;
 use serde::{Serialize, Serializer};
 
+use super::wrapping::{columns, fit};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
 use crate::config::{Secrets, Warning};
 use crate::model::ignore_poison;
@@ -54,8 +57,13 @@ pub(super) fn last_printed() -> Option<Instant> {
 /// Prints a diagnostic. Write errors are ignored, so that a closed stderr cannot fail a command.
 pub(super) fn aside(text: fmt::Arguments<'_>) {
     *ignore_poison(LAST_PRINTED.lock()) = Some(Instant::now());
-    let text = redacted(text);
-    let _ = bars().suspend(|| writeln!(io::stderr(), "labctl: {text}"));
+    print_error(&redacted(text));
+}
+
+/// Prints a message that contains no credentials. If stderr is closed, the exit code still reports a failure.
+pub fn print_error(message: &str) {
+    let text = fit(format!("labctl: {message}"), io::stderr());
+    let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));
 }
 
 /// Prints a diagnostic unless it has appeared before. Discovery and every round prepare the same backend.
@@ -105,11 +113,21 @@ pub(super) fn warn<'w>(paths: &Paths, warnings: impl IntoIterator<Item = &'w War
 /// Whether a result could not be printed, see [`has_failed`].
 static FAILED: AtomicBool = AtomicBool::new(false);
 
-/// Prints a line of results. After a write error the command continues, so that its data are still saved. The error is
-/// reported once and determines the exit code.
+/// Prints a line of results, wrapped if it goes to a terminal. Credentials are removed first, because a line break
+/// could hide one.
 pub(super) fn line(text: fmt::Arguments<'_>) {
+    print_result(&fit(redacted(text), io::stdout()));
+}
+
+/// Prints results that must not be wrapped, because they are data or contain commands for other programs.
+pub(super) fn verbatim(text: impl fmt::Display) {
+    print_result(&redacted(text));
+}
+
+/// After a write error the command continues, so that its data are still saved. The error is
+/// reported once and determines the exit code.
+fn print_result(text: &str) {
     *ignore_poison(LAST_PRINTED.lock()) = Some(Instant::now());
-    let text = redacted(text);
     if IS_STDOUT_TAKEN.load(Ordering::Relaxed) {
         let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));
     } else {
@@ -159,7 +177,7 @@ macro_rules! say {
 pub(super) use say;
 
 pub(super) fn say_json(result: &impl Serialize) -> serde_json::Result<()> {
-    say!("{}", serde_json::to_string_pretty(result)?);
+    verbatim(serde_json::to_string_pretty(result)?);
     Ok(())
 }
 
@@ -174,7 +192,28 @@ pub(super) fn table_of_words(
     for row in rows {
         table.add_row(row.into_iter().collect::<Vec<_>>());
     }
+    if let Some(columns) = columns(io::stdout()) {
+        wrap_cells(&mut table, columns);
+    }
     table
+}
+
+/// Narrows a table to `width` as far as that is possible without breaking a word.
+fn wrap_cells(table: &mut Table, width: u16) {
+    if table.lines().all(|line| line.chars().count() <= width.into()) {
+        return;
+    }
+    for column in table.column_iter_mut() {
+        column.set_padding((1, 0));
+    }
+    let mut bounds = Vec::new();
+    for column in 0..table.column_count() {
+        let cells: Vec<String> = table.column_cells_with_header_iter(column).flatten().map(Cell::content).collect();
+        let longest = cells.iter().flat_map(|cell| cell.split_whitespace()).map(|word| word.chars().count()).max();
+        let least = u16::try_from(longest.unwrap_or(0) + 1).unwrap_or(width);
+        bounds.push(ColumnConstraint::LowerBoundary(Width::Fixed(least)));
+    }
+    table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width).set_constraints(bounds);
 }
 
 /// Builds a right-aligned table.
@@ -210,7 +249,7 @@ impl Layout {
             CompareFormat::Markdown => Self { heading: "## ", item: "- ", is_markdown: true },
         };
         let text = render(&layout);
-        say!("{}", if layout.is_markdown { text } else { wrapped(&text) }.trim_end());
+        verbatim(if layout.is_markdown { text } else { wrapped(&text) }.trim_end());
         Ok(())
     }
 
@@ -235,18 +274,22 @@ impl Layout {
     ) -> String {
         let mut table = table_of_figures(header, rows);
         if self.is_markdown {
-            table.load_style(presets::ASCII_MARKDOWN);
+            table.load_style(presets::ASCII_MARKDOWN).set_content_arrangement(ContentArrangement::Disabled);
         } else {
-            table.set_content_arrangement(ContentArrangement::Dynamic).set_width(WIDTH);
+            table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width());
         }
         format!("{table}\n")
     }
 }
 
 /// The maximum width of the output of `compare` and `explore`.
-pub(super) const WIDTH: u16 = 120;
+const MAX_WIDTH: u16 = 120;
 const HEADING_WIDTH: usize = 10;
 
+fn width() -> u16 {
+    columns(io::stdout()).map_or(MAX_WIDTH, |columns| columns.min(MAX_WIDTH))
+}
+
 pub(super) fn wrapped(text: &str) -> String {
-    wrap(text, WIDTH.into()).join("\n")
+    wrap(text, width().into()).join("\n")
 }

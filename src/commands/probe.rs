@@ -5,10 +5,10 @@ use labctl_run::discovery::Hints;
 use labctl_run::probe::{Effect, Effects, Probed, Trial, Verdict, probe_session, test_effects};
 use serde::Serialize;
 
-use super::experiments;
 use super::nodes::choose_backend;
 use super::output::{note, say, say_json};
 use super::signals::{self, Activity};
+use super::{experiments, heartbeat};
 use crate::commands::cli::{Exit, Format, Paths, Probe};
 use crate::config::{Config, Experiment, ExperimentName, default_experiment};
 use crate::model::{Quorum, TimeSpan};
@@ -18,6 +18,7 @@ use crate::systems::{Explained, KINDS, Rule, system_of};
 pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let given = args.experiment.as_deref().or(Some(args.name.as_str()).filter(|name| !name.is_empty()));
     let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
+    let _heartbeat = heartbeat::start();
     let (config, known_effects) = match experiments::lab(paths, given.as_slice(), args.backend)? {
         Some(file) => {
             let found = experiments::discover(&file, &Hints::default(), &cancel).await?;

@@ -1,5 +1,6 @@
 //! `labctl report`.
 
+use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -9,6 +10,7 @@ use super::cover::ChosenCover;
 use super::experiments;
 use super::output::{note, say, say_json};
 use super::saved::{self, SavedRuns};
+use super::wrapping::columns;
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
 use crate::config::ExperimentName;
 use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA};
@@ -55,7 +57,7 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
 pub(super) fn summary(rendered: &Rendered, data: &Path, report: &Path) -> String {
     format!(
         "{}\n\nReport:  {}\nDetails: {}\nData:    {}",
-        rendered.terminal,
+        rendered.terminal_within(columns(io::stdout()).map_or(usize::MAX, usize::from)),
         report.join("report.html").display(),
         report.join("details.html").display(),
         data.display()

@@ -11,9 +11,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{note, say};
+use super::output::{note, say, verbatim};
 use super::signals::{self, Activity};
-use super::{experiments, nodes};
+use super::{experiments, heartbeat, nodes};
 use crate::clusters::{BACKENDS, CleanupReport, ClusterError, ClusterSpec, REPLACE_ADVICE, UpCluster};
 use crate::commands::cli::{Exit, Paths, Up};
 use crate::config::Experiment;
@@ -40,7 +40,9 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     let (nodes, own_delays) = (system.nodes(experiment, args.quorum), system.capabilities().own_delays);
     let spec = ClusterSpec::new(name, &without_faults, args.quorum, nodes, system.dialer(), own_delays);
     replace_processes(paths, args.replace).await?;
+    let heartbeat = heartbeat::start();
     let backend = nodes::choose_backend(system.as_ref(), experiment, &spec.nodes, None, &cancel).await?;
+    drop(heartbeat);
     note!("backend {}", backend.describe());
     let UpCluster { cluster, outlives_labctl } = backend.play(spec).map_err(anyhow::Error::msg)?;
     let _lock = if outlives_labctl { None } else { Some(Lock::take(&paths.data, UP_LOCK)?) };
@@ -111,7 +113,7 @@ fn announce(system: &dyn System, endpoints: &Endpoints) {
     say!("leader     {}", system.url(&endpoints.leader));
     say!("followers  {}", followers.join(" "));
     for (index, example) in system.examples(endpoints).iter().enumerate() {
-        say!("{:<10} {example}", if index == 0 { "try" } else { "" });
+        verbatim(format_args!("{:<10} {example}", if index == 0 { "try" } else { "" }));
     }
 }
 

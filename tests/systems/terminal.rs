@@ -1,5 +1,6 @@
-//! Drives an interactive program through a pseudoterminal.
+//! Drives a program through a pseudoterminal, and checks the output that depends on one.
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io::{Read as _, Write as _};
 use std::os::unix::ffi::OsStrExt as _;
@@ -9,6 +10,8 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use labctl_test_support::lab::{Lab, SMALL};
+use labctl_test_support::program;
 use rustix::io::{FdFlags, fcntl_setfd};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
@@ -71,4 +74,44 @@ impl Terminal {
         }
         (self.child.wait().unwrap(), self.shown)
     }
+}
+
+/// Runs labctl on a terminal with 80 columns, and returns its lines without the progress display.
+fn lines_at_80_columns(lab: &Lab, args: &[&str]) -> Vec<String> {
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"stty cols 80 rows 24 && exec "$0" "$@""#, program::labctl()]).args(args);
+    command.current_dir(lab.path("")).env("TERM", "dumb");
+    Terminal::start(command).end().1.lines().map(str::to_owned).collect()
+}
+
+#[test]
+fn text_fits_the_terminal_and_keeps_its_words() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "--backend", "sim", "--no-report"]);
+    let failing = ["run", "-e", "an-experiment-that-nobody-has-defined"];
+    for args in [&["run", "--backend", "sim", "--resume"][..], &["check-consistency"], &failing] {
+        let lines = lines_at_80_columns(&lab, args);
+        assert!(lines.len() > 1 && lines.iter().all(|line| line.chars().count() <= 80), "{lines:#?}");
+        let piped = lab.run(args);
+        let shown = lines.join(" ");
+        let words: Vec<&str> = shown.split_whitespace().collect();
+        for word in piped.stdout.split_whitespace().filter(|word| !word.starts_with('─')) {
+            assert!(words.contains(&word), "{word} is not in {lines:#?}");
+        }
+    }
+    let script = ["completions", "zsh"];
+    assert_eq!(lines_at_80_columns(&lab, &script), lab.ok(&script).lines().collect::<Vec<_>>());
+}
+
+#[test]
+fn the_elapsed_time_keeps_counting_during_a_silent_step() {
+    let system =
+        "[system.mute]\nkind = 'http'\npreset = 'lab'\nstart = { command = ['sleep', '60'], start_limit_s = 4 }";
+    let lab = Lab::new(&format!("default = 'a'\n[experiment.a]\nsystem = 'mute'\nfollowers = 1\n{system}"));
+    let mut command = lab.command(&["probe", "--backend", "process"]);
+    command.env("TERM", "xterm");
+    let (_, shown) = Terminal::start(command).end();
+    let seconds: BTreeSet<&str> =
+        shown.split("working after ").skip(1).filter_map(|rest| rest.split(' ').next()).collect();
+    assert!(seconds.len() >= 2, "{shown}");
 }

@@ -20,7 +20,7 @@ use crate::prose::method;
 use crate::prose::warnings::{failures, total_failures, warnings};
 use crate::recipe::{RECIPE, recipe};
 use crate::summary::answer::Answer;
-use crate::summary::{SummaryRow, SummaryTable, answer_csv, check_limits, summarize, terminal_reads, terminal_text};
+use crate::summary::{SummaryRow, SummaryTable, TerminalSummary, answer_csv, check_limits, summarize, terminal_reads};
 use crate::topics::TOPICS;
 use crate::topics::exhibits::Exhibits;
 use crate::topics::topic::Inputs;
@@ -53,6 +53,7 @@ pub struct Rendered {
     pub answer: Answer,
     /// The summary laid out for a terminal of 100 columns.
     pub terminal: String,
+    terminal_summary: TerminalSummary,
     figures: Figures,
 }
 
@@ -147,6 +148,12 @@ pub fn render_with(
     let mut terminal_findings = prose.findings;
     terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
     let table = SummaryTable::new(&report, &summary);
+    let terminal_summary = TerminalSummary {
+        headline: prose.headline.clone(),
+        reads: terminal_reads(&reads),
+        table: table.clone(),
+        findings: terminal_findings,
+    };
     Ok(Rendered {
         html: page::render(templates, HTML, &document, Some(link("Details", "details.html")))?,
         markdown: page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")))?,
@@ -156,7 +163,8 @@ pub fn render_with(
         json: summary_json::json(&report, &prose.headline, &summary, &all_warnings, &first_round, &reads)?,
         metrics: metrics_csv(&report),
         recipe: recipe.as_ref().map(|text| format!("{text}\n")),
-        terminal: terminal_text(&prose.headline, terminal_reads(&reads), &table, &terminal_findings),
+        terminal: terminal_summary.text(usize::MAX),
+        terminal_summary,
         answer: Answer {
             sentence: prose.headline,
             columns: table.headings,
@@ -208,6 +216,12 @@ fn one_line(text: &str) -> String {
 }
 
 impl Rendered {
+    /// Like [`Self::terminal`], for a terminal that may have fewer columns.
+    #[doc(hidden)]
+    pub fn terminal_within(&self, columns: usize) -> String {
+        self.terminal_summary.text(columns)
+    }
+
     /// Draws the figures and writes all files to `folder`, creating it if necessary.
     ///
     /// # Errors

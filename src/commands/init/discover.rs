@@ -9,9 +9,9 @@ use labctl_run::mapping::{Description, Dump, RequestText, Start};
 use super::ask::{delay_unit, delay_variables};
 use super::questions;
 use crate::commands::cli::{DelayedBy, Init, QuorumTold};
-use crate::commands::experiments;
 use crate::commands::output::note;
 use crate::commands::signals::{self, Activity};
+use crate::commands::{experiments, heartbeat};
 
 /// The Compose file from which to discover the mapping, or `None` if the flags or prompts describe the system.
 pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
@@ -51,6 +51,7 @@ pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
 pub(super) async fn describe(file: &Path, config: &Path, args: &Init) -> anyhow::Result<Description> {
     let hints = hints(args)?;
     let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
+    let _heartbeat = heartbeat::start();
     let found = experiments::discover(file, &hints, &cancel).await?;
     // The warnings assume the discovered rules, which these flags replace.
     if !args.counts_leader && args.ok.is_none() && args.status.is_empty() {

@@ -86,7 +86,7 @@ impl Bar {
     pub(super) fn new(quorum: Quorum, writes: u64, probe: Suggestion) -> Self {
         let bar = ProgressBar::hidden();
         bar.set_length(writes);
-        bar.set_style(bar_style("{prefix} {bar:30.cyan/dim} {pos}/{len} {msg}"));
+        bar.set_style(bar_style("{prefix} {bar:24.cyan/dim} {pos}/{len} {msg}"));
         bar.set_prefix(format!("W={quorum}"));
         let state = Arc::new(State::new());
         let (running, ended) = channel();

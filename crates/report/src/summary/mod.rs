@@ -22,4 +22,4 @@ pub(crate) use row::summarize;
 pub use row::{Divergence, LatencySummary, SummaryRow};
 pub use sourced::Sourced;
 pub(crate) use table::SummaryTable;
-pub(crate) use terminal::terminal_text;
+pub(crate) use terminal::TerminalSummary;

@@ -12,6 +12,7 @@ use crate::prose::several_runs::group_quorums;
 use crate::prose::verdicts::{limits_notes, verdict_at};
 
 /// The formatted summary.
+#[derive(Debug, Clone)]
 pub(crate) struct SummaryTable {
     /// W, the four latency statistics, then the other results. A newline marks where the terminal breaks a heading.
     pub(crate) headings: Vec<&'static str>,

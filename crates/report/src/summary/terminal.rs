@@ -4,22 +4,40 @@ use labctl_text::wrap;
 
 use super::table::SummaryTable;
 
-const WIDTH: usize = 100;
+const MAX_WIDTH: usize = 100;
 const GAP: usize = 3;
 
-/// Returns the headline, the table of reads, the summary table with its notes, and further findings, within 100 columns.
-pub(crate) fn terminal_text(headline: &str, reads: String, table: &SummaryTable, findings: &[String]) -> String {
-    let parts = [paragraph(headline), reads, grid(table), paragraphs(&table.notes), paragraphs(findings)];
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
+#[derive(Debug)]
+pub(crate) struct TerminalSummary {
+    pub(crate) headline: String,
+    /// The formatted table of reads.
+    pub(crate) reads: String,
+    pub(crate) table: SummaryTable,
+    pub(crate) findings: Vec<String>,
+}
+
+impl TerminalSummary {
+    /// Lays out the parts within `columns`, or within [`MAX_WIDTH`] if that is less.
+    pub(crate) fn text(&self, columns: usize) -> String {
+        let width = columns.min(MAX_WIDTH);
+        let parts = [
+            paragraph(&self.headline, width),
+            self.reads.clone(),
+            grid(&self.table, width),
+            paragraphs(&self.table.notes, width),
+            paragraphs(&self.findings, width),
+        ];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
+    }
 }
 
 /// Aligns the columns. Columns that do not fit continue in a second table, which repeats W.
-fn grid(table: &SummaryTable) -> String {
+fn grid(table: &SummaryTable, width: usize) -> String {
     let quorums = column(table, 0, 1);
     let (mut finished, mut lines) = (String::new(), quorums.clone());
     for index in 1..table.headings.len() {
         let cells = column(table, index, GAP);
-        if lines[0].len() + cells[0].len() > WIDTH {
+        if lines[0].len() + cells[0].len() > width {
             finished += &(lines.join("\n") + "\n\n");
             lines.clone_from(&quorums);
         }
@@ -42,17 +60,17 @@ fn column(table: &SummaryTable, index: usize, gap: usize) -> Vec<String> {
     cells.map(|cell| format!("{cell:>width$}")).collect()
 }
 
-fn paragraphs(texts: &[String]) -> String {
-    texts.iter().map(|text| paragraph(text)).collect::<Vec<_>>().join("\n")
+fn paragraphs(texts: &[String], width: usize) -> String {
+    texts.iter().map(|text| paragraph(text, width)).collect::<Vec<_>>().join("\n")
 }
 
 /// A sentence that does not fit on the current line starts a new one.
-fn paragraph(text: &str) -> String {
+fn paragraph(text: &str, width: usize) -> String {
     let mut lines: Vec<String> = Vec::new();
     for sentence in text.split_inclusive(". ").map(str::trim_end) {
         match lines.last_mut() {
-            Some(line) if line.len() + 1 + sentence.len() <= WIDTH => *line += &format!(" {sentence}"),
-            _ => lines.extend(wrap(sentence, WIDTH).into_iter().map(str::to_owned)),
+            Some(line) if line.len() + 1 + sentence.len() <= width => *line += &format!(" {sentence}"),
+            _ => lines.extend(wrap(sentence, width).into_iter().map(str::to_owned)),
         }
     }
     lines.join("\n")
@@ -67,8 +85,12 @@ mod tests {
         let mut headings = vec!["W"];
         headings.extend(SummaryTable::STATISTICS.into_iter().chain(["Lost\nwrites"; 6]));
         let table = SummaryTable { headings, rows: vec![vec!["1,000,000".to_owned(); 11]], notes: Vec::new() };
-        let text = terminal_text(&"lost at W = 12, ".repeat(30), String::new(), &table, &[]);
-        assert!(text.lines().all(|line| line.len() <= WIDTH), "{text}");
-        assert_eq!((text.matches("W = 12").count(), text.matches("Lost").count()), (30, 6), "{text}");
+        let headline = "lost at W = 12, ".repeat(30);
+        let summary = TerminalSummary { headline, reads: String::new(), table, findings: Vec::new() };
+        for columns in [80, 200] {
+            let text = summary.text(columns);
+            assert!(text.lines().all(|line| line.len() <= columns.min(MAX_WIDTH)), "{text}");
+            assert_eq!((text.matches("W = 12").count(), text.matches("Lost").count()), (30, 6), "{text}");
+        }
     }
 }
