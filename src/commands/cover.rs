@@ -19,11 +19,14 @@ use crate::systems::KINDS;
 /// The file in the report directory that contains the [`Flags`].
 const FILE: &str = ".cover.json";
 
-/// The last `--author`, and the last `--title` of each experiment.
+/// The last `--author`, and the last `--title` and `--templates` of each experiment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Flags {
     author: Option<Flag>,
     titles: BTreeMap<ExperimentName, Flag>,
+    /// These are not applied again. They are kept to tell the user when a report no longer uses them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    templates: BTreeMap<ExperimentName, String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,8 +41,9 @@ pub(super) struct ChosenCover {
     pub(super) title: Option<String>,
     pub(super) author: Option<String>,
     path: PathBuf,
-    /// The new contents of the file, if they differ.
-    changed: Option<Flags>,
+    /// The contents of the file.
+    earlier: Flags,
+    flags: Flags,
 }
 
 impl ChosenCover {
@@ -61,14 +65,25 @@ impl ChosenCover {
             title: title_flag.map(|flag| flag.text).or(title),
             author: flags.author.clone().map(|flag| flag.text).or(author),
             path,
-            changed: (flags != earlier).then_some(flags),
+            earlier,
+            flags,
         })
+    }
+
+    /// Records a report's `--templates`. Returns the previous report's, unless they are still in use.
+    pub(super) fn replace_templates(&mut self, name: &ExperimentName, dir: Option<&Path>) -> Option<String> {
+        let previous = self.flags.templates.remove(name);
+        self.flags.templates.extend(dir.map(|dir| (name.clone(), dir.display().to_string())));
+        previous
+            .filter(|previous| dir.is_none_or(|dir| dir.canonicalize().ok() != Path::new(previous).canonicalize().ok()))
     }
 
     /// Saves the flags for later reports.
     pub(super) fn remember(&self) -> anyhow::Result<()> {
-        let Some(flags) = &self.changed else { return Ok(()) };
-        write_file(&self.path, (serde_json::to_string_pretty(flags)? + "\n").as_bytes())
+        if self.flags == self.earlier {
+            return Ok(());
+        }
+        write_file(&self.path, (serde_json::to_string_pretty(&self.flags)? + "\n").as_bytes())
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
         Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound && file == Path::new(FILE) => {}
         read => return Ok(read?),
     }
-    if let Some(similar) = similar_file(Path::new(".")) {
+    if let Some(similar) = similar_file(Path::new("."), FILE) {
         bail!(
             "{FILE}: no such file, but a similar file exists: rename {similar} to {FILE}, or pass --config {similar}"
         );
@@ -49,7 +49,7 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
 
 /// Whether the user has a configuration file, or evidently meant to have one.
 pub(super) fn is_configured(paths: &Paths) -> bool {
-    paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new(".")).is_some()
+    paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new("."), FILE).is_some()
 }
 
 /// The Compose files that a command may use instead of the built-in experiments. `names` are the experiments and
@@ -126,12 +126,12 @@ pub(super) fn current_definition(paths: &Paths, name: &ExperimentName) -> Option
     }
 }
 
-/// A file in `folder` whose name looks like a misspelling of [`FILE`].
-fn similar_file(folder: &Path) -> Option<String> {
+/// A file in `folder` whose name looks like a misspelling of `expected`.
+pub(super) fn similar_file(folder: &Path, expected: &str) -> Option<String> {
     let names = folder.read_dir().ok()?.flatten().filter_map(|entry| entry.file_name().into_string().ok());
     let is_similar = |name: &String| {
         let name = name.to_lowercase();
-        name.starts_with(FILE) || strsim::damerau_levenshtein(&name, FILE) <= MAX_TYPO_DISTANCE
+        name.starts_with(expected) || strsim::damerau_levenshtein(&name, expected) <= MAX_TYPO_DISTANCE
     };
     names.filter(is_similar).min()
 }
@@ -288,7 +288,7 @@ mod tests {
         ] {
             let folder = tempfile::tempdir().unwrap();
             fs::write(folder.path().join(name), "").unwrap();
-            assert_eq!(similar_file(folder.path()), is_similar.then(|| name.to_owned()));
+            assert_eq!(similar_file(folder.path(), FILE), is_similar.then(|| name.to_owned()));
         }
     }
 }

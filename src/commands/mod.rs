@@ -19,6 +19,7 @@ mod init;
 mod measure;
 mod nodes;
 mod output;
+mod own_text;
 mod probe;
 mod report;
 mod run;

@@ -4,11 +4,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
 
 use super::cover::ChosenCover;
 use super::experiments;
 use super::output::{note, say, say_json};
+use super::own_text;
 use super::saved::{self, SavedRuns};
 use super::wrapping::columns;
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
@@ -42,7 +44,7 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
         let (rendered, files) = write(saved, paths, &folder, presentation.clone())?;
         written.extend(files);
         exits.extend(limits_exit(&rendered.answer));
-        summaries.push(summary(&rendered, &data, &folder));
+        summaries.push(summary(&rendered, paths, &data, &folder));
     }
     match args.format {
         Format::Json => say_json(&written.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
@@ -54,13 +56,15 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
 }
 
 /// The summary for the terminal, followed by the locations of the data and the report.
-pub(super) fn summary(rendered: &Rendered, data: &Path, report: &Path) -> String {
+pub(super) fn summary(rendered: &Rendered, paths: &Paths, data: &Path, report: &Path) -> String {
+    let hint = if data == paths.data { own_text::hint(paths) } else { None };
     format!(
-        "{}\n\nReport:  {}\nDetails: {}\nData:    {}",
+        "{}\n\nReport:  {}\nDetails: {}\nData:    {}{}",
         rendered.terminal_within(columns(io::stdout()).map_or(usize::MAX, usize::from)),
         report.join("report.html").display(),
         report.join("details.html").display(),
-        data.display()
+        data.display(),
+        hint.map(|hint| format!("\n{hint}")).unwrap_or_default()
     )
 }
 
@@ -73,6 +77,7 @@ pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentati
         if lines.is_empty() { options.author.clone() } else { Some(lines.join("\n").trim().to_owned()) };
     if let Some(dir) = &options.templates {
         presentation.templates = Templates::load(dir).with_context(|| format!("--templates {}", dir.display()))?;
+        presentation.templates_dir = Some(dir.clone());
         for name in presentation.templates.unused_files(dir) {
             note!("{} is ignored: no built-in template has this name, and none includes it", dir.join(name).display());
         }
@@ -104,9 +109,14 @@ pub(super) fn write(
     if saved.runs.is_empty() {
         saved.check_sound()?;
     }
-    let cover = ChosenCover::new(paths, &saved.name, &presentation)?;
+    let mut cover = ChosenCover::new(paths, &saved.name, &presentation)?;
     (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
     presentation.locate(folder, saved.folder.path());
+    let is_default = saved.folder.path() == paths.data;
+    if is_default {
+        presentation.notes = own_text::read(paths, &presentation)?;
+        presentation.notes.iter().flat_map(|notes| &notes.warnings).for_each(|warning| note!("warning: {warning}"));
+    }
     let rounds = saved::rounds(&saved, AnalysedRun::of)?;
     let SavedRuns { name, runs, unsound: contradicted, left_out, one_key, .. } = saved;
     let (mut runs, impossible) = reachable(runs, |run| &run.figures);
@@ -127,11 +137,19 @@ pub(super) fn write(
     let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
     add_others(&mut all, &paths.data, &name)?;
     let rendered = report::render_with(all, extras, &presentation)?;
+    let edited_page = if is_default { own_text::edited_page(folder) } else { None };
     let files = rendered.write(folder)?;
+    own_text::warn_if_outdated(paths, &presentation);
+    if let Some(previous) = cover.replace_templates(&name, presentation.templates_dir.as_deref()) {
+        note!("this report no longer uses `--templates {}`; pass the flag each time", shell_word(&previous));
+    }
     cover.remember()?;
     if let Some(aside) = &files.set_aside {
         let list = paths.suggest(Suggestion::new("aside"));
         note!("archived the previous report in {}; `{list}` shows the reason", aside.display());
+        if let Some(page) = edited_page {
+            own_text::explain_archived_edits(paths, &aside.join(page));
+        }
     }
     Ok((rendered, files.paths().map(Path::to_owned).collect()))
 }

@@ -55,3 +55,66 @@ fn a_misnamed_template_is_reported() {
     assert_eq!(ended.stderr.matches("is ignored").count(), 3, "{}", ended.stderr);
     assert!(ended.stderr.contains("mine/reprot.html is ignored"), "{}", ended.stderr);
 }
+
+const NOTES: &str =
+    "## Implementation\n\n{{ mine }} ![shot](shot.gif) ![](gone.png)\n\n## conclusions\n\nMy verdict.\n";
+
+#[test]
+fn notes_join_only_the_default_report_and_leave_no_trace() {
+    let lab = Lab::new(SMALL);
+    let printed = lab.ok(&["run", "--backend", "sim"]);
+    assert!(printed.ends_with("write report-notes.md.\n"), "{printed}");
+    let without_notes = files(&lab.path("report"));
+
+    fs::write(lab.path("report-notes.md.txt"), NOTES).unwrap();
+    assert!(lab.ok(&["report"]).ends_with("report-notes.md.txt in the report, rename it to report-notes.md.\n"));
+    fs::rename(lab.path("report-notes.md.txt"), lab.path("report-notes.md")).unwrap();
+    fs::write(lab.path("shot.gif"), "GIF89a").unwrap();
+    let ended = lab.run(&["report"]);
+    assert!(ended.code == Some(0) && !ended.stdout.contains("report-notes.md"), "{ended:?}");
+    assert!(ended.stderr.contains("report-notes.md:3: cannot show the image gone.png"), "{ended:?}");
+    let (html, markdown) = (lab.read("report/report.html"), lab.read("report/report.md"));
+    assert!(markdown.contains("Implementation\n\n*Author's notes*\n\n{{ mine }} ![shot](../shot.gif)"), "{markdown}");
+    let order = [". Implementation</h2>", "data:image/gif", ". Conclusions</h2>", "My verdict.", "reproduction</h2>"];
+    assert!(order.map(|text| html.find(text).unwrap()).is_sorted());
+
+    lab.shell("cd data && labctl report --config ../experiments.toml --data . --report ../elsewhere");
+    assert!(lab.read("elsewhere/report.md").contains("![shot](../shot.gif)"));
+    let printed = lab.ok(&["run", "1", "-e", "versioned", "--backend", "sim", "--data", "other", "--report", "other"]);
+    assert!(!lab.read("other/versioned/report.md").contains("My verdict") && !printed.contains("report-notes.md"));
+
+    assert_eq!(lab.read("report-notes.md"), NOTES);
+    fs::remove_file(lab.path("report-notes.md")).unwrap();
+    lab.ok(&["report"]);
+    assert!(files(&lab.path("report")) == without_notes);
+}
+
+#[test]
+fn an_oversized_image_is_refused_before_the_run() {
+    let lab = Lab::new(SMALL);
+    fs::write(lab.path("report-notes.md"), NOTES).unwrap();
+    fs::File::create(lab.path("shot.gif")).unwrap().set_len(26 << 20).unwrap();
+    let ended = lab.run(&["run", "--backend", "sim"]);
+    assert!(ended.code == Some(2) && ended.stderr.contains("report-notes.md:3: "), "{ended:?}");
+    assert!(!lab.path("data").exists());
+}
+
+#[test]
+fn dropped_templates_and_archived_edits_are_pointed_out_once() {
+    let lab = Lab::new(SMALL);
+    fs::create_dir(lab.path("course")).unwrap();
+    // A layout that knows nothing about notes still shows them.
+    let layout = "{% for section in document.sections %}{% for block in section.blocks %}\
+                  {% if block.kind == 'paragraph' %}{{ block.text }}{% endif %}{% endfor %}{% endfor %}";
+    fs::write(lab.path("course/report.html"), layout).unwrap();
+    fs::write(lab.path("report-notes.md"), "My *words*").unwrap();
+    lab.ok(&["run", "--backend", "sim", "--templates", "course"]);
+    assert!(lab.read("report/report.html").contains("My <em>words</em>"));
+
+    lab.edit("report/report.md", |text| text + "My edit");
+    let messages = lab.run(&["report"]).stderr;
+    for expected in ["no longer uses `--templates course`", "in report/aside.1/report.md", "in report-notes.md"] {
+        assert!(messages.contains(expected), "{messages}");
+    }
+    assert_eq!(lab.run(&["report"]).stderr, "");
+}

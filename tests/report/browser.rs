@@ -155,6 +155,31 @@ fn the_lab_report_prints_on_at_most_seven_pages_without_local_paths() {
 }
 
 #[test]
+#[ignore = "needs chromium and pdftotext"]
+fn wide_notes_fit_the_screen_and_the_printed_page() {
+    require::command("pdftotext", "-v");
+    let folder = tempfile::tempdir().unwrap();
+    let (page, pdf) = (folder.path().join("report.html"), folder.path().join("report.pdf"));
+    let image = "<svg xmlns='http://www.w3.org/2000/svg' width='4000' height='100'><script>console.log(1)</script>\
+                 <text x='3000' y='80' font-size='80'>edge</text></svg>";
+    fs::write(folder.path().join("wide.svg"), image).unwrap();
+    let long = "x".repeat(300);
+    let notes = format!("[code](node.py) ![](wide.svg)\n```\n{long}~\n```\n|a|b|\n|-|-|\n|{long}|~|");
+    fs::write(folder.path().join("report-notes.md"), notes).unwrap();
+    let mut presentation = Presentation::default();
+    presentation.notes = presentation.read_notes(folder.path()).unwrap();
+    let runs = ReportedRuns::new(&sample::runs("quorum", &Experiment::default()), &[]);
+    let html = report::render_with(runs, Extras::default(), &presentation).unwrap().html;
+    assert_eq!(faults(&look(&require_browser(), &html, 390, false)), Vec::<String>::new());
+
+    fs::write(&page, html).unwrap();
+    open(&require_browser(), folder.path(), &page, false, &format!("--print-to-pdf={}", pdf.display()));
+    let text = String::from_utf8(Command::new("pdftotext").arg(&pdf).arg("-").output().unwrap().stdout).unwrap();
+    assert!(text.matches('~').count() == 2 && text.contains("edge"), "{text}");
+    assert!(!String::from_utf8_lossy(&fs::read(pdf).unwrap()).contains("file:"));
+}
+
+#[test]
 #[ignore = "needs chromium"]
 fn the_harness_detects_each_defect() {
     let browser = require_browser();

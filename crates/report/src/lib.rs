@@ -8,13 +8,14 @@
 //!
 //! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
 //! figures, using the plot types in [`charts`]. `layout::outline` merges both into a [`document::Document`], which [`page`]
-//! lays out as two pages: the report and its details.
+//! lays out as two pages: the report and its details. `notes` adds the author's own text.
 
 pub mod charts;
 mod exports;
 mod facts;
 mod layout;
 mod model;
+mod notes;
 mod options;
 mod prose;
 mod recipe;
@@ -35,6 +36,8 @@ pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, DistributionCurves, DistributionPoint,
     FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport, WriteSeries,
 };
+#[doc(hidden)]
+pub use notes::{Notes, NotesError};
 pub use options::Presentation;
 pub use prose::labels;
 pub use prose::warnings::warnings;

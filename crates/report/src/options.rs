@@ -3,6 +3,7 @@
 use std::path::{Component, Path, PathBuf};
 
 use crate::layout::templates::Templates;
+use crate::notes::{Notes, NotesError};
 
 /// Presentation settings. By default, the report has the built-in title and templates, and no links.
 #[derive(Debug, Clone, Default)]
@@ -14,6 +15,11 @@ pub struct Presentation {
     /// Replaces the name of a user's system in the subtitle.
     pub project: Option<String>,
     pub templates: Templates,
+    /// The directory from which `templates` were loaded.
+    #[doc(hidden)]
+    pub templates_dir: Option<PathBuf>,
+    #[doc(hidden)]
+    pub notes: Option<Notes>,
     /// The directory that contains `W1`, `W2` and so on, relative to the report. Enables links to the node dumps.
     pub data_dir: Option<PathBuf>,
     /// The report's directory, relative to the working directory. If this is `None`, the command that reproduces the
@@ -29,6 +35,12 @@ impl Presentation {
         self.report_dir = if report.is_relative() { Some(report.to_owned()) } else { None };
         self.data_dir = normalize(report).zip(normalize(data)).map(|(report, data)| relative_path(&report, &data));
         self.location = Some(report.to_owned());
+    }
+
+    /// Reads the notes in a project's directory, if it has any. Their links are relative to the report's location.
+    #[doc(hidden)]
+    pub fn read_notes(&self, project: &Path) -> Result<Option<Notes>, NotesError> {
+        Notes::read(project, &self.relative_to_report(project).unwrap_or_default())
     }
 
     /// The path from the report's directory to `folder`, as the operating system resolves it.

@@ -143,7 +143,10 @@ pub fn render_with(
     let mut document = front_matter(&report, notes, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
     let appendices = document.split_off_details();
+    let own_text = presentation.notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
     let templates = &presentation.templates;
+    let html = page::render(templates, HTML, &document, Some(link("Details", "details.html")), own_text.style())?;
+    let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
 
     let mut terminal_findings = prose.findings;
     terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
@@ -155,10 +158,10 @@ pub fn render_with(
         findings: terminal_findings,
     };
     Ok(Rendered {
-        html: page::render(templates, HTML, &document, Some(link("Details", "details.html")))?,
-        markdown: page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")))?,
-        details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")))?,
-        details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")))?,
+        html: own_text.insert_html(html),
+        markdown: own_text.insert_markdown(markdown),
+        details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")), "")?,
+        details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")), "")?,
         csv: summary_csv(&report),
         json: summary_json::json(&report, &prose.headline, &summary, &all_warnings, &first_round, &reads)?,
         metrics: metrics_csv(&report),

@@ -20,7 +20,7 @@ use self::terminal::{RoundResult, Terminal};
 use super::cover::ChosenCover;
 use super::output::{self, note, say, say_json};
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat, report};
+use super::{experiments, heartbeat, own_text, report};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::config::{Config, ExperimentName};
@@ -52,6 +52,10 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     }
     unused_compose::note_edit(&paths.config, &plans);
     let presentation = report::presentation(&args.presentation)?;
+    if !args.no_report && plans.iter().any(|plan| plan.name == config.default) {
+        // This refuses oversized notes early. The report reads them again, because they may be edited during the run.
+        own_text::read(paths, &presentation)?;
+    }
     if args.dry_run {
         print_schedule(&schedule, &config, paths, args)?;
         discovered::note_built_in_node(&candidates);
@@ -173,7 +177,7 @@ async fn write_report(
         saved.warn_about_excluded();
         let integrity = saved.check_sound();
         let (rendered, written) = report::write(saved, &paths, &folder, presentation)?;
-        anyhow::Ok((report::summary(&rendered, data.path(), &folder), rendered.answer, written, integrity))
+        anyhow::Ok((report::summary(&rendered, &paths, data.path(), &folder), rendered.answer, written, integrity))
     });
     let (summary, answer, written, integrity) = rendering.await.context("rendering the report")??;
     last_round.written.extend(written);

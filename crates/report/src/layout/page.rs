@@ -21,21 +21,23 @@ struct LayoutInput<'a> {
 
 /// Renders a self-contained HTML page with the built-in layout.
 pub fn html(document: &Document) -> TeraResult<String> {
-    render(&Templates::default(), HTML, document, None)
+    render(&Templates::default(), HTML, document, None, "")
 }
 
 /// Renders Markdown with the built-in layout. Figures refer to PNG files in the same directory.
 pub fn markdown(document: &Document) -> TeraResult<String> {
-    render(&Templates::default(), MARKDOWN, document, None)
+    render(&Templates::default(), MARKDOWN, document, None, "")
 }
 
+/// `base_style` precedes the templates' style sheet.
 pub(crate) fn render(
     templates: &Templates,
     layout: &str,
     document: &Document,
     other_page: Option<Link>,
+    base_style: &str,
 ) -> TeraResult<String> {
     let (light, dark) = charts::variables();
-    let input = LayoutInput { document, other_page, light, dark, style: templates.style() };
+    let input = LayoutInput { document, other_page, light, dark, style: &[base_style, templates.style()].concat() };
     templates.layout(layout)?.render(layout, &Context::from_serialize(&input)?)
 }

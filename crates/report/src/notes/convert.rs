@@ -1,0 +1,327 @@
+//! Converts the notes to both output formats in one pass over the parser's events.
+
+use std::collections::BTreeSet;
+use std::io::{self, ErrorKind};
+use std::ops::Range;
+use std::path::Path;
+
+use labctl_core::input::excerpt;
+use labctl_text::escape_xml;
+use pulldown_cmark::{CodeBlockKind, Event, LinkType, Options, Parser, Tag, TagEnd, TextMergeWithOffset};
+
+use super::error::NotesError;
+use super::output::{Output, Text, link_end, literal, with_links};
+use super::project::{Project, Target, heading_fragment};
+use super::tags::{self, Image, Piece, attribute};
+
+const GITHUB: Options = Options::ENABLE_TABLES
+    .union(Options::ENABLE_FOOTNOTES)
+    .union(Options::ENABLE_STRIKETHROUGH)
+    .union(Options::ENABLE_TASKLISTS)
+    .union(Options::ENABLE_GFM);
+
+/// Replaces omitted HTML in the Markdown, so that the text on both sides cannot combine into new syntax.
+const EMPTY_COMMENT: &str = "<!-- -->";
+
+/// Lets a wide table scroll on a screen, as the report's own tables do.
+const SCROLL: &str = "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"Table\">";
+
+/// An event and its position in the source.
+type Spanned<'a> = (Event<'a>, Range<usize>);
+
+/// A heading and the text up to the next heading.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Passage {
+    /// The heading's level, or `None` for the text before the first heading.
+    pub(super) level: Option<usize>,
+    /// The heading without markup.
+    pub(super) title: String,
+    pub(super) heading: Text,
+    pub(super) body: Text,
+}
+
+pub(super) struct Converter<'a> {
+    path: &'a Path,
+    source: &'a str,
+    line_ends: Vec<usize>,
+    project: Project,
+    warnings: Vec<String>,
+    output: Output<'a>,
+    is_in_link: bool,
+    /// The fragments that links refer to, in lower case.
+    linked: BTreeSet<String>,
+}
+
+impl<'a> Converter<'a> {
+    pub(super) fn new(path: &'a Path, source: &'a str, project: Project) -> Self {
+        Self {
+            path,
+            source,
+            line_ends: source.match_indices('\n').map(|(end, _)| end).collect(),
+            project,
+            warnings: Vec::new(),
+            output: Output::new(source),
+            is_in_link: false,
+            linked: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the passages and the warnings.
+    pub(super) fn run(mut self) -> Result<(Vec<Passage>, Vec<String>), NotesError> {
+        let parser = Parser::new_ext(self.source, GITHUB);
+        // Every link is rewritten with its URL, so the definitions are not needed.
+        self.output.omit(parser.reference_definitions().iter().map(|(_, definition)| definition.span.clone()));
+        let events: Vec<Spanned<'a>> = TextMergeWithOffset::new(parser.into_offset_iter()).collect();
+
+        let mut passages = Vec::new();
+        let mut passage = Passage::default();
+        let mut rest = events.as_slice();
+        while let Some((block, after)) = split_element(rest) {
+            if let [(Event::Start(Tag::Heading { level, .. }), range), inner @ .., _] = block
+                && let (Some((_, first)), Some((_, last))) = (inner.first(), inner.last())
+            {
+                passages.push(Passage { body: self.output.finish(range.start), ..passage });
+                // The position of an escaped character excludes its backslash.
+                self.output.copied = first.start - usize::from(self.source[..first.start].ends_with('\\'));
+                self.convert(inner)?;
+                let heading = self.output.finish(last.end);
+                passage = Passage { level: Some(*level as usize), title: plain(inner), heading, body: Text::default() };
+                self.output.copied = range.end;
+            } else {
+                self.convert(block)?;
+                self.close_fence(block);
+            }
+            rest = after;
+        }
+        passages.push(Passage { body: self.output.finish(self.source.len()), ..passage });
+        passages.iter_mut().for_each(|passage| self.add_anchor(passage));
+        Ok((passages, self.warnings))
+    }
+
+    /// Keeps a link to a heading working, although the report changes the heading's number.
+    fn add_anchor(&self, passage: &mut Passage) {
+        let fragment = heading_fragment(&passage.title);
+        if passage.level.is_some() && self.linked.contains(&fragment.to_lowercase()) {
+            let anchor = format!("<a id=\"{}\"></a>", &fragment[1..]);
+            passage.body.html.insert_str(0, &anchor);
+            passage.body.markdown.insert_str(0, &format!("{anchor}\n\n"));
+        }
+    }
+
+    /// Closes a listing that runs to the end of the file, because it would otherwise contain the rest of the report.
+    fn close_fence(&mut self, block: &[Spanned<'a>]) {
+        let [(Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(_))), range), ..] = block else { return };
+        let listing = &self.source[range.clone()];
+        if listing.lines().count() <= plain(block).lines().count() + 1 {
+            let fence: String = listing.chars().take_while(|c| listing.starts_with(*c)).collect();
+            self.output.replace(range.end..range.end, &fence);
+        }
+    }
+
+    fn convert(&mut self, mut rest: &[Spanned<'a>]) -> Result<(), NotesError> {
+        while let [(event, range), after @ ..] = rest {
+            if let Event::Start(tag @ (Tag::Link { .. } | Tag::Image { .. } | Tag::HtmlBlock | Tag::CodeBlock(_))) =
+                event
+                && let Some((element, after)) = split_element(rest)
+            {
+                self.element(tag, range.clone(), element)?;
+                rest = after;
+                continue;
+            }
+            match event {
+                Event::Text(text) if !self.is_in_link => self.output.push_html(with_links(text)),
+                Event::InlineHtml(html) => {
+                    let markdown = self.raw_html(html, range.start, literal)?;
+                    self.output.replace(range.clone(), if markdown.is_empty() { EMPTY_COMMENT } else { &markdown });
+                }
+                Event::Start(Tag::Table(_)) => self.output.events.extend([Event::Html(SCROLL.into()), event.clone()]),
+                Event::End(TagEnd::Table) => self.output.events.extend([event.clone(), Event::Html("</div>\n".into())]),
+                // The library would number the footnotes of each passage separately.
+                Event::FootnoteReference(name) => self.output.push_html(format!("<sup>{}</sup>", escape_xml(name))),
+                Event::Start(Tag::FootnoteDefinition(name)) => {
+                    self.output.push_html(format!("<div class=\"footnote\"><sup>{}</sup>", escape_xml(name)));
+                }
+                _ => self.output.events.push(event.clone()),
+            }
+            rest = after;
+        }
+        Ok(())
+    }
+
+    /// Converts an element that is handled as a whole. `element` includes its start and its end.
+    fn element(&mut self, tag: &Tag<'a>, mut range: Range<usize>, element: &[Spanned<'a>]) -> Result<(), NotesError> {
+        // The parser's position for `[label][]` omits the empty brackets.
+        if let Tag::Link { link_type: LinkType::Collapsed, .. } | Tag::Image { link_type: LinkType::Collapsed, .. } =
+            tag
+            && self.source[range.end..].starts_with("[]")
+        {
+            range.end += 2;
+        }
+        match tag {
+            Tag::Link { link_type: LinkType::Autolink | LinkType::Email, dest_url, .. } => {
+                if dest_url.contains(':') && !matches!(Target::parse(dest_url), Target::Web(_)) {
+                    self.output.push_html(escape_xml(dest_url));
+                    self.output.replace(range, &literal(dest_url));
+                } else {
+                    self.output.events.extend(element.iter().map(|(event, _)| event.clone()));
+                }
+            }
+            Tag::Link { dest_url, title, .. } => self.link(dest_url, title, range, &element[1..element.len() - 1])?,
+            Tag::Image { dest_url, title, .. } => {
+                let image = Image {
+                    source: dest_url.to_string(),
+                    alt: plain(element),
+                    title: title.to_string(),
+                    ..Image::default()
+                };
+                let markdown = match self.image(&image, range.start)? {
+                    Some(url) => format!("![{}{}", literal(&image.alt), link_end(&url, title)),
+                    None => literal(&placeholder(&image)),
+                };
+                self.output.replace(range, &markdown);
+            }
+            Tag::HtmlBlock => self.html_block(&plain(element), range)?,
+            _ => self.output.events.extend(element.iter().map(|(event, _)| event.clone())),
+        }
+        Ok(())
+    }
+
+    fn link(&mut self, url: &str, title: &str, range: Range<usize>, text: &[Spanned<'a>]) -> Result<(), NotesError> {
+        let (url, class) = match Target::parse(url) {
+            Target::Web(url) => (url, ""),
+            Target::Fragment(url) => {
+                self.linked.insert(url.to_lowercase());
+                (url, "")
+            }
+            Target::File(path, fragment) => (self.project.url(&path) + &fragment, "file"),
+            Target::Unsupported => {
+                self.warn(range.start, "the link is ignored; use http, https, mailto or a relative path");
+                (String::new(), "")
+            }
+        };
+        let attributes = [attribute("href", &url), attribute("title", title), attribute("class", class)];
+        self.output.push_html(format!("<a{}>", attributes.concat()));
+        self.is_in_link = true;
+        self.convert(text)?;
+        self.is_in_link = false;
+        self.output.push_html("</a>".to_owned());
+        let text_end = text.last().map_or(range.start + 1, |(_, last)| last.end);
+        self.output.replace(text_end..range.end, &link_end(&url, title));
+        Ok(())
+    }
+
+    /// Adds an image to the HTML, and returns its URL for the Markdown if it has one.
+    fn image(&mut self, image: &Image, position: usize) -> Result<Option<String>, NotesError> {
+        let name = excerpt(&image.source);
+        let found = match Target::parse(&image.source) {
+            Target::Web(url) => {
+                self.warn(position, &format!("report.html only links to {name}; to show it, save it in the project"));
+                let text = escape_xml(&placeholder(image));
+                self.output.push_html(if self.is_in_link {
+                    text
+                } else {
+                    format!("<a{}>{text}</a>", attribute("href", &url))
+                });
+                return Ok(Some(url));
+            }
+            Target::File(path, _) => self.project.image(&path),
+            _ => Err(io::Error::other("expected a path relative to the project's directory")),
+        };
+        match found {
+            Ok(file) => {
+                self.output.push_html(image.tag(&file.data_url));
+                Ok(Some(file.url))
+            }
+            Err(source) if source.kind() == ErrorKind::InvalidData => Err(NotesError::ImageTooLarge {
+                path: self.path.to_owned(),
+                line: self.line(position),
+                image: name,
+                source,
+            }),
+            Err(error) => {
+                self.warn(position, &format!("cannot show the image {name}: {error}"));
+                self.output.push_html(escape_xml(&placeholder(image)));
+                Ok(None)
+            }
+        }
+    }
+
+    /// Writes the block as one line of Markdown, which needs no prefix within a list or a quotation.
+    fn html_block(&mut self, html: &str, range: Range<usize>) -> Result<(), NotesError> {
+        let first_event = self.output.events.len();
+        self.output.push_html("<p>".to_owned());
+        let contents = self.raw_html(html, range.start, escape_xml)?.replace('\n', " ");
+        self.output.push_html("</p>\n".to_owned());
+        let line = if contents.trim().is_empty() {
+            self.output.events.truncate(first_event);
+            format!("{EMPTY_COMMENT}\n")
+        } else {
+            // A block of HTML continues up to a blank line, unless it starts with a comment.
+            let is_followed = self.source[range.end..].lines().next().is_some_and(|next| !next.trim().is_empty());
+            format!("{}<p>{}</p>\n", if is_followed { EMPTY_COMMENT } else { "" }, contents.trim())
+        };
+        self.output.replace(range, &line);
+        Ok(())
+    }
+
+    /// Adds the meaning of raw HTML to the page, and returns its Markdown, in which text is escaped with `escape`.
+    fn raw_html(&mut self, html: &str, position: usize, escape: fn(&str) -> String) -> Result<String, NotesError> {
+        let mut markdown = String::new();
+        for (offset, piece) in tags::pieces(html) {
+            match piece {
+                Piece::Text(text) => {
+                    // Without a closing tag, it may be ordinary text, such as `List<String>`.
+                    if text.contains("</") {
+                        self.warn(position + offset, "HTML is shown as text; use Markdown instead");
+                    }
+                    self.output.push_html(escape_xml(&text));
+                    markdown += &escape(&text);
+                }
+                Piece::Image(image) => {
+                    let url = self.image(&image, position + offset)?;
+                    markdown += &url.map_or_else(|| escape(&placeholder(&image)), |url| image.tag(&url));
+                }
+                Piece::LineBreak => {
+                    self.output.push_html("<br>".to_owned());
+                    markdown += "<br>";
+                }
+            }
+        }
+        Ok(markdown)
+    }
+
+    fn line(&self, position: usize) -> usize {
+        self.line_ends.partition_point(|end| *end < position) + 1
+    }
+
+    fn warn(&mut self, position: usize, problem: &str) {
+        self.warnings.push(format!("{}:{}: {problem}", self.path.display(), self.line(position)));
+    }
+}
+
+/// Splits off the first element: a single event, or everything from a start to the matching end.
+fn split_element<'s, 'a>(events: &'s [Spanned<'a>]) -> Option<(&'s [Spanned<'a>], &'s [Spanned<'a>])> {
+    let mut depth = 0;
+    for (index, (event, _)) in events.iter().enumerate() {
+        depth += i32::from(matches!(event, Event::Start(_))) - i32::from(matches!(event, Event::End(_)));
+        if depth == 0 {
+            return Some(events.split_at(index + 1));
+        }
+    }
+    None
+}
+
+/// The text of the events without Markdown syntax.
+fn plain(events: &[Spanned<'_>]) -> String {
+    let texts = events.iter().map(|(event, _)| match event {
+        Event::InlineHtml(comment) if comment.starts_with("<!--") => "",
+        Event::Text(text) | Event::Code(text) | Event::Html(text) | Event::InlineHtml(text) => text,
+        Event::SoftBreak | Event::HardBreak => " ",
+        _ => "",
+    });
+    texts.collect()
+}
+
+fn placeholder(image: &Image) -> String {
+    format!("[image: {}]", if image.alt.is_empty() { excerpt(&image.source) } else { image.alt.clone() })
+}

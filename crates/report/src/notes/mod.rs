@@ -1,0 +1,73 @@
+//! The author's own text, from `report-notes.md`.
+//!
+//! `convert` cuts the file at its headings and turns each passage into HTML and Markdown, in `output`. It asks `project` for
+//! images and link targets, and `tags` for the few HTML tags that have a meaning. `placement` assigns the passages to sections.
+
+mod convert;
+mod error;
+mod output;
+mod placement;
+mod project;
+mod tags;
+#[cfg(test)]
+mod tests;
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use labctl_core::input::{MIB, decode_text};
+use labctl_core::model::sha256;
+
+use self::convert::{Converter, Passage};
+pub use self::error::NotesError;
+pub(crate) use self::placement::PlacedNotes;
+use self::project::Project;
+use crate::layout::document::Document;
+
+const MAX_BYTES: u64 = MIB;
+const MAX_WARNINGS: usize = 20;
+
+/// The contents of a project's `report-notes.md`, with its images.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notes {
+    passages: Vec<Passage>,
+    /// A word that cannot occur in the text or, by accident, in a report.
+    marker: String,
+    /// Each warning starts with the file and the line.
+    pub warnings: Vec<String>,
+}
+
+impl Notes {
+    pub const FILE: &str = "report-notes.md";
+
+    /// Reads the notes in `directory`, if there are any. `from_report` is the path from the report to that directory.
+    pub(crate) fn read(directory: &Path, from_report: &Path) -> Result<Option<Self>, NotesError> {
+        let path = directory.join(Self::FILE);
+        if path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+            return Ok(None);
+        }
+        let (project, source) =
+            read_text(directory, from_report).map_err(|source| NotesError::Read { path: path.clone(), source })?;
+        let (passages, mut warnings) = Converter::new(&path, &source, project).run()?;
+        if warnings.len() > MAX_WARNINGS {
+            let others = warnings.split_off(MAX_WARNINGS - 1).len();
+            warnings.push(format!("{}: {others} more warnings", path.display()));
+        }
+        Ok(Some(Self { passages, marker: sha256(source.as_bytes()), warnings }))
+    }
+
+    /// Adds the author's sections to `document`, and reserves a place for each text.
+    pub(crate) fn place(&self, document: &mut Document) -> PlacedNotes {
+        PlacedNotes::new(&self.passages, &self.marker, document)
+    }
+}
+
+fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, String)> {
+    let project = Project::new(directory, from_report)?;
+    let (_, bytes) = project.read(Path::new(Notes::FILE), MAX_BYTES)?;
+    let text = decode_text(&bytes);
+    if text.contains('\0') {
+        return Err(io::Error::other("the file is not plain text; save it as Markdown in UTF-8"));
+    }
+    Ok((project, text))
+}

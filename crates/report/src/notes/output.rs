@@ -1,0 +1,88 @@
+//! Builds both formats of a text. The HTML is generated from parser events. The Markdown is a copy of the source, in which
+//! only links, images and raw HTML are rewritten.
+
+use std::collections::VecDeque;
+use std::mem::take;
+use std::ops::Range;
+
+use labctl_text::escape_xml;
+use pulldown_cmark::{Event, html};
+
+use crate::layout::escape::markdown_literal;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Text {
+    pub(super) html: String,
+    pub(super) markdown: String,
+}
+
+pub(super) struct Output<'a> {
+    source: &'a str,
+    pub(super) events: Vec<Event<'a>>,
+    markdown: String,
+    /// The position in the source from which copying continues.
+    pub(super) copied: usize,
+    /// The parts of the remaining source that are not to be copied, in order.
+    omitted: VecDeque<Range<usize>>,
+}
+
+impl<'a> Output<'a> {
+    pub(super) fn new(source: &'a str) -> Self {
+        Self { source, events: Vec::new(), markdown: String::new(), copied: 0, omitted: VecDeque::new() }
+    }
+
+    pub(super) fn omit(&mut self, ranges: impl Iterator<Item = Range<usize>>) {
+        self.omitted.extend(ranges);
+        self.omitted.make_contiguous().sort_by_key(|range| range.start);
+    }
+
+    pub(super) fn push_html(&mut self, html: String) {
+        self.events.push(Event::InlineHtml(html.into()));
+    }
+
+    /// Takes the output up to the position `end`.
+    pub(super) fn finish(&mut self, end: usize) -> Text {
+        self.replace(end..end, "");
+        let mut html = String::new();
+        html::push_html(&mut html, self.events.drain(..));
+        Text { html, markdown: take(&mut self.markdown).trim_start_matches('\n').trim_end().to_owned() }
+    }
+
+    /// Copies the source up to `range` to the Markdown, followed by `text` in place of the range.
+    pub(super) fn replace(&mut self, range: Range<usize>, text: &str) {
+        let passed = self.omitted.partition_point(|span| span.start < range.start);
+        for omitted in self.omitted.drain(..passed).chain([range]) {
+            self.markdown += self.source.get(self.copied..omitted.start).unwrap_or_default();
+            self.copied = self.copied.max(omitted.end);
+        }
+        self.markdown += text;
+    }
+}
+
+/// Escapes text for HTML, and turns its bare URLs into links.
+pub(super) fn with_links(text: &str) -> String {
+    let mut html = String::new();
+    for word in text.split_inclusive([' ', '(']) {
+        let url = word.trim_end_matches([' ', '(', ')', '.', ',', ':', ';', '!', '?', '"', '\'']);
+        if url.starts_with("http://") || url.starts_with("https://") {
+            html += &format!("<a href=\"{0}\">{0}</a>{1}", escape_xml(url), escape_xml(&word[url.len()..]));
+        } else {
+            html += &escape_xml(word);
+        }
+    }
+    html
+}
+
+/// Escapes text for Markdown, also within the brackets of a link.
+pub(super) fn literal(text: &str) -> String {
+    markdown_literal(text).replace('[', "\\[").replace(']', "\\]")
+}
+
+/// The part of a Markdown link after its text.
+pub(super) fn link_end(url: &str, title: &str) -> String {
+    if title.is_empty() || url.is_empty() {
+        format!("]({url})")
+    } else {
+        format!("]({url} \"{}\")", markdown_literal(title).replace('"', "\\\""))
+    }
+}

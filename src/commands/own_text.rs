@@ -1,0 +1,60 @@
+//! Finds the author's `report-notes.md`, and points it out to users who might not know it.
+
+use std::path::{Path, PathBuf};
+
+use labctl_core::suggestion::Suggestion;
+
+use super::experiments::similar_file;
+use super::output::note;
+use crate::commands::cli::Paths;
+use crate::data::Checksums;
+use crate::report::{Notes, NotesError, Presentation};
+
+/// The project's directory is that of the configuration file, which need not exist.
+fn project(paths: &Paths) -> &Path {
+    paths.config.parent().unwrap_or(Path::new(""))
+}
+
+fn file(paths: &Paths) -> PathBuf {
+    project(paths).join(Notes::FILE)
+}
+
+pub(super) fn read(paths: &Paths, presentation: &Presentation) -> Result<Option<Notes>, NotesError> {
+    presentation.read_notes(project(paths))
+}
+
+/// The line that follows the report's location while there are no notes.
+pub(super) fn hint(paths: &Paths) -> Option<String> {
+    let file = file(paths);
+    if file.exists() {
+        return None;
+    }
+    Some(match similar_file(&Path::new(".").join(project(paths)), Notes::FILE) {
+        Some(similar) => format!("To include {similar} in the report, rename it to {}.", Notes::FILE),
+        None => format!("To add your own text, listings and images, write {}.", file.display()),
+    })
+}
+
+/// The notes are read before the report is written, so they show the previous version of a figure that labctl draws.
+pub(super) fn warn_if_outdated(paths: &Paths, presentation: &Presentation) {
+    if presentation.notes.is_some() && read(paths, presentation).is_ok_and(|now| now != presentation.notes) {
+        let command = paths.suggest(Suggestion::new("report"));
+        note!("an image in {} has just changed; run `{command}` to update it", file(paths).display());
+    }
+}
+
+/// The page of the report in `folder` that the user has edited, if any.
+pub(super) fn edited_page(folder: &Path) -> Option<&'static str> {
+    let recorded = Checksums::read(folder);
+    let is_edited = |page: &&str| folder.join(page).is_file() && !recorded.matches(folder, Path::new(page));
+    if recorded.is_empty() { None } else { ["report.md", "report.html"].into_iter().find(is_edited) }
+}
+
+/// Says where the user's edits went, and how to keep them in the report.
+pub(super) fn explain_archived_edits(paths: &Paths, archived_page: &Path) {
+    note!(
+        "your edits are in {}; to keep your own text in the report, write it in {}",
+        archived_page.display(),
+        file(paths).display()
+    );
+}
