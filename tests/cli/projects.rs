@@ -77,3 +77,16 @@ fn a_report_is_the_same_in_any_directory_and_environment() {
     output(&lab, &format!("rm -r again && cd .. && {report}"), 0);
     assert!(files(&lab.path("lab4/again")) == from_the_project);
 }
+
+#[test]
+fn a_node_in_a_subdirectory_keeps_the_projects_name_and_its_place_in_the_recipe() {
+    let lab = project();
+    lab.edit("lab4/experiments.toml", |config| format!("{config}\nrelative_to = 'app'"));
+    output(
+        &lab,
+        "mkdir app && mv node.sh app && labctl run 1,2 --no-report && rm experiments.toml && labctl report",
+        0,
+    );
+    assert!(lab.read("lab4/report/report.md").contains("Project `lab4`"));
+    assert!(lab.read("lab4/report/recipe.toml").contains("relative_to = \"../app\""));
+}

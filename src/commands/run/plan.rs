@@ -1,5 +1,7 @@
 //! Builds a plan for each selected experiment, and describes the plans.
 
+use std::path::Path;
+
 use anyhow::anyhow;
 use labctl_run::discovery;
 use labctl_run::execute::{Plan, Round};
@@ -47,11 +49,19 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
         plan.resume = args.resume;
         plan.swarm = Some(config.swarm.clone());
         if plan.experiment.system.name.as_str() == discovery::NAME {
-            plan.project_name = container::directory_name(plan.experiment.system.settings.folder());
+            plan.project_name = project_name(&paths.config, plan.experiment.system.settings.folder());
         }
         plans.push(plan);
     }
     Ok(plans)
+}
+
+/// Names a project after the configuration's directory if that contains the `nodes`, which may be in a subdirectory such as
+/// `deploy`. A report's recipe is outside the directory of its nodes.
+fn project_name(config: &Path, nodes: &Path) -> Option<String> {
+    let top = Path::new(".").join(config.parent()?).canonicalize().ok()?;
+    let nodes = Path::new(".").join(nodes).canonicalize().ok()?;
+    container::directory_name(if nodes.starts_with(&top) { &top } else { &nodes })
 }
 
 /// Warns about quorums above the follower count. They are allowed, so that users can observe the failures.

@@ -98,18 +98,25 @@ pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
         project: Option<Project>,
     }
     let WithProject { project } = read_json(&path)?;
-    if let Some(directory) = project.as_ref().and_then(|project| ancestor(folder, project.levels_up?)) {
+    if let Some(directory) = project.as_ref().and_then(|project| resolve(folder, project.directory.as_ref()?)) {
         manifest.config.system.settings.set_folder(directory);
     }
     manifest.set_project(project);
     Ok(manifest)
 }
 
-/// The directory that is `levels` above a run, or above the place from which the run was archived.
-fn ancestor(run: &Path, levels: usize) -> Option<PathBuf> {
+/// Resolves a path that is relative to a run, or to the place from which the run was archived.
+fn resolve(run: &Path, relative: &str) -> Option<PathBuf> {
     let run = std::path::absolute(run).ok()?;
-    let run: PathBuf = run.iter().filter(|name| !name.to_string_lossy().starts_with(ARCHIVE_PREFIX)).collect();
-    run.ancestors().nth(levels).map(Path::to_owned)
+    let mut path: PathBuf = run.iter().filter(|name| !name.to_string_lossy().starts_with(ARCHIVE_PREFIX)).collect();
+    for name in relative.split('/') {
+        if name == ".." {
+            path.pop();
+        } else {
+            path.push(name);
+        }
+    }
+    Some(path)
 }
 
 /// The absolute distance of a timestamp from the start of the run.

@@ -16,9 +16,10 @@ pub struct Project {
     /// The name of the project's directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// The number of levels from the run's directory up to the project's. Absent if the run was saved outside the project.
+    /// The base of the system's relative paths, as a path from the run's directory. Absent if the run was saved elsewhere
+    /// than in the project.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub levels_up: Option<usize>,
+    pub directory: Option<String>,
     /// Absent unless labctl started the nodes of a system of kind `http`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<Fingerprint>,

@@ -89,7 +89,7 @@ impl Round {
         let is_isolated = run.backend.name == "compose" && self.system.isolates_project();
         Some(Project {
             name: self.plan.project_name.clone(),
-            levels_up: self.data.as_ref().and_then(|data| levels_up(&data.run(run.quorum), settings.folder())),
+            directory: self.data.as_ref().and_then(|data| path_from_run(&data.run(run.quorum), settings.folder())),
             fingerprint: self.sources.as_ref().map(|sources| sources.after_running(is_isolated)),
         })
     }
@@ -271,12 +271,21 @@ impl Round {
     }
 }
 
-/// The depth of `run` below `project`, or `None` if it is elsewhere.
-fn levels_up(run: &Path, project: &Path) -> Option<usize> {
+/// The relative path from `run` to `project`. Returns `None` unless the run is in the project, or both are in the working
+/// directory, because the path could otherwise name the user's other directories.
+fn path_from_run(run: &Path, project: &Path) -> Option<String> {
     let project = Path::new(".").join(project).canonicalize().ok()?;
     let run = std::path::absolute(run).ok()?;
-    let within = run.strip_prefix(project).ok()?;
-    if within.components().any(|part| part == Component::ParentDir) { None } else { Some(within.iter().count()) }
+    let base = if run.starts_with(&project) { project.clone() } else { std::env::current_dir().ok()? };
+    let mut path = PathBuf::new();
+    for part in run.strip_prefix(&base).ok()?.components() {
+        if part == Component::ParentDir {
+            return None;
+        }
+        path.push(Component::ParentDir);
+    }
+    path.extend(project.strip_prefix(&base).ok()?);
+    path.to_str().map(str::to_owned)
 }
 
 /// The expected writes per second without overhead, or `None` if the rate cannot be predicted.
@@ -288,4 +297,17 @@ pub fn expected_rate_per_s(experiment: &Experiment, quorum: Quorum) -> Option<f6
     }
     let mean_ms = Prediction::new(experiment, quorum).ok()?.mean_ms();
     Some(f64::from(workload.concurrency.get()) * 1_000.0 / mean_ms)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_locates_a_project_only_within_the_users_directory() {
+        let path = |run: &str, project: &str| path_from_run(Path::new(run), Path::new(project));
+        assert_eq!(path("data/W1", "").unwrap(), "../..");
+        assert_eq!(path("data/rounds/2/W1", "src/execute").unwrap(), "../../../../src/execute");
+        assert_eq!([path("../data/W1", ""), path("/data/W1", ""), path("data/W1", "../core")], [None, None, None]);
+    }
 }
