@@ -17,6 +17,7 @@ use std::path::Path;
 
 use labctl_core::input::{MIB, decode_text};
 use labctl_core::model::sha256;
+use labctl_text::without_colours;
 
 use self::convert::{Converter, Passage};
 pub use self::error::NotesError;
@@ -69,5 +70,15 @@ fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, Strin
     if text.contains('\0') {
         return Err(io::Error::other("the file is not plain text; save it as Markdown in UTF-8"));
     }
-    Ok((project, text))
+    // Listings are often pasted from a terminal.
+    Ok((project, without_front_matter(without_colours(&text))))
+}
+
+/// Blanks the YAML header that some editors add, which would otherwise be read as a heading.
+fn without_front_matter(text: String) -> String {
+    let Some((header, body)) = text.strip_prefix("---\n").and_then(|rest| rest.split_once("\n---\n")) else {
+        return text;
+    };
+    let starts_with_key = header.split([' ', '\n']).next().is_some_and(|word| word.ends_with(':'));
+    if starts_with_key { "\n".repeat(header.matches('\n').count() + 3) + body } else { text }
 }

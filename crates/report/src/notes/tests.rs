@@ -236,6 +236,14 @@ fn the_encoding_does_not_matter() {
 }
 
 #[test]
+fn front_matter_and_colour_codes_are_omitted() {
+    let lab = Lab::new();
+    let pages = lab.render("---\ntitle: Lab\n---\n![](gone.png) \x1b[32mok\x1b[0m");
+    assert_eq!(pages, lab.render("\n\n\n![](gone.png) ok"));
+    assert_contains(&lab.render("---\n\nMy text\n\n---\n").html, &["My text"]);
+}
+
+#[test]
 fn other_html_is_text_and_comments_are_hidden() {
     let pages = Lab::new().render("List<String> <!-- todo -->a<br>b\n\n<script>\nalert(1)\n</script>");
     assert_contains(&pages.html, &["List&lt;String&gt; a<br>b", "&lt;script&gt;\nalert(1)"]);
