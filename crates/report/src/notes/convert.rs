@@ -129,7 +129,10 @@ impl<'a> Converter<'a> {
                 continue;
             }
             match event {
-                Event::Text(text) if !self.is_in_link => self.output.push_html(with_links(text)),
+                Event::Text(text) => {
+                    self.output.push_html(if self.is_in_link { escape_xml(text) } else { with_links(text) });
+                    self.output.escape_angle_brackets(range.clone());
+                }
                 Event::InlineHtml(html) => {
                     let markdown = self.raw_html(html, range.start, literal)?;
                     self.output.replace(range.clone(), if markdown.is_empty() { EMPTY_COMMENT } else { &markdown });
@@ -160,8 +163,9 @@ impl<'a> Converter<'a> {
         match tag {
             Tag::Link { link_type: LinkType::Autolink | LinkType::Email, dest_url, .. } => {
                 if dest_url.contains(':') && !matches!(Target::parse(dest_url), Target::Web(_)) {
-                    self.output.push_html(escape_xml(dest_url));
-                    self.output.replace(range, &literal(dest_url));
+                    let text = &self.source[range.clone()];
+                    self.output.push_html(escape_xml(text));
+                    self.output.replace(range, &literal(text));
                 } else {
                     self.output.events.extend(element.iter().map(|(event, _)| event.clone()));
                 }

@@ -251,6 +251,12 @@ fn other_html_is_text_and_comments_are_hidden() {
     assert_eq!(pages.warnings, [":3: HTML is shown as text; use Markdown instead"]);
 }
 
+#[test]
+fn rewritten_html_does_not_complete_a_tag() {
+    let markdown = Lab::new().render(r"a < b \<i <img src=x onerror=<b> <<javascript:x>>").markdown;
+    assert_contains(&markdown, &[r"a < b \<i &lt;img src=x onerror=&lt;b> &lt;&lt;javascript:x>>"]);
+}
+
 #[rustfmt::skip]
 const SYNTAX: &[&str] = &[
     "\n", "\n", "\n\n", " ", "    ", "\t", "é", "a", "# ", "## ", "Conclusions", "---", "> ", "- ", "1. ", "```", "`", "*", "\\", "|",
