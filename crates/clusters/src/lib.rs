@@ -161,6 +161,7 @@ pub struct RemoteDriver {
 pub enum NodeFailure {
     #[error("a node exited")]
     Exited,
+    /// A service that the node needs may not have been ready yet.
     #[error("a node exited after each restart")]
     KeepsExiting,
     #[error("a health check runs a program that its image lacks")]

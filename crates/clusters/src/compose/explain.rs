@@ -40,12 +40,8 @@ impl ComposeCluster {
     }
 
     pub(super) fn evident_failure(&self) -> Option<NodeFailure> {
-        if let Some((node, _)) = self.exited_node() {
-            return Some(if self.restarts.has_restarted(node) {
-                NodeFailure::KeepsExiting
-            } else {
-                NodeFailure::Exited
-            });
+        if self.exited_node().is_some() {
+            return Some(if self.restarts.were_cut_short() { NodeFailure::KeepsExiting } else { NodeFailure::Exited });
         }
         if FailingCheck::find(&self.project, &self.awaited).iter().any(FailingCheck::lacks_program) {
             return Some(NodeFailure::BrokenHealthCheck);

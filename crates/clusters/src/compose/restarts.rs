@@ -1,21 +1,15 @@
-//! Applies the restart policies of a user's nodes while their cluster starts.
+//! The restart policies of a user's nodes, which labctl applies only while their cluster starts.
 //!
 //! The engine does not get the policies. It would hide a later crash, and change a node's port without notice.
 
 use std::collections::BTreeSet;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use tokio_util::sync::CancellationToken;
 
-use super::ComposeCluster;
-use super::explain::is_listening;
-use super::project::Container;
 use super::user_file::ResolvedFile;
-use crate::ClusterError;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::model::{NodeAction, NodeId, ProjectSpec};
+use labctl_core::model::{NodeId, ProjectSpec};
 
 /// How long a node may keep exiting after all other nodes have begun to listen.
 const GRACE: Duration = Duration::from_secs(20);
@@ -34,6 +28,7 @@ pub(super) struct Restarts {
     first_exit: Option<Instant>,
     /// The latest exit at which something else may still have been starting.
     last_excused_exit: Option<Instant>,
+    were_cut_short: bool,
 }
 
 impl Restarts {
@@ -46,8 +41,33 @@ impl Restarts {
         }
     }
 
+    pub(super) fn has_policies(&self) -> bool {
+        !self.allowed.is_empty()
+    }
+
+    /// Decides whether to restart the nodes that have exited, and returns the pause before that.
+    pub(super) fn grant(
+        &mut self,
+        exited: &[NodeId],
+        nodes_are_starting: bool,
+        start_limit: Duration,
+    ) -> Option<Duration> {
+        let are_allowed = !exited.is_empty() && exited.iter().all(|node| self.allowed.contains(node));
+        if !are_allowed || !self.has_time(Instant::now(), nodes_are_starting || self.has_other_services, start_limit) {
+            return None;
+        }
+        self.restarted.extend(exited);
+        self.rounds += 1;
+        Some(MAX_PAUSE.min(PAUSE_STEP * self.rounds))
+    }
+
     pub(super) fn has_restarted(&self, node: NodeId) -> bool {
         self.restarted.contains(&node)
+    }
+
+    /// Whether the restarts ended at the start limit, while something that the node may need was still starting.
+    pub(super) const fn were_cut_short(&self) -> bool {
+        self.were_cut_short
     }
 
     /// Records an exit, and returns whether there is time for another restart.
@@ -56,7 +76,9 @@ impl Restarts {
         if others_are_starting {
             self.last_excused_exit = Some(now);
         }
-        now < first_exit + start_limit && now < self.last_excused_exit.unwrap_or(first_exit) + GRACE
+        let is_within_grace = now < self.last_excused_exit.unwrap_or(first_exit) + GRACE;
+        self.were_cut_short = is_within_grace && now >= first_exit + start_limit;
+        is_within_grace && !self.were_cut_short
     }
 }
 
@@ -64,44 +86,6 @@ fn has_policy(service: &Value) -> bool {
     match &service["deploy"]["restart_policy"] {
         Value::Null => service["restart"].as_str().is_some_and(|policy| !["", "no"].contains(&policy)),
         policy => policy["condition"] != "none",
-    }
-}
-
-impl ComposeCluster {
-    /// Starts the nodes that have exited and have a restart policy. Returns false if there is none, or if their time is up.
-    pub(super) fn apply_restart_policies(&mut self, cancel: &CancellationToken) -> Result<bool, ClusterError> {
-        if self.restarts.allowed.is_empty() {
-            return Ok(false);
-        }
-        let nodes = self.node_containers(cancel)?;
-        let has_exited = |(node, container): &&(NodeId, Container)| {
-            container.state == "exited" && !self.absent.contains(&node.to_string())
-        };
-        let (exited, others): (Vec<_>, Vec<_>) = nodes.iter().partition(has_exited);
-        if exited.is_empty() || exited.iter().any(|(node, _)| !self.restarts.allowed.contains(node)) {
-            return Ok(false);
-        }
-        let others_are_starting = self.restarts.has_other_services
-            || others.iter().any(|(node, container)| self.is_starting(*node, container));
-        let start_limit = self.start_limit();
-        if !self.restarts.has_time(Instant::now(), others_are_starting, start_limit) {
-            return Ok(false);
-        }
-        self.restarts.rounds += 1;
-        thread::sleep(MAX_PAUSE.min(PAUSE_STEP * self.restarts.rounds));
-        let exited_nodes: Vec<NodeId> = exited.iter().map(|(node, _)| *node).collect();
-        self.containers.extend(exited.iter().map(|(node, container)| (node.to_string(), container.id.clone())));
-        self.apply(&exited_nodes, NodeAction::Start, cancel)?;
-        self.restarts.restarted.extend(exited_nodes);
-        Ok(true)
-    }
-
-    /// Whether a node runs for the first time, and does not listen yet.
-    fn is_starting(&self, node: NodeId, container: &Container) -> bool {
-        container.state == "running"
-            && !self.restarts.has_restarted(node)
-            && !is_listening(container)
-            && !self.is_reachable(node)
     }
 }
 
@@ -132,6 +116,7 @@ mod tests {
                 restarts.has_time(start + Duration::from_secs(*s), *s < others_start_for_s, Duration::from_mins(2))
             });
             assert_eq!(allowed.last(), Some(last_restart_s));
+            assert_eq!(restarts.were_cut_short(), last_restart_s == 119);
         }
     }
 }

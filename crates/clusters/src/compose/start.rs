@@ -1,6 +1,7 @@
-//! Starts the containers of a cluster with one `compose up`.
+//! Starts the containers of a cluster with one `compose up`, and restarts the nodes whose policy asks for that.
 
 use std::collections::BTreeMap;
+use std::thread;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
@@ -10,6 +11,7 @@ use super::explain::is_listening;
 use super::health::FailingCheck;
 use super::project::Container;
 use crate::{ClusterError, PORT_TRIES};
+use labctl_core::model::{NodeAction, NodeId};
 
 /// The timeout for creating and starting containers, without the wait for health checks.
 const UP_LIMIT: Duration = Duration::from_mins(2);
@@ -71,6 +73,35 @@ impl ComposeCluster {
                 located => return located,
             }
         }
+    }
+
+    /// Starts the nodes that have exited and have a restart policy. Returns false if there is none, or if their time is up.
+    fn apply_restart_policies(&mut self, cancel: &CancellationToken) -> Result<bool, ClusterError> {
+        if !self.restarts.has_policies() {
+            return Ok(false);
+        }
+        let (mut exited, mut nodes_are_starting) = (Vec::new(), false);
+        for (node, container) in self.node_containers(cancel)? {
+            if container.state == "exited" && !self.absent.contains(&node.to_string()) {
+                self.containers.insert(node.to_string(), container.id);
+                exited.push(node);
+            } else {
+                nodes_are_starting = nodes_are_starting || self.is_starting(node, &container);
+            }
+        }
+        let start_limit = self.start_limit();
+        let Some(pause) = self.restarts.grant(&exited, nodes_are_starting, start_limit) else { return Ok(false) };
+        thread::sleep(pause);
+        self.apply(&exited, NodeAction::Start, cancel)?;
+        Ok(true)
+    }
+
+    /// Whether a node runs for the first time, and does not listen yet.
+    fn is_starting(&self, node: NodeId, container: &Container) -> bool {
+        container.state == "running"
+            && !self.restarts.has_restarted(node)
+            && !is_listening(container)
+            && !self.is_reachable(node)
     }
 
     pub(super) fn start_limit(&self) -> Duration {
