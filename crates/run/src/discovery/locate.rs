@@ -119,7 +119,8 @@ pub fn packed_submission(folder: &Path) -> Option<Incomplete> {
     if archives.is_empty() {
         return None;
     }
-    let missing = format!("{} contains no unpacked project, only {}", folder.display(), list(&archives));
+    let missing =
+        format!("the project in {} has not been unpacked; there is only {}", folder.display(), list(&archives));
     Some(Incomplete::new(missing, "unpack the archive there"))
 }
 

@@ -165,14 +165,15 @@ impl NewNodes for Starting<'_> {
     }
 
     async fn shows(&self, node: NodeId, write: &PlannedWrite, marker: &str) -> Option<bool> {
-        if let Ok(found) = self.session.read(node, &write.key).await {
-            return Some(found.is_some_and(|found| found.value.contains(marker)));
+        // The dump comes first, because an adapter need not support reads unless the experiment makes some.
+        let can_dump = self.session.can_dump(node);
+        if can_dump && let Ok(dump) = self.session.dump(node).await {
+            return Some(dump.store.values().any(|value| value.contains(marker)));
         }
-        if self.session.can_dump(node) {
-            let dump = self.session.dump(node).await;
-            return Some(dump.is_ok_and(|dump| dump.store.values().any(|value| value.contains(marker))));
+        if !self.system.capabilities().reads {
+            return if can_dump { Some(false) } else { None };
         }
-        if self.system.capabilities().reads { Some(false) } else { None }
+        Some(matches!(self.session.read(node, &write.key).await, Ok(Some(found)) if found.value.contains(marker)))
     }
 
     async fn restart_exited(&self) -> NodeStates {
