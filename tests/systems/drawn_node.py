@@ -2,6 +2,8 @@
 
 With FAULT=open-followers, followers accept writes from clients. With CLOSES, it closes connections without notice.
 It listens after START_AFTER_S seconds. With NEEDS_FOLLOWERS, the leader crashes unless its followers are listening already.
+It answers 503 for LOADS_FOR_S seconds. With REGISTERS, a follower listens, announces itself to the leader after
+REGISTER_AFTER_S seconds, and exits if that fails.
 """
 
 import json
@@ -17,6 +19,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 env = os.environ.get
 FOLLOWERS = [url for url in env("FOLLOWERS", "").split(",") if url]
 DELAYS_MS = float(env("MIN_DELAY_MS", "0")), float(env("MAX_DELAY_MS", "0"))
+IS_LEADER = bool(FOLLOWERS) or env("ROLE") == "leader"
+LOADED_AT = time.time() + float(env("LOADS_FOR_S", "0"))
 store: dict[str, str] = {}
 
 
@@ -40,7 +44,15 @@ def replicate(key: str, body: bytes) -> bool:
         acks += results.get()
         if acks >= int(os.environ["WRITE_QUORUM"]):
             return True
-    return not FOLLOWERS
+    return not IS_LEADER
+
+
+def register() -> None:
+    time.sleep(float(env("REGISTER_AFTER_S", "0")))
+    try:
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open("http://leader:8000/register", b"").read()
+    except OSError:
+        os._exit(1)
 
 
 class Node(BaseHTTPRequestHandler):
@@ -57,9 +69,14 @@ class Node(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
         route, _, key = self.path[1:].partition("/")
+        if time.time() < LOADED_AT:
+            return self.respond(503, {})
+        if route == "register":
+            FOLLOWERS[:] = {*FOLLOWERS, f"http://{self.client_address[0]}:8000"}
+            return self.respond(200, {})
         if route not in ("kv", "replicate") or not key:
             return self.respond(404, {})
-        if route == "kv" and not FOLLOWERS and env("FAULT") != "open-followers":
+        if route == "kv" and not IS_LEADER and env("FAULT") != "open-followers":
             return self.respond(403, {})
         store[key] = json.loads(body)["value"]
         if path := env("STORE_FILE"):
@@ -69,6 +86,8 @@ class Node(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         key = self.path.removeprefix("/kv/")
+        if time.time() < LOADED_AT:
+            return self.respond(503, {})
         if self.path == "/dump":
             return self.respond(200, dict(store))
         return self.respond(200, {"value": store[key]}) if key in store else self.respond(404, {})
@@ -81,4 +100,7 @@ if env("NEEDS_FOLLOWERS"):
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{follower}/dump").read()
 time.sleep(float(env("START_AFTER_S", "0")))
 ThreadingHTTPServer.request_queue_size = 128
-ThreadingHTTPServer(("0.0.0.0", 8000), Node).serve_forever()
+server = ThreadingHTTPServer(("0.0.0.0", 8000), Node)
+if env("REGISTERS"):
+    threading.Thread(target=register).start()
+server.serve_forever()

@@ -10,7 +10,7 @@ use crate::drawn_project::{Cache, Health, Mishap, Project};
 use crate::python_node::build_base_image;
 
 /// Writes one key at W = N, and retries until the nodes have started.
-const WRITE: &str = "
+pub(crate) const WRITE: &str = "
 import time, urllib.request
 for _ in range(600):
     try:
@@ -74,7 +74,7 @@ fn docker(arguments: &[&str]) -> String {
     ended.stdout
 }
 
-/// A directory with a `docker` that spoils one start, and refuses to pause a container that has a health check.
+/// A directory with a `docker` that spoils one start, and refuses to pause a container in which a probe may run.
 fn unreliable_docker(project: &Project) -> Lab {
     let (number, edit) = match project.failed_start {
         None => (1, ""),
@@ -87,7 +87,8 @@ here=$(dirname "$0") PATH=${{PATH#*:}}
 case "$*" in
     "pause "*)
         shift
-        if docker inspect --format '{{{{json .Config.Healthcheck}}}}' "$@" | grep CMD >>"$here/refused"; then exit 1; fi
+        checks=$(docker inspect --format '{{{{json .Config.Healthcheck}}}} {{{{json .State}}}}' "$@" | grep CMD)
+        if echo "$checks" | grep '"Status":"starting"\|"Interval":[0-9]\{{1,13\}},' >>"$here/refused"; then exit 1; fi
         touch "$here/paused"
         exec docker pause "$@" ;;
     "ps --all --no-trunc "*)

@@ -33,15 +33,15 @@ services:
 "#;
     for deployment in deployments(folder.path(), file) {
         let error = cluster_of(&deployment, nodes()).up(&CancellationToken::new()).unwrap_err().to_string();
-        let check = "db: its health check is failing, and other services are waiting for it to pass: `no-such-curl \
-             http://localhost";
+        let check = "db: Compose cannot start the services that wait for it, because its health check fails: \
+                     `no-such-curl http://localhost";
         assert!(error.starts_with(check) && error.contains("executable file not found"), "{error}");
     }
 }
 
 #[test]
 #[ignore = "needs docker"]
-fn a_service_does_not_start_before_the_node_whose_health_it_needs() {
+fn an_open_port_does_not_replace_a_nodes_failing_health_test() {
     build_base_image();
     let folder = tempfile::tempdir().unwrap();
     let file = r#"
@@ -49,8 +49,8 @@ services:
   main: {image: labctl-test-lab, environment: {ROLE: follower}, depends_on: {copy-1: {condition: service_healthy}}}
   copy-1:
     image: labctl-test-lab
-    environment: {ROLE: follower, LISTEN_ADDR: "0.0.0.0:8001"}
-    healthcheck: {test: [CMD, labctl, --version], interval: 1s}
+    environment: {ROLE: follower}
+    healthcheck: {test: [CMD, labctl, no-such-command], interval: 1s}
   copy-2: {image: labctl-test-lab, environment: {ROLE: follower}}
 "#;
     let mut nodes = nodes();
@@ -61,9 +61,8 @@ services:
     for deployment in deployments(folder.path(), file) {
         let mut cluster = cluster_of(&deployment, nodes.clone());
         let error = cluster.up(&CancellationToken::new()).unwrap_err().to_string();
-        assert!(error.starts_with("f1: nothing is reachable on port 8000"), "{error}");
-        let started = cluster.logs();
-        assert!(started.contains_key("f2") && !started.contains_key("leader"), "{started:?}");
+        assert!(error.starts_with("copy-1: Compose cannot start"), "{error}");
+        assert!(error.contains("(exit code 2)") && error.contains("unrecognized subcommand"), "{error}");
     }
 }
 
