@@ -1,9 +1,11 @@
-# Runs the lab and publishes its report, and runs all checks.
+# Runs the lab and publishes its report. Pull requests, tags and manual runs also get all checks. A push to main does not,
+# because the checks would use up the free minutes of a student's private copy.
 name: lab
 
 on:
   push:
     branches: [main]
+    tags: ["v*"]
   pull_request:
   workflow_dispatch:
 
@@ -49,6 +51,7 @@ jobs:
           if-no-files-found: warn
 
   test:
+    if: github.event_name != 'push' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -62,17 +65,43 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       - run: bash .ci/run
 
-  macos:
-    runs-on: macos-15
-    timeout-minutes: 45
+  image:
+    if: github.event_name != 'push' || github.ref_type == 'tag'
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - uses: Swatinem/rust-cache@v2
-      - run: cargo run -- run all
-      - run: cargo test --workspace
+      - name: Run the README's Docker commands
+        run: |
+          bash -exc "$(grep -E '^docker (build|run) ' README.md)"
+          grep -q '"name": "compose"' data/W5/manifest.json
+          test -s report/report.html
+
+  # Docker is the supported route on macOS, so a failure here is only a warning.
+  macos:
+    if: github.event_name != 'push' || github.ref_type == 'tag'
+    runs-on: macos-15
+    continue-on-error: true
+    timeout-minutes: 50
+    steps:
+      - uses: actions/checkout@v5
+      - id: native
+        name: Run the lab and the tests
+        continue-on-error: true
+        timeout-minutes: 45
+        run: |
+          rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+          cargo run -- run all
+          cargo test --workspace
+      - if: steps.native.outcome == 'failure'
+        run: echo '::warning::The native macOS build failed. See the previous step.'
 
   minimum-rust:
+    if: github.event_name != 'push' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     env:
