@@ -4,7 +4,6 @@ x-node: &node
     context: .
     # To use a different Python image, set BASE=NAME in a .env file in this directory.
     args: {BASE: "${BASE:-python:3.12-slim}"}
-  image: python-node
 
 x-follower: &follower
   <<: *node
