@@ -1,6 +1,6 @@
 //! Compatibility with earlier releases. `tests/released` contains the commands and data of 4139a31, and its
-//! subdirectories that are named after a commit contain the additions of that release: `d888df5c` is 0.2.0, and `9f5a7c8d`
-//! is 0.3.0. These files are never regenerated.
+//! subdirectories that are named after a commit contain the additions of that release: `d888df5c` is 0.2.0, `9f5a7c8d` is
+//! 0.3.0, and `d230210e` is 0.4.0. These files are never regenerated.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -60,6 +60,7 @@ fn data_of_every_release_is_checked_reported_and_compared() {
         // This is one of an experiment's five runs, so the data is incomplete.
         ("d888df5c/data", "experiments.toml", [0, 4]),
         ("9f5a7c8d/data", "9f5a7c8d/experiments.toml", [0, 1]),
+        ("d230210e/data", "d230210e/experiments.toml", [0, 1]),
     ] {
         let lab = Lab::new(&fs::read_to_string(released(config)).unwrap());
         copy(&released(schema), &lab.path("data"));
@@ -157,6 +158,11 @@ fn columns_and_fields_of_ea6f5abe_are_kept() {
 #[test]
 fn columns_and_fields_of_9f5a7c8d_are_kept() {
     assert_fields_are_kept("9f5a7c8d");
+}
+
+#[test]
+fn columns_and_fields_of_d230210e_are_kept() {
+    assert_fields_are_kept("d230210e");
 }
 
 #[test]
