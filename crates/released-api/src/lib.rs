@@ -1,8 +1,10 @@
-//! Uses every public item of release 0.2.0, and the documented items of 0.3.0, as a program could. It stops compiling if
+//! Uses every public item of release 0.2.0, and the documented items of later releases, as a program could. It stops compiling if
 //! the API changes.
 //!
-//! `scripts/released-api` generates the modules other than `documented`. They import each path, destructure each struct, match each enum, and state the
-//! types of fields and functions. Generic functions and the members of traits appear as links, which `cargo doc` checks.
+//! The modules other than `documented` were generated from rustdoc's JSON output for 0.2.0, and are never regenerated. They
+//! import each path, destructure each struct, match each enum, and state the types of fields and functions. Generic functions
+//! and the members of traits appear as links, which `cargo doc` checks. Hidden items are not recorded, unless they are
+//! deprecated or are former names. Extend `documented` by hand at each release.
 #![cfg(target_os = "linux")]
 #![allow(clippy::all, deprecated, non_snake_case, unused_imports, reason = "generated code that is never run")]
 
