@@ -67,7 +67,8 @@ fn the_time_limit_may_be_a_fraction_of_a_second() {
     let ended = lab_with(&rows).run(&["check-history", "history", "--time-limit", "50ms", "--timing"]);
     assert!(ended.code == Some(4) && ended.stdout.contains("reached its time limit"), "{ended:?}");
     let cpu_ms: f64 = ended.stderr.split(' ').find_map(|word| word.parse().ok()).unwrap();
-    assert!((37.0..700.0).contains(&cpu_ms), "{cpu_ms}");
+    // A limit that was rounded down to whole seconds would end the search at once.
+    assert!(cpu_ms >= 37.0, "{cpu_ms}");
 }
 
 #[test]

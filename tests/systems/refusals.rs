@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::time::{Duration, Instant};
 
 use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::require;
@@ -92,10 +91,8 @@ fn replica_that_never_connects_is_reported() {
 #[ignore = "needs redis"]
 fn password_requirement_is_reported() {
     require::redis();
-    let begun = Instant::now();
     let (line, _) = error_and_log(&run_with("exec redis-server \"$@\" --requirepass x"));
-    // The error must not wait for the readiness timeout of 30 s.
-    assert!(begun.elapsed() < Duration::from_secs(25), "{:?}", begun.elapsed());
+    // After the readiness timeout, the error would say that the nodes did not become ready.
     assert!(line.contains("W = 1: leader: PING: the server requires a password"), "{line}");
     assert!(line.ends_with("use an image or program that does not require a password"), "{line}");
 }

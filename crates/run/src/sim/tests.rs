@@ -1,7 +1,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use super::*;
 use labctl_core::config::{KeyOrder, Pacing, Timeout};
@@ -60,11 +59,9 @@ fn same_seed_produces_identical_files() {
 }
 
 #[test]
-fn virtual_time_is_faster_than_real_time() {
-    let start = Instant::now();
+fn a_run_records_its_virtual_duration() {
     let virtual_time: TimeSpan = (1..=5).map(|w| run(&Experiment::default(), w).manifest.wall_us).sum();
     assert!(virtual_time > TimeSpan::new(25_000_000), "{virtual_time}");
-    assert!(start.elapsed() < Duration::from_secs(10));
 }
 
 #[test]

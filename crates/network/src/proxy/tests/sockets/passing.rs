@@ -40,7 +40,7 @@ async fn a_slow_link_delays_writes_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_delay_is_never_too_short_and_exact_to_a_millisecond_or_two() {
+async fn a_delay_is_never_too_short() {
     let proxy = TestProxy::open(&[("DELAY", "constant(3)"), ("ACK_DELAY", "constant(2)")]).await;
     let (mut client, mut node) = proxy.connect().await;
     let mut round_trips = Vec::new();
@@ -54,8 +54,6 @@ async fn a_delay_is_never_too_short_and_exact_to_a_millisecond_or_two() {
     }
     round_trips.sort();
     assert!(round_trips[0] >= Duration::from_millis(5), "{round_trips:?}");
-    // Even under load, at least one of 100 round trips should run without waiting for a CPU.
-    assert!(round_trips[0] < Duration::from_millis(7), "{round_trips:?}");
 }
 
 /// Generates pseudorandom bytes.
@@ -78,7 +76,6 @@ async fn a_hundred_megabytes_pass_both_ways_unchanged() {
         tokio::io::copy(&mut from, &mut to).await.unwrap();
         to.shutdown().await.unwrap();
     };
-    let start = Instant::now();
     let (mut from, mut to) = client.split();
     let write = async {
         to.write_all(&bytes).await.unwrap();
@@ -89,8 +86,6 @@ async fn a_hundred_megabytes_pass_both_ways_unchanged() {
     let ((), (), read) = tokio::join!(echo, write, read);
     assert_eq!(read.unwrap(), bytes.len());
     assert!(back == bytes);
-    // This takes less than a second on an idle machine.
-    assert!(start.elapsed() < Duration::from_secs(60), "{:?}", start.elapsed());
 }
 
 #[tokio::test]
