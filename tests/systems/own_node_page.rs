@@ -54,9 +54,7 @@ fn follow(part: &str, student: &Student) {
     assert!(commands.len() >= 2, "{commands:?}");
     for (command, expected) in commands {
         let ended: Ended = student.command("sh", &["-c", &command]).output().unwrap().into();
-        // The page shows one deliberate failure, an incorrect rule.
-        let code = if expected.iter().any(|line| line.starts_with("problem: ")) { 2 } else { 0 };
-        assert_eq!(ended.code, Some(code), "{command}: {}", ended.stderr);
+        assert_eq!(ended.code, Some(0), "{command}: {}", ended.stderr);
         let printed: Vec<String> = ended.stderr.lines().chain(ended.stdout.lines()).map(masked).collect();
         let mut rest = printed.iter();
         for line in expected.iter().filter(|line| *line != "...") {

@@ -9,6 +9,25 @@
 //! write that was sent to it.
 //!
 //! Without traces, polling bounds the arrival times. See [`observations`].
+//!
+//! # Example
+//!
+//! Write A of one key is sent at 0 ms, and acknowledged at 30 ms with W = 1. Write B of the same key is sent at 40 ms, so
+//! it is the newer one. One follower is polled three times:
+//!
+//! | Request | Response | Value |
+//! |--:|--:|---|
+//! | 50 ms | 52 ms | none |
+//! | 100 ms | 103 ms | B |
+//! | 150 ms | 151 ms | A |
+//!
+//! A poll may have read the value at any time between its request and its response. So B has the [`Arrival`] 50 to 103 ms,
+//! and A has 100 to 151 ms. A trace would give one exact time for each.
+//!
+//! The metrics use both ends of each interval. A's lag on this follower is at least 100 ms and at most 151 ms. The follower
+//! certainly lacked A when A was acknowledged, so it does not count towards A's durability at that time. It certainly
+//! received B before A, so the older write overwrote the newer one. Had the last poll returned B again, A could have
+//! arrived unobserved between 50 and 103 ms, or never. Its arrival would then have an earliest time but no latest one.
 
 use std::cell::OnceCell;
 use std::sync::LazyLock;
