@@ -15,6 +15,7 @@ mod docker;
 mod error;
 mod folder;
 mod host;
+mod image_limit;
 mod list;
 pub mod network;
 mod owner;
@@ -36,6 +37,7 @@ pub use compose::{
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;
+pub use image_limit::ImageLimit;
 pub use list::{BACKENDS, choose, choose_isolated, predict_backend};
 pub use owner::{Owner, OwnerStatus};
 pub use process::{Orphans, ProcessCluster, Supervision, end_orphans, supervise, supervise_session};

@@ -1,6 +1,7 @@
 //! Lists the backends, and chooses one.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::TcpStream;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
@@ -10,6 +11,7 @@ use super::compose::{ComposeKind, Isolation};
 use super::docker::set_variables;
 use super::host::Host;
 use super::{Cluster, ClusterError, ClusterSpec};
+use crate::ImageLimit;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::BackendChoice;
 use labctl_core::model::{BackendFacts, Endpoints, Hosting, NodeAction, NodeId, NodeProgram, RunsAs};
@@ -205,6 +207,14 @@ impl Cluster for RunningNodes {
 
     fn check(&mut self, _: &CancellationToken) -> Result<(), ClusterError> {
         Ok(())
+    }
+
+    fn unreachable(&mut self, node: NodeId) -> Option<String> {
+        let Endpoints { leader, followers } = &self.endpoints;
+        let address = node.follower_index().map_or(Some(leader), |index| followers.get(index as usize))?;
+        let limit = ImageLimit::of_address(address)?;
+        let refused = TcpStream::connect(address).err()?;
+        Some(limit.add_to(format!("cannot connect to {address}: {refused}")))
     }
 
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {

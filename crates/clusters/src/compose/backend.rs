@@ -14,6 +14,7 @@ use super::{ComposeCluster, Isolation, NAME};
 use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, Refusal, UpCluster};
 use crate::docker::{Docker, Programs, Unavailable, engine_variables, probe};
 use crate::host::Host;
+use crate::image_limit::is_loopback;
 use crate::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource};
 
@@ -126,10 +127,8 @@ fn remote_engine(docker: &Docker, cancel: &CancellationToken) -> Option<String> 
 
 /// Whether an address such as `ssh://me@server` refers to another machine.
 fn is_remote(engine: &str) -> bool {
-    let Some((scheme, place)) = engine.split_once("://") else { return false };
-    let host = place.rsplit('@').next().unwrap_or(place);
-    let is_here = ["localhost", "127.", "[::1]"].iter().any(|name| host.starts_with(name));
-    ["tcp", "ssh", "http", "https"].contains(&scheme) && !is_here
+    let Some((scheme, _)) = engine.split_once("://") else { return false };
+    ["tcp", "ssh", "http", "https"].contains(&scheme) && !is_loopback(engine)
 }
 
 /// Reports the environment variables that select the engine.

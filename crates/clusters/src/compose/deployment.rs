@@ -71,6 +71,9 @@ impl Deployment {
             ContainerSpec::Project(project) => {
                 let variables = user_run::variables(project, nodes, None);
                 let mut file = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, isolation, cancel)?;
+                if let Some(container) = &inside {
+                    file.check_build_contexts(container)?;
+                }
                 file.review(&docker, project, nodes, isolation, cancel)?.iter().for_each(|line| notify(line));
                 user_images = user_file_images(&docker, project, &file, notify, cancel)?;
                 resolved = Some(file);

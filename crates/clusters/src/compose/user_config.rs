@@ -11,9 +11,8 @@ use tokio_util::sync::CancellationToken;
 use super::user_hosts::{addresses, host_names, is_generated_name};
 use super::user_services::Service;
 use super::yaml;
-use crate::ClusterError;
-use crate::Notify;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
+use crate::{ClusterError, ImageLimit, Notify};
 use labctl_core::input::{MIB, read_file};
 use labctl_text::shown_path;
 
@@ -102,10 +101,15 @@ pub(super) fn read_config(call: &Call, cancel: &CancellationToken) -> Result<Val
 pub(super) fn missing_file(compose_file: &Path, why: &str) -> Option<String> {
     let compose_file = std::path::absolute(compose_file).ok()?;
     let folder = compose_file.parent()?;
-    let (_, rest) = why.split_once(&format!("{}/", folder.display()))?;
+    if !["no such file", "Couldn't find env file"].iter().any(|text| why.contains(text)) {
+        return None;
+    }
+    let Some((_, rest)) = why.split_once(&format!("{}/", folder.display())) else {
+        let limit = ImageLimit::Path.if_in_image()?;
+        return Some(limit.add_to(format!("Compose cannot read {}: {why}", shown_path(&compose_file))));
+    };
     let name = rest.split(": ").next()?.trim_end_matches(" not found");
-    let is_about_absence = ["no such file", "not found", "Couldn't find"].iter().any(|text| why.contains(text));
-    if !is_about_absence || folder.join(name).exists() {
+    if folder.join(name).exists() {
         return None;
     }
     let (missing, user) = (shown_path(&folder.join(name)), compose_file.file_name()?.display());

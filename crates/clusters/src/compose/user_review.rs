@@ -1,15 +1,17 @@
 //! Decides whether a user's project can run in isolation, and describes how the run differs from `docker compose up`.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::Isolation;
+use super::inside::OwnContainer;
 use super::user_file::ResolvedFile;
 use super::user_hosts::host_names;
 use crate::docker::Docker;
-use crate::{ClusterError, Omissions};
+use crate::{ClusterError, ImageLimit, Omissions};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeSpec, ProjectSpec};
 
@@ -46,6 +48,19 @@ impl ResolvedFile {
             notices.extend(self.partial_isolation_notice(project));
         }
         Ok(notices)
+    }
+
+    /// Fails if labctl runs in its image, and a build needs a directory that is not mounted there.
+    pub(super) fn check_build_contexts(&self, container: &OwnContainer) -> Result<(), ClusterError> {
+        let Some(limit) = ImageLimit::Path.if_in_image() else { return Ok(()) };
+        for (service, build, _) in self.built().filter(|(service, ..)| !self.left_out.contains_key(*service)) {
+            let context = Path::new(build["context"].as_str().unwrap_or_default());
+            if context.is_absolute() && container.host_path(context).is_none() {
+                let found = format!("the build context of the service {service} is outside the current directory");
+                return Err(ClusterError::Unusable { found, advice: limit.to_string() });
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn omissions(&self) -> Option<Omissions> {

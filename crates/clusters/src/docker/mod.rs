@@ -137,7 +137,11 @@ impl Unavailable {
     fn advice_on(&self, host: Host) -> &'static str {
         match self {
             Self::NoEngine(_) | Self::Denied(_) if host == Host::Image => {
-                concat!("labctl's container needs the engine's socket, so start it with `", docker_run!(), " ...`")
+                concat!(
+                    "labctl's container needs the engine's socket, so start it with `",
+                    docker_run!(),
+                    " ...`. If you did, replace the socket's path before the colon with the one that `docker context ls` shows"
+                )
             }
             Self::NoClient(_) | Self::NoCompose { .. } if host != Host::Linux => {
                 "install Docker Desktop, which includes Compose, or use the `process` backend"

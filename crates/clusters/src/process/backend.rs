@@ -6,11 +6,12 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use super::{NAME, ProcessCluster};
+use crate::ImageLimit;
 use crate::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use crate::checksum::executable_sha256;
 use crate::{Cluster, ClusterError, ClusterSpec, up_port};
 use labctl_core::model::NodeProgram;
-use labctl_core::programs::find_program;
+use labctl_core::programs::{find_program, is_path};
 
 #[derive(Debug)]
 pub(crate) struct ProcessKind;
@@ -41,7 +42,13 @@ impl BackendKind for ProcessKind {
     }
 
     fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
+        let first = request.nodes.first();
+        let is_users_file = matches!(
+            first.map(|node| &node.program),
+            Some(NodeProgram::Executable(program)) if program.is_relative() && is_path(program)
+        );
         let explained = |lack: String| {
+            let lack = if is_users_file { lack } else { ImageLimit::Program.add_to(lack) };
             ClusterError::Setup(match &reason {
                 Some(reason) => format!("{reason}; the nodes cannot run as local processes either: {lack}"),
                 None => lack,
@@ -54,7 +61,6 @@ impl BackendKind for ProcessKind {
         }
         let labctl = env::current_exe()
             .map_err(|error| ClusterError::Setup(format!("cannot locate the labctl executable: {error}")))?;
-        let first = request.nodes.first();
         let program = match first.map(|node| &node.program) {
             Some(NodeProgram::Executable(program)) => {
                 let found = find_program(program, first.and_then(|node| node.start_in.as_deref()));
