@@ -1,13 +1,10 @@
 //! Lets another program's executable act as labctl's nodes, proxies and supervisors.
 
 use std::env;
-use std::io::{self, Write as _};
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser as _};
-
-use crate::commands::cli::Cli;
-use crate::commands::{self, exit};
+use crate::commands;
+use crate::commands::cli::definition;
 
 /// Runs an internal command, such as `node`, if this process was started with one, and returns its exit code.
 ///
@@ -15,9 +12,6 @@ use crate::commands::{self, exit};
 /// calls it must therefore call this function first, and exit if the result is not `None`.
 pub fn run_if_helper() -> Option<ExitCode> {
     let name = env::args_os().nth(1)?;
-    Cli::command().find_subcommand(name).filter(|command| command.is_hide_set())?;
-    Some(commands::run(Cli::parse()).unwrap_or_else(|error| {
-        let _ = writeln!(io::stderr(), "labctl: {}", exit::message(&error));
-        exit::code(&error).into()
-    }))
+    definition().find_subcommand(name).filter(|command| command.is_hide_set())?;
+    Some(commands::main())
 }

@@ -1,17 +1,17 @@
 //! `labctl completions`.
 
 use clap::builder::PossibleValuesParser;
-use clap::{Arg, Command, CommandFactory as _, ValueHint};
+use clap::{Arg, Command, ValueHint};
 use clap_complete::{Shell, generate};
 
 use super::output::verbatim;
 use crate::catalog;
-use crate::commands::cli::{Cli, Exit};
+use crate::commands::cli::{Exit, definition};
 use crate::model::STORES;
 
 pub(super) fn print(shell: Shell) -> Exit {
     // The generators would offer hidden commands, so they get a definition without them.
-    let labctl = Cli::command();
+    let labctl = definition();
     let public = labctl.get_subcommands().filter(|command| !command.is_hide_set());
     let mut completed = Command::new("labctl")
         .version(env!("LABCTL_VERSION"))

@@ -1,5 +1,6 @@
 //! Keeps the files that labctl writes in a container, and gives them to the user.
 
+use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::{CommandExt, parent_id};
 use std::path::{Component, Path, PathBuf};
@@ -9,7 +10,8 @@ use anyhow::ensure;
 use labctl_core::platform::read_proc;
 use rustix::process::geteuid;
 
-use crate::clusters::OwnContainer;
+use crate::clusters::{ClusterError, ImageLimit, OwnContainer};
+use crate::programs::NoProgram;
 
 /// A file that Docker puts into each container.
 const IN_CONTAINER: &str = "/.dockerenv";
@@ -52,6 +54,32 @@ pub(super) fn check_mounted(path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// In labctl's image, adds the limit that an error has met. A limit that is known already is not repeated.
+pub(super) fn explain(error: anyhow::Error) -> anyhow::Error {
+    let limit = if matches!(error.downcast_ref(), Some(ClusterError::Program(NoProgram::Missing(_)))) {
+        ImageLimit::Program.if_in_image()
+    } else if names_outside_path(&format!("{error:#}"), env::args_os()) {
+        ImageLimit::Path.if_in_image()
+    } else {
+        None
+    };
+    match limit {
+        Some(limit) if !error.is::<ImageLimit>() => error.context(limit),
+        _ => error,
+    }
+}
+
+/// Whether a message quotes an argument that is a missing path outside the current directory.
+fn names_outside_path(message: &str, arguments: impl Iterator<Item = OsString>) -> bool {
+    arguments.skip(1).any(|argument| {
+        let argument = argument.to_string_lossy();
+        let path = argument.rsplit('=').next().unwrap_or_default();
+        let has_drive = matches!(path.as_bytes(), [_, b':', b'/' | b'\\', ..]);
+        let is_outside = has_drive || path.starts_with("..") || path.starts_with('/');
+        is_outside && !Path::new(path).exists() && message.contains(path)
+    })
+}
+
 /// The name of a directory, as the user knows it. In labctl's image, that is the name of the mount's source.
 pub(super) fn directory_name(directory: &Path) -> Option<String> {
     let mut directory = Path::new(".").join(directory).canonicalize().ok()?;
@@ -92,6 +120,22 @@ mod tests {
         let mounts = "9 8 0:1 / / rw\n9 8 0:2 /Users/ana/my\\040lab /lab rw\n";
         assert_eq!(mount_source(Path::new("/lab"), mounts), Some("/Users/ana/my lab".into()));
         assert_eq!(mount_source(Path::new("/lab/part"), mounts), None);
+    }
+
+    #[test]
+    fn only_a_missing_path_outside_the_directory_is_explained() {
+        for (argument, expected) in [
+            ("../no-class", true),
+            ("--class=/no/class", true),
+            ("C:/Users/ana/class", true),
+            ("no-class", false),
+            ("/", false),
+            ("postgres://db/app", false),
+        ] {
+            let arguments = || ["labctl", argument].into_iter().map(OsString::from);
+            assert_eq!(names_outside_path(&format!("{argument}: not found"), arguments()), expected, "{argument}");
+            assert!(!names_outside_path("another error", arguments()));
+        }
     }
 
     #[test]

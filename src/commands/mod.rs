@@ -1,4 +1,4 @@
-//! One module per subcommand, and [`run()`], which dispatches to them.
+//! One module per subcommand, and [`main`], which dispatches to them.
 
 mod advise;
 mod aside;
@@ -36,16 +36,26 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Context;
-use clap::CommandFactory;
 use labctl_run::execute::remote;
 
 use self::output::note;
-#[doc(hidden)]
-pub use self::output::print_error;
 pub use self::output::usage;
 use crate::clusters::{Supervision, supervise, supervise_session};
-use crate::commands::cli::{Additions, Cli, Command, Exit};
+use crate::commands::cli::{Additions, Cli, Command, Exit, Invocation, NewCommand, Paths};
 use crate::systems::{program, run_filters};
+
+/// Parses the arguments of this process, runs the command and prints any error.
+pub fn main() -> ExitCode {
+    let result = match Invocation::from_env() {
+        Ok(Invocation::Released(released)) => run_with(released.0, &released.1),
+        Ok(Invocation::New(paths, command)) => finish(run_new(&paths, command), &paths),
+        Err(error) => return usage(&error).into(),
+    };
+    result.unwrap_or_else(|error| {
+        output::print_error(&exit::message(&error));
+        exit::code(&error).into()
+    })
+}
 
 /// Runs the selected command. Use [`exit::code`] to convert an error to an exit code.
 pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
@@ -67,16 +77,7 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
         }
         _ => {}
     }
-    container::become_folder_owner();
-    if !matches!(cli.command, Command::Completions { .. }) {
-        for folder in [Path::new("."), &cli.paths.data, &cli.paths.report] {
-            container::check_mounted(folder)?;
-        }
-    }
-    let colour = std::io::stderr().is_terminal() && env::var_os("NO_COLOR").is_none();
-    let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(colour);
-    // If stderr is closed, reporting the logging failure on stderr would panic.
-    log.log_internal_errors(false).without_time().with_target(false).init();
+    prepare(&cli.paths, !matches!(cli.command, Command::Completions { .. }))?;
     let exit = match cli.command {
         Command::Init(args) => block_on(init::init(&cli.paths, &args))?,
         Command::Probe(args) => block_on(probe::probe(&cli.paths, &args))?,
@@ -102,7 +103,30 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
             Ok(Exit::Success)
         }
     };
-    let exit = exit.map_err(|error| suggestion::complete_command(error, &cli.paths))?;
+    finish(exit, &cli.paths)
+}
+
+fn run_new(paths: &Paths, command: NewCommand) -> anyhow::Result<Exit> {
+    prepare(paths, true)?;
+    match command {}
+}
+
+fn prepare(paths: &Paths, uses_files: bool) -> anyhow::Result<()> {
+    container::become_folder_owner();
+    if uses_files {
+        for folder in [Path::new("."), &paths.data, &paths.report] {
+            container::check_mounted(folder)?;
+        }
+    }
+    let colour = std::io::stderr().is_terminal() && env::var_os("NO_COLOR").is_none();
+    let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(colour);
+    // If stderr is closed, reporting the logging failure on stderr would panic.
+    log.log_internal_errors(false).without_time().with_target(false).init();
+    Ok(())
+}
+
+fn finish(exit: anyhow::Result<Exit>, paths: &Paths) -> anyhow::Result<ExitCode> {
+    let exit = exit.map_err(|error| container::explain(suggestion::complete_command(error, paths)))?;
     Ok(if output::has_failed() { Exit::Machine.into() } else { exit.into() })
 }
 
@@ -113,6 +137,6 @@ fn block_on<T>(future: impl Future<Output = T>) -> anyhow::Result<T> {
 
 /// Writes a manual page for each command.
 fn manual(folder: &Path) -> anyhow::Result<Exit> {
-    clap_mangen::generate_to(Cli::command(), folder).with_context(|| folder.display().to_string())?;
+    clap_mangen::generate_to(cli::definition(), folder).with_context(|| folder.display().to_string())?;
     Ok(Exit::Success)
 }

@@ -61,7 +61,7 @@ pub(super) fn aside(text: fmt::Arguments<'_>) {
 }
 
 /// Prints a message that contains no credentials. If stderr is closed, the exit code still reports a failure.
-pub fn print_error(message: &str) {
+pub(super) fn print_error(message: &str) {
     let text = fit(format!("labctl: {message}"), io::stderr());
     let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));
 }

@@ -2,11 +2,10 @@
 
 use std::os::fd::AsFd;
 
-use clap::CommandFactory as _;
 use labctl_text::wrap;
 use terminal_size::{Width, terminal_size_of};
 
-use crate::commands::cli::Cli;
+use crate::commands::cli::definition;
 
 /// A narrower terminal is left to break the lines itself.
 const MIN_COLUMNS: u16 = 40;
@@ -64,7 +63,7 @@ fn glue_commands(text: &str) -> String {
 }
 
 fn is_command(text: &str) -> bool {
-    text.split(' ').nth(1).is_some_and(|name| Cli::command().find_subcommand(name).is_some())
+    text.split(' ').nth(1).is_some_and(|name| definition().find_subcommand(name).is_some())
 }
 
 #[cfg(test)]

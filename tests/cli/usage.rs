@@ -1,7 +1,6 @@
 //! The help text, completions, and hints for common mistakes.
 
-use clap::CommandFactory as _;
-use labctl::commands::cli::Cli;
+use labctl::commands::cli::definition;
 
 use crate::lab::{Lab, SMALL};
 
@@ -9,7 +8,7 @@ use crate::lab::{Lab, SMALL};
 fn the_help_lists_every_public_command_once_with_the_lab_first() {
     let help = Lab::new(SMALL).ok(&["--help"]);
     assert!(help.contains("\n\nDo the lab:\n  run "), "{help}");
-    for command in Cli::command().get_subcommands() {
+    for command in definition().get_subcommands() {
         let listed = help.matches(&format!("\n  {} ", command.get_name())).count();
         assert_eq!(listed, usize::from(!command.is_hide_set()), "{}: {help}", command.get_name());
     }

@@ -1,8 +1,8 @@
 //! Generates the command reference in docs/reference.md from the clap definitions.
 
 use clap::builder::StyledStr;
-use clap::{Arg, Command, CommandFactory as _};
-use labctl::commands::cli::{Cli, Exit};
+use clap::{Arg, Command};
+use labctl::commands::cli::{Exit, definition};
 
 use crate::generated::{assert_current, header, row};
 
@@ -49,7 +49,7 @@ fn command_section(command: &Command) -> String {
 
 #[test]
 fn the_command_reference_is_current() {
-    let mut cli = Cli::command();
+    let mut cli = definition();
     cli.build();
     let commands = || cli.get_subcommands().filter(|command| !command.is_hide_set() && command.get_name() != "help");
     let mut page = "\n## Commands\n".to_owned() + &header(["Command", "Purpose"]);
