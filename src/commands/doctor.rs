@@ -9,7 +9,7 @@ use labctl_run::machine;
 
 use super::experiments;
 use super::output::say;
-use crate::clusters::{BACKENDS, ClusterError, DoctorLine, check_builder, predict_backend, up_port};
+use crate::clusters::{BACKENDS, ClusterError, DoctorLine, ImageLimit, check_builder, predict_backend, up_port};
 use crate::commands::cli::{Exit, Paths};
 use crate::config::{BackendChoice, Config, SystemConfig, default_settings};
 use crate::model::SystemName;
@@ -104,20 +104,26 @@ fn systems(tables: &BTreeMap<SystemName, SystemConfig>) {
         let of_this_kind = || tables.values().filter(|table| table.kind.as_str() == kind.name());
         if !of_this_kind().any(|table| table.name == table.kind) {
             match default_settings(kind.name(), &KINDS) {
-                Some(settings) => system(kind.name(), kind.presence(&settings)),
+                Some(settings) => system(kind.name(), kind.name(), kind.presence(&settings)),
                 None => {
                     found("system", &format!("{0}: requires a [system.NAME] table with kind = \"{0}\"", kind.name()))
                 }
             }
         }
-        of_this_kind().for_each(|table| system(&table.to_string(), kind.presence(&table.settings)));
+        of_this_kind().for_each(|table| system(&table.to_string(), kind.name(), kind.presence(&table.settings)));
     }
 }
 
-fn system(name: &str, presence: Presence) {
-    match presence {
-        Presence::Found(what) => found("system", &format!("{name}: {what}")),
-        Presence::Missing { what, advice } => missing("system", &format!("{name}: {what}"), &advice),
+fn system(name: &str, kind: &str, presence: Presence) {
+    let is_users_program = matches!(kind, "http" | "adapter");
+    match (presence, ImageLimit::Program.if_in_image()) {
+        (Presence::Found(what), _) => found("system", &format!("{name}: {what}")),
+        (Presence::Missing { .. }, Some(_)) if !is_users_program => {
+            found("system", &format!("{name}: runs in containers"))
+        }
+        (Presence::Missing { what, advice }, limit) => {
+            missing("system", &format!("{name}: {what}"), &limit.map_or(advice, |limit| limit.to_string()));
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use labctl_run::machine::{LimitError, MemoryError};
 use rustix::io::Errno;
 
 use super::output::redacted;
-use crate::clusters::ClusterError;
+use crate::clusters::{ClusterError, ImageLimit};
 use crate::commands::cli::Exit;
 use crate::data::DataError;
 use crate::load::RecordError;
@@ -79,16 +79,19 @@ fn is_machine_kind(error: &io::Error) -> bool {
     by_kind || error.raw_os_error().is_some_and(|number| by_number.iter().any(|errno| errno.raw_os_error() == number))
 }
 
-/// Formats an error and its causes on one line, skipping a cause that the preceding message already includes.
+/// Formats an error and its causes on one line, skipping a cause that the preceding message already includes. In labctl's
+/// image, a second line may explain the container's limits.
 pub fn message(error: &anyhow::Error) -> String {
+    let limit = error.downcast_ref::<ImageLimit>().map(ToString::to_string);
     let mut text = String::new();
-    for cause in error.chain().map(ToString::to_string) {
+    for cause in error.chain().map(ToString::to_string).filter(|cause| Some(cause) != limit.as_ref()) {
         if text.is_empty() {
             text = cause;
         } else if !text.ends_with(&cause) {
             text = format!("{text}: {cause}");
         }
     }
+    text.extend(limit.map(|limit| format!("\n{limit}")));
     redacted(text)
 }
 

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::advise;
 use super::output::{bar_style, bars, note, say, say_json, verbatim};
 use super::signals::{Activity, cancel_on_signal};
+use crate::clusters::ImageLimit;
 use crate::commands::cli::{Exit, Format, Measure, MeasureAdditions, Paths};
 use crate::config::{Expect, Successor, Survive};
 use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
@@ -41,6 +42,15 @@ pub(super) async fn run(paths: &Paths, args: &Measure, additions: &MeasureAdditi
     tokio::task::block_in_place(|| measure(paths, args, additions.details, &*database, schedule, cancel))
 }
 
+fn connection_error(error: Error, address: String) -> anyhow::Error {
+    let limit = if matches!(error, Error::Unavailable(_)) { ImageLimit::of_address(&address) } else { None };
+    let error = anyhow::Error::new(error).context(address);
+    match limit {
+        Some(limit) => error.context(limit),
+        None => error,
+    }
+}
+
 fn measure(
     paths: &Paths,
     args: &Measure,
@@ -49,7 +59,7 @@ fn measure(
     schedule: Schedule,
     cancel: CancellationToken,
 ) -> anyhow::Result<Exit> {
-    let sampler = Sampler::open(database, cancel).with_context(|| database.address())?;
+    let sampler = Sampler::open(database, cancel).map_err(|error| connection_error(error, database.address()))?;
     // Without a replica, a check can still fail, and blocked writes still need a remedy.
     if !args.check && sampler.measurement().cluster.policy.quorum == 0 {
         sampler.measurement().require_replica().with_context(|| database.address())?;

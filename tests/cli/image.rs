@@ -33,3 +33,29 @@ fn only_the_project_of_a_container_that_has_ended_is_removed() {
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), "removed labctl-dead-w1-00\n"), "{}", ended.stderr);
     assert!(!ended.stderr.contains("labctl-live"), "{}", ended.stderr);
 }
+
+#[test]
+fn errors_about_things_outside_the_container_explain_its_limits() {
+    let shared = "labctl runs in a container, which sees only the current directory";
+    for (args, remedy) in [
+        (&["measure", "redis://127.0.0.1:1", "--survive", "1"][..], "host.docker.internal"),
+        (&["conformance", "--class", "../no-class"], "use relative paths"),
+    ] {
+        let ended = run_in_image("exit 1", args);
+        assert!(ended.stderr.matches(shared).count() == 1 && ended.stderr.contains(remedy), "{ended:?}");
+        let installed = Lab::new(SMALL).run(args);
+        assert!(installed.code == ended.code && !installed.stderr.contains(shared), "{installed:?}");
+    }
+}
+
+#[test]
+fn a_missing_program_is_explained_and_no_database_needs_to_be_installed() {
+    let lab = Lab::new("[system.mine]\nkind = 'http'\npreset = 'lab'\nstart.command = ['no-such-python', 'node.py']\n");
+    let in_image = |args: &[&str]| {
+        Ended::from(lab.command(args).env("PATH", "/nowhere").env("LABCTL_IMAGE", "1").output().unwrap())
+    };
+    let ended = in_image(&["conformance", "mine"]);
+    assert!(ended.stderr.contains("Installing the program on your computer does not help"), "{ended:?}");
+    let doctor = in_image(&["doctor"]).stdout;
+    assert!(doctor.contains("redis: runs in containers") && !doctor.contains("apt"), "{doctor}");
+}
