@@ -13,7 +13,7 @@ use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use super::plan::{Plan, Schedule};
 use labctl_core::config::{Experiment, Fault, FaultKind};
 use labctl_core::data::{WriteOutcome, WriteRow};
-use labctl_core::model::{Micros, Quorum, WriteId};
+use labctl_core::model::{Micros, Quorum, TimeSpan, WriteId};
 use labctl_systems::{Clock, PlannedWrite, Session, WriteAnswer};
 
 /// Callbacks for the start and completion of each write.
@@ -127,6 +127,8 @@ const MIN_UNANSWERED: u64 = 20;
 #[derive(Debug)]
 pub(super) struct LeaderWatchdog {
     consecutive: AtomicU64,
+    /// The latency of the slowest acknowledged write, in microseconds.
+    slowest_us: AtomicU64,
     /// The count at which the run is aborted. `None` if the experiment expects unanswered writes.
     limit: Option<u64>,
 }
@@ -139,17 +141,41 @@ impl LeaderWatchdog {
         let is_unattainable = |quorum: &Quorum| quorum.get() > experiment.followers.get();
         let planned = experiment.faults.iter().any(causes_outage) || experiment.quorums.iter().any(is_unattainable);
         let limit = u64::from(experiment.workload.concurrency.get()) * 2;
-        Self { consecutive: AtomicU64::new(0), limit: (!planned).then_some(limit.max(MIN_UNANSWERED)) }
+        let limit = if planned { None } else { Some(limit.max(MIN_UNANSWERED)) };
+        Self { consecutive: AtomicU64::new(0), slowest_us: AtomicU64::new(0), limit }
     }
 
     /// Records a completed write. Returns the number of consecutive unanswered writes once it reaches the limit.
     pub(super) fn after(&self, row: &WriteRow) -> Option<u64> {
+        if row.outcome == WriteOutcome::Ok {
+            self.slowest_us.fetch_max(row.latency_us.get(), Ordering::Relaxed);
+        }
         if row.outcome != WriteOutcome::Unknown {
             self.consecutive.store(0, Ordering::Relaxed);
             return None;
         }
         let consecutive = self.consecutive.fetch_add(1, Ordering::Relaxed) + 1;
         self.limit.filter(|limit| consecutive >= *limit).map(|_| consecutive)
+    }
+
+    /// The error of an unanswered write. In a growing queue, the latency of concurrent writes approaches the timeout
+    /// before they start to time out, whereas a leader that hangs has responded quickly until then.
+    pub(super) fn describe(&self, row: &WriteRow, experiment: &Experiment) -> String {
+        let error = row.error.clone().unwrap_or_default();
+        let slowest = TimeSpan::new(self.slowest_us.load(Ordering::Relaxed));
+        let has_timed_out = row.latency_us >= experiment.network.global_request_timeout_s.span().max(slowest);
+        if experiment.workload.concurrency.get() == 1 || !has_timed_out || 2 * slowest.get() < row.latency_us.get() {
+            return error;
+        }
+        let check = match experiment.system.kind.as_str() {
+            "http" => "`labctl conformance --only at-once,side-by-side` confirms this, and ",
+            _ => "",
+        };
+        format!(
+            "{error}. Earlier writes took up to {:.1} s, so writes probably time out while they wait for other writes, \
+             for example for a lock; {check}`--concurrency 1` avoids the queue",
+            slowest.as_secs()
+        )
     }
 }
 
@@ -163,7 +189,7 @@ mod tests {
 
     use super::*;
     use labctl_core::config::{Arrivals, Kill, Pacing, Trigger, Workload};
-    use labctl_core::model::{Endpoints, NodeId, StoreDump, TimeSpan};
+    use labctl_core::model::{Endpoints, NodeId, StoreDump};
     use labctl_systems::{Found, PendingCopies, SessionError, SettleLimits, Trace};
 
     /// A store that takes 10 ms per write and stalls from 1 s to 2 s. Stalled writes complete 10 ms after the stall.
@@ -298,6 +324,19 @@ mod tests {
         }
         assert!((0..19).all(|_| watchdog.after(&row(WriteOutcome::Unknown)).is_none()));
         assert_eq!(watchdog.after(&row(WriteOutcome::Unknown)), Some(20));
+    }
+
+    #[test]
+    fn a_timeout_is_attributed_to_a_queue_only_after_slow_writes() {
+        let experiment = Experiment::default();
+        let lasting = |outcome, ms: u64| WriteRow { latency_us: TimeSpan::new(ms * 1_000), ..row(outcome) };
+        for (acknowledged_ms, unanswered_ms, is_queue) in [(6_500, 7_000, true), (900, 7_000, false), (6_500, 3, false)]
+        {
+            let watchdog = LeaderWatchdog::new(&experiment);
+            watchdog.after(&lasting(WriteOutcome::Ok, acknowledged_ms));
+            let error = watchdog.describe(&lasting(WriteOutcome::Unknown, unanswered_ms), &experiment);
+            assert_eq!(error.contains("wait for other writes"), is_queue, "{error}");
+        }
     }
 
     #[test]

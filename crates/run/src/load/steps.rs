@@ -173,7 +173,7 @@ impl<'a> RunSteps<'a> {
             });
         }
         if row.outcome == WriteOutcome::Unknown {
-            *ignore_poison(self.last_error.lock()) = row.error.clone().unwrap_or_default();
+            *ignore_poison(self.last_error.lock()) = self.watchdog.describe(row, self.experiment);
         }
         // After a permanent session failure, no further write can succeed.
         let ended = || (row.outcome == WriteOutcome::Unknown && self.session.failure().is_some()).then_some(1);
