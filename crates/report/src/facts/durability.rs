@@ -1,12 +1,12 @@
 //! Template variables that describe lost writes and stale reads.
 
-use labctl_metrics::Bounds;
+use labctl_metrics::{Bounds, can_be_replaced};
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, maybe, per_second, range, share};
 use crate::model::Report;
-use crate::summary::{LostWrites, Sourced, SummaryRow};
+use crate::summary::{LossScope, LostWrites, Sourced, SummaryRow};
 
 /// An estimate of the share of stale reads is omitted if its bounds are further apart than this.
 const MAX_STALE_RANGE: f64 = 0.25;
@@ -33,6 +33,8 @@ pub(super) struct Durability {
     unknown_at: String,
     /// Quorums at which writes were lost despite a documented guarantee.
     contradicted_at: String,
+    /// The quorum N, if a write was lost there because an older write overwrote it on the successor.
+    overwritten_at: String,
     /// Whether W = 1 and every higher W were measured to lose nothing.
     one_was_enough: bool,
     /// The estimated loss at the lowest and the highest W at which at least half of the writes succeeded.
@@ -77,6 +79,7 @@ impl Durability {
             none_lost_at: quorums(rows, lost_nothing),
             unknown_at: quorums(rows, |row| row.leader_failed && row.lost_writes.measured().is_none()),
             contradicted_at: quorums(rows, |row| row.has_durability_guarantee && row.has_measured_loss()),
+            overwritten_at: quorums(rows, |row| was_overwritten_at_n(report, row)),
             one_was_enough: rows.iter().any(|row| row.quorum == 1 && row.failed_writes < row.writes)
                 && rows.iter().filter(|row| row.quorum > 0).all(lost_nothing),
             estimated: extremes(&per_quorum(rows, estimated_loss), "and"),
@@ -112,6 +115,19 @@ fn measured_losses(rows: &[SummaryRow], is_selected: fn(&LostWrites) -> bool) ->
 
 fn had_election(report: &Report, row: &SummaryRow) -> bool {
     report.rounds_at(row.quorum).any(|run| !run.manifest.leader_changes.is_empty())
+}
+
+/// At W = N, every follower has received each acknowledged write. Without a follower fault, only an overwrite removes it.
+fn was_overwritten_at_n(report: &Report, row: &SummaryRow) -> bool {
+    let is_successors = row.lost_writes.measured().is_some_and(|lost| lost.scope == LossScope::Successor);
+    row.has_measured_loss()
+        && is_successors
+        && report.rounds_at(row.quorum).all(|run| {
+            run.quorum == run.followers()
+                && run.fault_periods().all(|fault| fault.node.is_leader())
+                && run.durability().is_some_and(|found| found.breach.is_none())
+                && can_be_replaced(&run.manifest)
+        })
 }
 
 fn stayed_unwritable(report: &Report, row: &SummaryRow) -> bool {
