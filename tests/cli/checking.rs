@@ -223,7 +223,7 @@ fn early_acknowledgements_are_reported() {
     });
     lab.ok(&["report"]);
     let report = lab.both_pages();
-    let expected = "1 of the 20 acknowledged writes that could be checked had reached fewer than W = 3 followers when acknowledged";
+    let expected = "1 of the 20 acknowledged writes that could be checked were stored on fewer than W = 3 followers when acknowledged";
     assert!(report.matches(expected).count() >= 2, "{report}");
     assert!(report.contains("or writes.csv and the replication trace come from different runs"), "{report}");
 }

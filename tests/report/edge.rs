@@ -214,7 +214,7 @@ fn a_quorum_violation_precedes_the_summary() {
     let warnings = warnings(&rendered);
     assert!(
         warnings[0].starts_with(
-            "1 of the 100 acknowledged writes that could be checked had reached fewer than W = 3 followers"
+            "1 of the 100 acknowledged writes that could be checked were stored on fewer than W = 3 followers"
         ),
         "{warnings:?}"
     );

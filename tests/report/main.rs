@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test may panic")]
 
 mod browser;
+mod causes;
 mod edge;
 mod experiments;
 mod fault_schedules;

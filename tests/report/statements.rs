@@ -1,51 +1,11 @@
 //! Statements that depend on the system under test or on the kind of experiment.
 
-use labctl::data::{OneKey, RunData, WriteOutcome};
-use labctl::model::{ReplicationOrder, Version};
-use labctl::report::{self, Extras, Rendered, ReportedRuns};
+use labctl::data::WriteOutcome;
+use labctl::model::Version;
+use labctl::report::{self, Rendered};
 
 use crate::networks::{rendered, simulated};
 use crate::{edge, sample};
-
-/// Runs of a student's node that injects delays, has no trace, and applies writes in the given order.
-fn own_node(order: ReplicationOrder) -> Vec<RunData> {
-    let mut experiment = edge::with_quorums(&[1, 5]);
-    experiment.network.order = order;
-    let mut runs: Vec<RunData> = sample::runs("mine", &experiment).into_iter().map(sample::without_trace).collect();
-    for manifest in runs.iter_mut().map(|run| &mut run.manifest) {
-        manifest.system.as_mut().unwrap().capabilities.own_delays = true;
-        manifest.config.network.order = ReplicationOrder::Arrival;
-    }
-    runs
-}
-
-#[test]
-fn the_order_and_the_simulations_of_labnode_are_not_attributed_to_another_node() {
-    for order in ReplicationOrder::ALL {
-        let text = edge::markdown(&edge::render(&own_node(order)));
-        for assumption in ["simulated run", "arrival order", "by chance", "seem to", "arrived out of order"] {
-            assert!(!text.contains(assumption), "`{assumption}` in {text}");
-        }
-        let doubts = ["the recorded data do not show the cause", "nothing in these runs shows that they had to"];
-        assert!(text.contains(doubts[usize::from(order == ReplicationOrder::Version)]), "{text}");
-    }
-}
-
-#[test]
-fn the_one_key_test_names_the_cause_for_an_untraced_node() {
-    for (order, result, expected) in [
-        (ReplicationOrder::Arrival, OneKey::Diverged, "Followers probably diverged because writes to a key"),
-        (ReplicationOrder::Version, OneKey::Diverged, "matched by chance: the `one-key` test shows"),
-        (ReplicationOrder::Arrival, OneKey::Converged, "so out-of-order arrival is unlikely"),
-        (ReplicationOrder::Arrival, OneKey::Inconclusive, "by cause: unknown ("),
-        (ReplicationOrder::Version, OneKey::Converged, "probably because they keep the newest write"),
-    ] {
-        let mut all = ReportedRuns::new(&own_node(order), &[]);
-        all.runs[0].set_one_key(Some(result));
-        let text = report::render_analysed(all, Extras::default()).unwrap().markdown;
-        assert!(text.contains(expected) && !text.contains("simulated"), "{text}");
-    }
-}
 
 #[test]
 fn row_locks_are_named_if_postgres_writers_share_keys() {
@@ -81,6 +41,14 @@ fn a_random_successor_refers_to_the_same_leader_failure() {
     let summary = report::render(&[run], &[]).unwrap().summary;
     let random = summary[0].lost_with_random_successor.measured().unwrap();
     assert_eq!(random.writes.exact(), Some(missing as f64 / 5.0));
+}
+
+#[test]
+fn a_loss_at_w_n_is_explained() {
+    let Rendered { terminal, markdown, summary, .. } = rendered("leader-crash");
+    assert!(summary[4].lost_writes.measured().unwrap().writes.lower > 0.0);
+    assert!(terminal.contains("At W = 5, every follower had received each lost write"), "{terminal}");
+    assert!(markdown.contains("No follower was promoted"), "{markdown}");
 }
 
 #[test]

@@ -61,7 +61,7 @@ fn assert_delayed(lab: &Lab) {
     let report = lab.both_pages();
     assert!(report.contains("one leader, 2 to 4 followers (twice W)"), "{report}");
     assert!(report.contains("a follower of `etcd` acknowledges a write before making it visible"), "{report}");
-    assert!(!report.contains("had reached fewer than W"), "{report}");
+    assert!(!report.contains("stored on fewer than W"), "{report}");
 }
 
 #[test]

@@ -62,7 +62,8 @@ pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, Recovere
 pub use figures::{CostPerAck, ExperimentFigures};
 #[doc(hidden)]
 pub use findings::{
-    Convergence, ConvergenceState, FailureCause, LatencyTrend, MissingEvidence, Spacing, WriteFailures,
+    Convergence, ConvergenceState, DivergenceFit, FailureCause, FitVerdict, LastWrites, LatencyCause, LatencyFit,
+    LatencyTrend, MissingEvidence, Spacing, WriteFailures,
 };
 pub use latency::change::{Direction, LatencyChange};
 pub use latency::distribution::{Latency, ok_latencies};

@@ -1,7 +1,7 @@
 //! All rounds of an experiment, from which conclusions across quorums are drawn.
 
 use crate::figures::ExperimentFigures;
-use crate::findings::{Convergence, LatencyTrend};
+use crate::findings::{Convergence, LatencyFit, LatencyTrend};
 use crate::latency::change::LatencyChange;
 use crate::latency::pooled::{LatencySamples, PooledLatency};
 use crate::run_figures::RunFigures;
@@ -53,6 +53,13 @@ impl<'a> AllRounds<'a> {
     pub fn latency_trend(&self) -> Option<LatencyTrend> {
         let steps = self.comparable().windows(2).map(|pair| self.change(pair[0], pair[1])).collect();
         Some(LatencyTrend { whole: self.latency_change()?, steps })
+    }
+
+    /// Whether the configured delays predict the latency. `None` if that theory does not apply to the experiment.
+    #[doc(hidden)]
+    pub fn latency_fit(&self) -> Option<LatencyFit> {
+        let runs: Vec<&RunFigures> = self.first.runs.iter().chain(self.later.iter().copied()).collect();
+        LatencyFit::new(&runs, &self.latencies)
     }
 
     /// The finding on convergence at each quorum, in order of W.

@@ -1,7 +1,5 @@
 //! Checks that every match and every failed write has a stated cause, and that the raw files support it.
 
-use labctl::data::OneKey;
-
 use super::raw::{Level, Results, Run};
 use super::text::{self, assert_number, fields, integers};
 
@@ -29,13 +27,7 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
         }
         " because no message arrived after a newer write to its key" => overtaken == 0,
         " because no node held any data at the end" => levels.iter().all(|level| level.divergence() == Some((0, 0))),
-        ", probably because they keep the newest write, as they did in the `one-key` test" => {
-            case.one_key == Some(OneKey::Converged)
-        }
-        " by chance: the `one-key` test shows that an older write can overwrite a newer one" => {
-            case.one_key == Some(OneKey::Diverged)
-        }
-        ", but nothing in these runs shows that they had to" => case.is_users_node && case.one_key.is_none(),
+        _ if cause.contains("out-of-order arrival predicts") => check_prediction(results, &levels, cause),
         _ => {
             let [late, all] = fields(cause, CHANCE).unwrap_or_else(|| panic!("no check recognizes: {sentence}"));
             let messages = levels.iter().map(|level| level.sum(|run| run.arrivals.len())).sum();
@@ -44,6 +36,22 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
     };
     assert!(is_supported, "{sentence}");
     true
+}
+
+/// Checks a match of a user's node that is explained by the number of divergent values that the race predicts.
+fn check_prediction(results: &Results, levels: &[&Level], cause: &str) -> bool {
+    let [start, printed, _] = fields(cause, "{}out-of-order arrival predicts {} divergent values{}").unwrap();
+    let printed: f64 = printed.trim_start_matches("only ").replace("almost no", "0").parse().unwrap();
+    let bounds: Vec<f64> = results.case.delay.split([' ', ',']).filter_map(|word| word.parse().ok()).collect();
+    let runs = levels.iter().flat_map(|level| &level.runs);
+    let simulated: f64 = runs.map(|run| run.simulated_divergence(bounds[1] - bounds[0])).sum();
+    let is_supported = match start {
+        ", although " => results.case.order == "version",
+        " because the last writes to each key were far apart: " => printed <= levels.len() as f64,
+        " by chance: " => results.case.order == "arrival",
+        _ => start == ", but " && printed <= 5.0,
+    };
+    results.case.is_users_node && is_supported && (printed - simulated).abs() < 0.2 + 0.05 * simulated
 }
 
 /// Rewrites each "The followers matched" in the conclusions to name the quorums of its list item.
@@ -76,7 +84,7 @@ pub(super) fn check_matches(results: &Results, summary: &str, body: &str) {
 }
 
 fn check_gap(results: &Results, quorums: &str, paragraph: &str) {
-    let Some((_, rest)) = paragraph.split_once("Writes to one key were on average ") else { return };
+    let Some((_, rest)) = paragraph.split_once("The last two writes to a key were on average ") else { return };
     let levels = integers(quorums).into_iter().map(|quorum| results.at(&quorum.to_string()));
     let gaps_ms: Vec<f64> = levels.flat_map(|level| &level.runs).flat_map(Run::gaps_ms).collect();
     assert_number(rest.split(' ').next().unwrap(), super::raw::mean(&gaps_ms), paragraph);

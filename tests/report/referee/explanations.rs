@@ -44,8 +44,8 @@ fn check_divergence(results: &Results, section: &str) {
     check_example(results, explanation);
     assert!(explanation.contains("![overtaking figure]"), "{explanation}");
     let [low, .., high] = &results.levels[..] else { return };
-    const PACE: &str = "The write rate was {}, and the mean time between writes to one key was {} ms at W = {} and {} \
-        ms at W = {}";
+    const PACE: &str = "The write rate was {}, and the mean time between the last two writes to a key was {} ms at W = {} \
+        and {} ms at W = {}";
     let [rates, low_gap, _, high_gap, _] = find(explanation, PACE).expect(explanation);
     for row in text::table(section).iter().filter(|row| rates.contains(&format!("at W = {}", row.cell("W")))) {
         let rate = format!("{} writes/s at W = {}", row.cell("Writes/s"), row.cell("W"));
@@ -54,8 +54,8 @@ fn check_divergence(results: &Results, section: &str) {
     assert_number(low_gap, low.mean_gap_ms(), explanation);
     assert_number(high_gap, high.mean_gap_ms(), explanation);
     let has_slowed = high.mean_gap_ms() > 1.2 * low.mean_gap_ms();
-    assert_eq!(explanation.contains("Slower writes overlap less often"), has_slowed, "{explanation}");
-    assert_eq!(explanation.contains("did not space the writes further apart"), !has_slowed, "{explanation}");
+    assert_eq!(explanation.contains("With a longer gap"), has_slowed, "{explanation}");
+    assert_eq!(explanation.contains("did not space these writes further apart"), !has_slowed, "{explanation}");
     assert_eq!(explanation.contains("In simulations"), section.contains("at a constant write rate"), "{section}");
 }
 

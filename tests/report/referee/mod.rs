@@ -169,7 +169,7 @@ fn the_referee_rejects_a_missing_explanation() {
         "overwrote it",
         "For example, at W",
         "The write rate was",
-        "Slower writes overlap less often",
+        "With a longer gap",
     ] {
         assert!(rejects(&report, explanation, ""), "{explanation}");
     }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt as _, SeedableRng as _};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -134,12 +136,32 @@ impl Run {
         failed.filter(|write| dumps.iter().any(|dump| dump.store.get(&write.key) == Some(&write.value))).count()
     }
 
-    /// The times between consecutive writes to one key.
+    /// The send times of each key's writes in milliseconds, in ascending order.
+    fn sent_ms(&self) -> Vec<Vec<f64>> {
+        let mut by_key: BTreeMap<&str, Vec<f64>> = BTreeMap::new();
+        self.writes.iter().for_each(|write| by_key.entry(&write.key).or_default().push(write.sent_us() as f64 / 1e3));
+        by_key.values_mut().for_each(|times| times.sort_by(f64::total_cmp));
+        by_key.into_values().collect()
+    }
+
+    /// The time between the last two writes to each key. Empty if the run cannot be compared.
     pub(super) fn gaps_ms(&self) -> Vec<f64> {
-        let mut sent: Vec<_> = self.writes.iter().map(|write| (&write.key, write.sent_us())).collect();
-        sent.sort();
-        let pairs = sent.windows(2).filter(|pair| pair[0].0 == pair[1].0);
-        pairs.map(|pair| (pair[1].1 - pair[0].1) as f64 / 1000.0).collect()
+        let keys = self.sent_ms().into_iter().filter(|_| self.is_settled && self.leader.is_some());
+        keys.filter_map(|times| times.last_chunk().map(|[before, last]| last - before)).collect()
+    }
+
+    /// The mean number of divergent values if the same writes had new uniform delays and no version checks.
+    pub(super) fn simulated_divergence(&self, spread_ms: f64) -> f64 {
+        const TRIALS: usize = 4_000;
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let mut divergent = 0;
+        for times in self.sent_ms() {
+            for _ in 0..TRIALS {
+                let arrivals: Vec<f64> = times.iter().map(|sent| sent + spread_ms * rng.random::<f64>()).collect();
+                divergent += usize::from(arrivals.iter().any(|arrival| Some(arrival) > arrivals.last()));
+            }
+        }
+        (divergent * self.followers.len()) as f64 / TRIALS as f64
     }
 
     pub(super) fn lost_messages(&self) -> usize {
@@ -257,7 +279,7 @@ impl Level {
         below + (above - below) * rank.fract()
     }
 
-    /// The mean time between writes to one key. It is NaN if no key was written twice.
+    /// The mean time between the last two writes to a key. It is NaN if no key was written twice.
     pub(super) fn mean_gap_ms(&self) -> f64 {
         mean(&self.runs.iter().flat_map(Run::gaps_ms).collect::<Vec<_>>())
     }

@@ -201,7 +201,9 @@ fn divergence(results: &Results, sentence: &str) -> bool {
         assert_eq!(integers(list), [first, last].concat(), "{sentence}");
         let is_highest = known.iter().all(|other| other[0] * first[1] <= first[0] * other[1]);
         assert!(is_highest && last[0] * first[1] < first[0] * last[1], "{sentence}");
-    } else if sentence == "Divergence fell because a larger W slows the client, so fewer writes overlap" {
+    } else if sentence
+        == "Divergence fell because a larger W slows the client, so the last writes to each key are further apart"
+    {
         let [first, .., last] = &results.levels[..] else { panic!("{sentence}") };
         assert!(first.has_diverged() && last.mean_gap_ms() > first.mean_gap_ms(), "{sentence}");
     } else if let Some([list]) = fields(sentence, "Follower values diverged from the leader's: {}") {
@@ -253,8 +255,6 @@ fn causes(results: &Results, sentence: &str) -> bool {
     let counts = results.causes();
     if ONLY_REORDERING.contains(&sentence) {
         assert_eq!(counts.into_keys().collect::<Vec<_>>(), ["out-of-order arrival"], "{sentence}");
-    } else if let Some([count]) = fields(sentence, "Divergent values by cause: unknown ({})") {
-        assert!(results.case.is_users_node && integers(count) == [counts.values().sum::<usize>()], "{sentence}");
     } else if let Some([list]) = fields(sentence, "Divergent values by cause: {}") {
         assert!(
             counts.iter().all(|(cause, count)| list.contains(&format!("{cause} ({count})"))),
@@ -295,6 +295,8 @@ fn durability(results: &Results, sentence: &str) -> bool {
     ];
     const DOCUMENTED: &str = "By design, at W = {}, a leader failure loses no acknowledged write \
         if the most up-to-date follower is promoted";
+    const OVERWRITTEN: &str = "At W = {}, every follower had received each lost write, but an older write to its key \
+        arrived later and overwrote it on the most up-to-date follower";
     let lost = shares(results, |level| Some((level.measured_loss().filter(|lost| *lost > 0)?, level.acknowledged())));
     if let Some([list]) = LOST.iter().find_map(|pattern| fields(sentence, pattern)) {
         assert_eq!(printed_shares(results, list), lost, "{sentence}");
@@ -308,6 +310,10 @@ fn durability(results: &Results, sentence: &str) -> bool {
         );
     } else if sentence == "`details.html` estimates how many acknowledged writes it would lose" {
         assert!(results.levels.iter().any(|level| level.acknowledged() > 0), "{sentence}");
+    } else if let Some([quorum]) = fields(sentence, OVERWRITTEN) {
+        let level = results.at(quorum);
+        assert!(level.quorum == results.case.followers as usize && level.measured_loss() > Some(0), "{sentence}");
+        assert!(level.overwritten() > 0, "{sentence}");
     } else if sentence == "An acknowledgement did not guarantee durability" {
         assert!(!lost.is_empty(), "{sentence}");
     } else if ["The leader failed during the workload", "A leader failure was not tested"].contains(&sentence) {

@@ -8,12 +8,19 @@ use crate::early::EarlyFollower;
 use labctl_core::data::{ArrivalRow, FaultEvent, ReadRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
 use labctl_core::model::{Micros, NodeId, RestartState, Version, WriteId};
 
+/// The order in which the client sent its writes.
+pub(crate) fn send_order(write: &WriteRow) -> (Micros, WriteId) {
+    (write.start_us + write.late_by(), write.write)
+}
+
 /// Indexes on a run's writes, traces and reads. The maps are never iterated, so their order cannot affect the output.
 /// To save memory, only writes that appear in a dump are indexed.
 pub(super) struct History<'a> {
     run: &'a RunData,
     /// The writes whose values appear in either snapshot.
     writes: WrittenValues<'a>,
+    /// The [`send_order`] of those writes.
+    sent: HashMap<WriteId, (Micros, WriteId)>,
     /// The version of each write, according to the leader's trace.
     versions: HashMap<WriteId, Version>,
     /// By follower and version.
@@ -34,12 +41,12 @@ impl<'a> History<'a> {
         let dumps = || run.at_last_ack.values().chain(run.settled.values());
         let writes = WrittenValues::new(run, dumps());
         let held = dumps().flat_map(|dump| &dump.store).filter_map(|(key, value)| writes.find(key, value));
-        let held: HashMap<WriteId, Option<Version>> = held.map(|row| (row.write, row.version)).collect();
+        let held: HashMap<WriteId, &WriteRow> = held.map(|row| (row.write, row)).collect();
         let traced = run.replication.matching(|row| held.contains_key(&row.write));
         let versions: HashMap<WriteId, Version> = traced.map(|(_, row)| (row.write, row.version)).collect();
         let numbered = dumps().flat_map(|dump| dump.versions.values()).map(|version| Version::new(*version));
         let known: HashSet<Version> =
-            held.values().flatten().chain(versions.values()).copied().chain(numbered).collect();
+            held.values().filter_map(|row| row.version).chain(versions.values().copied()).chain(numbered).collect();
         let copies = run.replication.matching(|row| known.contains(&row.version));
         let arrivals = run.arrivals.matching(|row| known.contains(&row.version));
         Self {
@@ -47,6 +54,7 @@ impl<'a> History<'a> {
             arrivals: arrivals
                 .map(|(index, row)| ((row.follower, row.key.as_str(), row.version), (index, row)))
                 .collect(),
+            sent: held.values().map(|row| (row.write, send_order(row))).collect(),
             run,
             writes,
             versions,
@@ -127,6 +135,10 @@ impl<'a> History<'a> {
             let restarted_us = self.restarted_after(cell.follower, first_us).filter(|_| is_emptied)?;
             let (version, acked_us) = (cell.leader_version, first_us);
             return Some(Cause::Erased { version, acked_us, restarted_us, seen_from_outside: true });
+        }
+        // If the follower's write was sent later, the leader may be the node that holds the older one.
+        if self.sent.get(&cell.follower_write?) > self.sent.get(&cell.leader_write?) {
+            return None;
         }
         let older_us = with(cell.follower_write?).map(|row| row.end()).find(|end_us| *end_us > last_polled_us);
         let older_at_us = older_us.unwrap_or(moment_us).min(moment_us);

@@ -8,6 +8,7 @@ use serde::Serialize;
 
 pub use self::cell::{Cause, CauseCounts, Cell, CellState, Overtaking, RacingCopy};
 use self::history::History;
+pub(crate) use self::history::send_order;
 pub use self::mechanism::{Mechanism, can_be_replaced};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{RunData, Snapshot};

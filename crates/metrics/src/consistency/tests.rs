@@ -309,6 +309,10 @@ fn polling_detects_out_of_order_arrival() {
     );
     // If the newest write was never observed, reordering cannot be distinguished from loss.
     assert_eq!(cause_by(&run, &[(30, None), (890, Some(0))]), Some(Cause::Unknown));
+    // The follower's write was sent after the leader's, so it is not the older one.
+    let mut inverted = run.clone();
+    inverted.writes[0].start_us = Micros::new(20_000);
+    assert_eq!(cause_by(&inverted, &with_older), Some(Cause::Unknown));
     // A restarted leader may hold an older value.
     let mut restarted = run;
     let row = |node| FaultRow {

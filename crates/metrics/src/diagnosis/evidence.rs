@@ -36,11 +36,10 @@ pub struct LeaderEvidence {
     /// Whether every follower had each write when it was acknowledged, and response times track the last arrival rather
     /// than the W-th.
     pub follows_last: bool,
-    /// The fraction of replication messages that were never delivered. `None` if it is unknown or may not be caused by
-    /// the leader.
+    /// The fraction of replication messages that were never delivered. `None` without a trace, or if the leader may not
+    /// be the cause.
     pub undelivered: Option<Bounds<f64>>,
-    /// The fraction of follower-key pairs missing from the final dumps. `None` under the same conditions as
-    /// `undelivered`.
+    /// The fraction of follower-key pairs missing from the final dumps. `None` if the leader may not be the cause.
     pub missing: Option<f64>,
     /// The predicted latency.
     pub predicted: Option<PredictedFigures>,
@@ -72,7 +71,7 @@ impl LeaderEvidence {
             is_machine_saturated: busy.is_some_and(|busy| busy >= MACHINE_SATURATED),
             is_shown_later: has_arrivals && is_shown_later(latency.quorum, history.copies()),
             follows_last: has_arrivals && follows_last(run, history.copies()),
-            undelivered: if has_arrivals { undelivered(run, history.copies()) } else { None },
+            undelivered: if Need::Trace.is_met(run) { undelivered(run, history.copies()) } else { None },
             missing: missing(run, consistency),
             predicted,
             failed_not_late: tests.is_some_and(|tests| tests.has_failed(IntegrationTest::NotLate)),

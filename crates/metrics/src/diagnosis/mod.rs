@@ -8,7 +8,6 @@ use serde::Serialize;
 
 pub use self::evidence::LeaderEvidence;
 use crate::prediction::theory::{PredictedFigures, Prediction};
-use crate::statistics::bounds::Bounds;
 use labctl_core::config::Experiment;
 use labctl_core::model::Quorum;
 
@@ -60,6 +59,9 @@ const SHARE_TOLERANCE: f64 = 0.05;
 
 /// The relative difference below which two latencies count as equal.
 const LATENCY_TOLERANCE: f64 = 0.1;
+
+/// The factor by which a busy machine may inflate the latency of a leader that waits for every follower.
+const MAX_LOAD_FACTOR: f64 = 1.5;
 
 /// Latency is far from the prediction if it differs by this factor and by this many milliseconds.
 const MISMATCH_RATIO: f64 = 2.0;
@@ -166,9 +168,11 @@ fn waits_for_all(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
         (run.mean_ms - all.mean_ms).abs() <= margin_ms
     };
     let first = below.first().filter(|_| all.quorum == experiment.followers() && below.iter().all(like_all))?;
+    // A paused follower can also exhaust a pool of workers, whose queue gives a flat but much higher curve.
+    let has_predicted_level = all.mean_ms - all.margin_ms <= MAX_LOAD_FACTOR * all.predicted.mean_ms;
     let proof = if below.iter().all(|run| run.follows_last) {
         "every follower already has the write when it is acknowledged"
-    } else if experiment.evidence.iter().any(|run| run.failed_not_late) {
+    } else if has_predicted_level && experiment.evidence.iter().any(|run| run.failed_not_late) {
         "one paused follower delays a write at W = N - 1"
     } else {
         return None;
@@ -225,59 +229,26 @@ fn shortfall(run: &Compared) -> f64 {
     run.predicted.mean_ms - run.mean_ms
 }
 
-/// The measured fraction of undelivered data, and the fraction that cancellation would cause.
-struct Undelivered {
-    unit: &'static str,
-    share: Bounds<f64>,
-    sign: Symptom,
-}
-
-/// Detects followers that miss a fraction (N - W) / N of the writes.
+/// Detects followers that miss a fraction (N - W) / N of the messages in a trace.
 fn cancels_at_quorum(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
-    let all: Vec<Undelivered> = experiment.evidence.iter().filter_map(|run| undelivered(experiment, run)).collect();
-    let (below, at_n): (Vec<&Undelivered>, Vec<&Undelivered>) =
-        all.iter().partition(|run| run.sign.quorum < experiment.followers());
-    let as_cancelled = |run: &&Undelivered| {
-        let Bounds { lower, upper } = run.share;
-        (lower - SHARE_TOLERANCE..=upper + SHARE_TOLERANCE).contains(&run.sign.expected)
-    };
-    // A run is inconclusive if cancellation would drop too few messages to detect.
-    let conclusive: Vec<&Undelivered> = below.into_iter().filter(|run| run.sign.expected > SHARE_TOLERANCE).collect();
-    if !conclusive.iter().chain(&at_n).all(as_cancelled) {
+    let readings: Vec<Symptom> = experiment.evidence.iter().filter_map(|run| undelivered(experiment, run)).collect();
+    if readings.iter().any(|run| (run.measured - run.expected).abs() > SHARE_TOLERANCE) {
         return None;
     }
-    // Polling proves few losses at a high W, so one run with proven losses is enough.
-    let (first, fate) = match conclusive.iter().find(|run| run.share.lower > SHARE_TOLERANCE) {
-        Some(proven) => (proven, "never reached"),
-        None if experiment.evidence.iter().any(|run| run.failed_replication) => {
-            (conclusive.first()?, "were never seen on")
-        }
-        None => return None,
-    };
+    // A run is inconclusive if cancellation would drop too few messages to detect.
+    let first = readings.iter().find(|run| run.measured.min(run.expected) > SHARE_TOLERANCE)?;
     let sentence = format!(
-        "At W = {}, {:.0}% of the {} {fate} their follower. This matches the {:.0}% expected if only W followers \
-         receive each write: the leader cancels replication once the quorum is reached.",
-        first.sign.quorum,
-        first.sign.measured * 100.0,
-        first.unit,
-        first.sign.expected * 100.0
+        "At W = {}, {:.0}% of the replication messages never reached their follower. This matches the {:.0}% expected \
+         if only W followers receive each write: the leader cancels replication once the quorum is reached.",
+        first.quorum,
+        first.measured * 100.0,
+        first.expected * 100.0
     );
-    Some(Diagnosis {
-        fault: LeaderDefect::CancelsAtQuorum,
-        sentence,
-        readings: all.iter().map(|run| run.sign).collect(),
-    })
+    Some(Diagnosis { fault: LeaderDefect::CancelsAtQuorum, sentence, readings })
 }
 
-/// The fraction of undelivered messages or, if that is unknown, of missing keys. A key is missing only if none of its
-/// writes reached the follower.
-fn undelivered(experiment: &ExperimentEvidence<'_>, run: &LeaderEvidence) -> Option<Undelivered> {
-    let followers = f64::from(experiment.followers());
-    let beyond = f64::from(experiment.followers().checked_sub(run.quorum)?) / followers;
-    let workload = experiment.experiment.workload;
-    let writes_per_key = (f64::from(workload.writes.get()) / f64::from(workload.keys.get())).max(1.0);
-    let by_messages = run.undelivered.map(|share| ("replication messages", share, beyond));
-    let by_keys = || Some(("keys", Bounds::exactly(run.missing?), beyond.powf(writes_per_key)));
-    let (unit, share, expected) = by_messages.or_else(by_keys)?;
-    Some(Undelivered { unit, share, sign: Symptom { quorum: run.quorum, measured: share.upper, expected } })
+/// The fraction of undelivered messages, and the fraction that cancellation would cause.
+fn undelivered(experiment: &ExperimentEvidence<'_>, run: &LeaderEvidence) -> Option<Symptom> {
+    let expected = f64::from(experiment.followers().checked_sub(run.quorum)?) / f64::from(experiment.followers());
+    Some(Symptom { quorum: run.quorum, measured: run.undelivered?.exact()?, expected })
 }

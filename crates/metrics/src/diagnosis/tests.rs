@@ -3,6 +3,7 @@ use crate::consistency::RunConsistency;
 use crate::faults::undisturbed;
 use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader};
 use crate::latency::distribution::Latency;
+use crate::statistics::bounds::Bounds;
 use labctl_core::config::Pacing;
 use labctl_core::data::{LoadCost, RunData};
 use labctl_core::model::{Micros, TimeSpan, uniform_ms};
@@ -130,20 +131,6 @@ fn detects_cancellation_at_the_quorum() {
 }
 
 #[test]
-fn detects_cancellation_from_missing_keys_without_a_trace() {
-    let once_per_key = |config: &mut Experiment| {
-        config.workload.keys = 400.try_into().unwrap();
-        config.workload.writes = 400.try_into().unwrap();
-    };
-    let mut runs = runs(once_per_key, cancelling);
-    for run in &mut runs {
-        run.replication.clear();
-        run.arrivals.clear();
-    }
-    assert_eq!(faults(&runs), [LeaderDefect::CancelsAtQuorum]);
-}
-
-#[test]
 fn losses_that_do_not_depend_on_w_are_not_cancellation() {
     let lossy = |drawn: &Drawn<'_>| LeaderAnswer { cancelled: vec![4], ..right_leader(drawn) };
     assert_eq!(faults(&runs(|_| {}, lossy)), []);
@@ -217,16 +204,14 @@ fn a_failed_test_identifies_a_waiting_leader_without_precise_arrival_times() {
 }
 
 #[test]
-fn cancellation_needs_proof_from_only_one_run_or_a_failed_test() {
+fn bounds_on_the_undelivered_share_do_not_prove_cancellation() {
     let runs = runs(|_| {}, cancelling);
-    for (proven_up_to, failed_replication, expected) in [(3, false, 1), (0, true, 1), (0, false, 0)] {
-        let mut evidence = evidence(&runs);
-        for run in evidence.iter_mut().filter(|run| run.quorum > proven_up_to) {
-            run.undelivered = run.undelivered.map(|share| Bounds { lower: 0.0, ..share });
-            run.failed_replication = failed_replication;
-        }
-        assert_eq!(diagnose(&runs[0].manifest.config, &evidence).len(), expected, "{proven_up_to}");
+    let mut evidence = evidence(&runs);
+    for run in &mut evidence {
+        run.undelivered = run.undelivered.map(|share| Bounds { lower: 0.0, ..share });
+        run.failed_replication = true;
     }
+    assert_eq!(diagnose(&runs[0].manifest.config, &evidence), []);
 }
 
 #[test]

@@ -3,7 +3,8 @@
 use hashbrown::HashMap;
 use serde::Serialize;
 
-use labctl_core::data::{RunData, WriteRow};
+use crate::consistency::send_order;
+use labctl_core::data::RunData;
 use labctl_core::model::{Key, Micros, NodeId, TimeSpan, Version};
 
 /// The measurements that decide whether an older write can overtake a newer one.
@@ -28,7 +29,7 @@ impl Spacing {
         let mut spacing = Self { delay_spread_us: delay_spread(run), ..Self::default() };
         let mut periods: HashMap<Key, (Micros, Micros)> = HashMap::new();
         for write in &run.writes {
-            let sent_us = sent_us(write);
+            let (sent_us, _) = send_order(write);
             let (first_us, last_us) = periods.entry(write.key).or_insert((sent_us, sent_us));
             *first_us = sent_us.min(*first_us);
             *last_us = sent_us.max(*last_us);
@@ -58,15 +59,6 @@ impl Spacing {
         }
         total
     }
-
-    /// The mean time between consecutive writes to one key. `None` if no key was written twice.
-    pub fn mean_gap_ms(&self) -> Option<f64> {
-        if self.rewrites == 0 { None } else { Some(self.total_gap_us.as_ms() / self.rewrites as f64) }
-    }
-}
-
-fn sent_us(write: &WriteRow) -> Micros {
-    write.start_us + write.late_by()
 }
 
 fn delay_spread(run: &RunData) -> TimeSpan {

@@ -12,21 +12,24 @@ use labctl_core::model::{Micros, TimeSpan};
 /// The smallest number of acknowledged writes from which a trend is stated.
 pub const MIN_WRITES_FOR_TREND: u64 = 10;
 
-/// The latencies of a run's acknowledged writes. Percentiles cannot be combined across rounds, so these samples are
+/// The latencies of a run's writes. Percentiles cannot be combined across rounds, so these samples are
 /// kept until the rounds are pooled, at 8 bytes per write.
 #[derive(Debug, Default)]
 pub struct LatencySamples {
     /// The writes acknowledged before the first fault, or all acknowledged writes if there was no fault.
     before_fault: Vec<TimeSpan>,
     after_fault: Vec<TimeSpan>,
+    failed: Vec<TimeSpan>,
 }
 
 impl LatencySamples {
     pub fn of(run: &RunData) -> Self {
         let first_fault = run.faults.iter().map(|fault| fault.begun_us).min();
         let mut samples = Self::default();
-        for write in run.writes.iter().filter(|write| write.outcome == WriteOutcome::Ok) {
-            if first_fault.is_none_or(|fault| write.end() <= fault) {
+        for write in &run.writes {
+            if write.outcome != WriteOutcome::Ok {
+                samples.failed.push(write.latency_us);
+            } else if first_fault.is_none_or(|fault| write.end() <= fault) {
                 samples.before_fault.push(write.latency_us);
             } else {
                 samples.after_fault.push(write.latency_us);
@@ -107,6 +110,10 @@ pub struct PooledLatency {
     /// With [`Exclusion::Interrupted`], the statistics cover only the writes acknowledged before the first fault.
     pub exclusion: Option<Exclusion>,
     pub(crate) correlation: Option<Correlation>,
+    /// The standard deviation of the latencies, or 0 if it is not known.
+    pub(crate) deviation_ms: f64,
+    /// The time after which writes failed, if it looks like a timeout.
+    pub(crate) ceiling_ms: Option<f64>,
     /// The seed and the mean latency of each round, by seed. Empty unless the rounds are independent.
     pub(crate) round_means_ms: Vec<(u64, f64)>,
 }
@@ -120,7 +127,9 @@ impl PooledLatency {
         let after = rounds.iter().filter(|_| !is_interrupted).flat_map(|(_, samples)| &samples.after_fault);
         let sample: Sample = before.chain(after).copied().collect();
         let quantiles = [sample.quantile(0.5)?, sample.quantile(0.95)?, sample.quantile(0.99)?];
-        Self::from_statistics(&runs, sample.mean()?, quantiles)
+        let pooled = Self::from_statistics(&runs, sample.mean()?, quantiles)?;
+        let failed: Sample = rounds.iter().flat_map(|(_, samples)| &samples.failed).copied().collect();
+        Some(Self { ceiling_ms: ceiling_ms(&failed, pooled.p95.value_ms), ..pooled })
     }
 
     /// The latency of a single round. Returns `None` if no write was acknowledged or a fault interrupted writes.
@@ -135,6 +144,7 @@ impl PooledLatency {
 
     fn from_statistics(runs: &[&RunFigures], mut mean: Mean, mut quantiles: [Quantile; 3]) -> Option<Self> {
         let first = runs.first()?;
+        let deviation_ms = mean.standard_error_ms.unwrap_or(0.0) * (mean.n as f64).sqrt();
         let is_repeated = has_repeated_delays(runs);
         let correlation = runs.iter().filter_map(|run| Correlation::of(run)).min();
         let correlation = correlation.or(is_repeated.then_some(Correlation::RepeatedSeed));
@@ -158,9 +168,19 @@ impl PooledLatency {
             predicted: first.latency.predicted.filter(|_| runs.iter().all(|run| run.latency.predicted.is_some())),
             exclusion: exclusion(runs, mean.n),
             correlation,
+            deviation_ms,
+            ceiling_ms: None,
             round_means_ms,
         })
     }
+}
+
+/// The median duration of the failed writes, if at least three failed, most of them after about that time, and few
+/// acknowledged writes took longer.
+fn ceiling_ms(failed: &Sample, acknowledged_p95_ms: f64) -> Option<f64> {
+    let median_ms = failed.quantile_ms(0.5)?;
+    let is_sharp = failed.quantile_ms(0.75)? - failed.quantile_ms(0.25)? < 0.1 * median_ms;
+    if failed.len() >= 3 && is_sharp && acknowledged_p95_ms < 1.1 * median_ms { Some(median_ms) } else { None }
 }
 
 /// Student's 95% confidence interval around `value_ms`, with one observation per round.

@@ -24,6 +24,8 @@ pub(crate) struct CrossingWrite {
     pub(crate) sent: f64,
     pub(crate) acknowledged: Option<f64>,
     pub(crate) arrived: Option<f64>,
+    /// When a read of the follower returned this write.
+    pub(crate) read: Option<f64>,
 }
 
 impl Crossing {
@@ -32,7 +34,8 @@ impl Crossing {
         let top = if title.is_some() { 100.0 } else { 28.0 };
         let mut scene = Scene::new(width, (top + FOLLOWER + 76.0).ceil() as u32);
         draw_title(&mut scene, title);
-        let times = self.writes.iter().flat_map(|write| [Some(write.sent), write.acknowledged, write.arrived]);
+        let times =
+            self.writes.iter().flat_map(|write| [Some(write.sent), write.acknowledged, write.arrived, write.read]);
         let end = times.flatten().fold(0.01, f64::max) * 1.15;
         let x = Scale::new((0.0, end), (LEFT, right));
         let frame = Frame { left: LEFT, right, top: top - 14.0, bottom: top + FOLLOWER + 18.0 };
@@ -52,6 +55,8 @@ impl Crossing {
         let at_leader = if older.sent <= newer.sent { [Some(older.sent), Some(newer.sent)] } else { [None, None] };
         draw_node(&mut scene, "leader", [(older, at_leader[0]), (newer, at_leader[1])], (right, leader), x);
         draw_node(&mut scene, &self.follower, [(newer, newer.arrived), (older, older.arrived)], (right, follower), x);
+        draw_read(&mut scene, newer, follower, Anchor::End, x);
+        draw_read(&mut scene, older, follower, Anchor::Start, x);
         scene
     }
 }
@@ -64,6 +69,14 @@ fn draw_request(scene: &mut Scene, write: &CrossingWrite, y: f64, x: Scale) {
     if let Some(acknowledged) = write.acknowledged {
         scene.line((x.at(write.sent), y), (x.at(acknowledged), y), stroke);
         scene.ring((x.at(acknowledged), y), 5.0, stroke);
+    }
+}
+
+/// Marks a read on the follower's line. The two labels point away from each other, so that they cannot overlap.
+fn draw_read(scene: &mut Scene, write: &CrossingWrite, y: f64, anchor: Anchor, x: Scale) {
+    if let Some(read) = write.read {
+        scene.disc((x.at(read), y), 6.0, Colour::Hue(write.hue));
+        scene.text((x.at(read), y - 17.0), &write.name, LABEL_SIZE, Colour::Text(write.hue), anchor);
     }
 }
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use labctl_core::data::OneKey;
-use labctl_metrics::{CauseCounts, Convergence, ConvergenceState, LeaderDefect, Mechanism, SteadyLoad};
+use labctl_metrics::{CauseCounts, Convergence, ConvergenceState, DivergenceFit, LeaderDefect, Mechanism, SteadyLoad};
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
@@ -46,10 +46,24 @@ pub(super) struct Consistency {
     by_cause: CauseCounts,
     /// Whether some values diverged, and all of them because of reordering.
     only_reordering: bool,
-    /// Whether no divergent value has a recorded cause, but the leader was found to cancel replication.
+    /// Whether the race explains some of the divergent values.
+    has_race: bool,
+    /// Whether the counts at every W show that only W followers store each write.
+    is_quorum_only: bool,
+    /// Whether, in addition, the latency shows that these are the W fastest followers.
     probably_cancelled: bool,
-    /// Whether the values without a recorded cause are explained by the `one-key` test or by other values.
+    /// Whether the race predicts the number of values that have no recorded cause.
     probably_reordered: bool,
+    /// For example, `38.5`: the divergent values that the race predicts in all runs. `None` with a trace or faults, or if
+    /// the delays are not known.
+    predicted: Option<String>,
+    /// The divergent values that have neither a recorded cause nor one that predicts them.
+    unexplained: u64,
+    /// Without a trace: the divergent values whose write was sent before the leader's, those whose write was sent after
+    /// it, and those for which the follower lacks the key.
+    older: u64,
+    newer: u64,
+    missing: u64,
     /// Whether a user's node passed the `one-key` test.
     keeps_newest: bool,
     /// `converged`, `diverged` or `inconclusive`. `None` if that test was not run.
@@ -76,6 +90,8 @@ struct ConsistencyRow {
     /// The values that differed when the last write completed.
     behind: String,
     divergent: String,
+    /// The divergent values that the race predicts.
+    predicted: String,
     causes: String,
 }
 
@@ -90,10 +106,12 @@ struct LuckyRun {
 #[derive(Serialize)]
 struct Pace {
     rates: String,
-    /// The mean time between writes to one key.
+    /// The mean time between the last two writes to a key.
     gaps: String,
     /// Whether that time was at least a fifth longer at the highest W.
     slows: bool,
+    /// Whether a smaller share of the values diverged at the highest W.
+    falls: bool,
 }
 
 /// The simulated divergence if the write rate did not depend on W.
@@ -105,21 +123,18 @@ struct ConstantRate {
 
 impl Consistency {
     pub(super) fn new(report: &Report, rows: &[SummaryRow]) -> Self {
-        let by_cause: CauseCounts = rows.iter().map(|row| row.causes).sum();
+        let by_cause = report.cause_counts();
         let only_reordering = by_cause.reordered > 0 && by_cause.reordered == by_cause.total();
         let cancels = report.diagnoses.iter().any(|found| found.fault == LeaderDefect::CancelsAtQuorum);
-        let has_faults = report.all_rounds().any(|run| run.faults.is_some());
-        let probably_reordered = by_cause.unknown > 0 && report.has_observed_reordering() && !cancels && !has_faults;
-        let probably_cancelled = cancels && by_cause.unknown > 0 && by_cause.unknown == by_cause.total();
-        let unrecorded = match (probably_reordered, probably_cancelled) {
-            (true, _) => PROBABLY_REORDERED,
-            (_, true) => PROBABLY_CANCELLED,
-            _ => UNKNOWN,
-        };
+        let probably_reordered = by_cause.unknown > 0 && report.causes.divergence == Some(DivergenceFit::Race);
+        let is_quorum_only = report.causes.divergence == Some(DivergenceFit::QuorumOnly);
+        let last = report.causes.last_writes(|_| true);
+        let unexplained = report.unexplained_values(|_| true);
+        let causes = ranked_causes(report, by_cause, unexplained);
         let example = report.race.as_ref().map(RaceFacts::new);
         let decline = decline(&report.convergence).map(|ends| ends.map(describe_share).join(" to "));
-        let pace = Pace::new(rows);
-        let main_cause = ranked_causes(by_cause, unrecorded).first().map_or("", |(_, (name, _))| name);
+        let pace = Pace::new(report, rows);
+        let main_cause = causes.first().map_or("", |(_, (name, _))| name);
         let mechanism = rows.first().and_then(|row| row.convergence);
         Self {
             divergent: at_each_quorum(rows, divergent_share),
@@ -129,7 +144,7 @@ impl Consistency {
             decline,
             pace,
             matched_at: quorums(rows, |row| row.consistency.has_matched()),
-            matches: matches(rows),
+            matches: matches(report, rows),
             has_absent_followers: report
                 .convergence
                 .iter()
@@ -139,12 +154,19 @@ impl Consistency {
             lucky: rows.last().and_then(LuckyRun::new),
             race: example.clone().filter(RaceFacts::has_arrivals),
             example,
-            causes: describe_causes(by_cause, unrecorded),
+            causes: describe_causes(&causes),
             main_cause,
             by_cause,
             only_reordering,
-            probably_cancelled,
+            has_race: report.has_race(),
+            is_quorum_only,
+            probably_cancelled: is_quorum_only && cancels,
             probably_reordered,
+            predicted: last.predicted.filter(|_| last.compared > 0).map(|values| fixed(values, 1)),
+            unexplained,
+            older: last.older,
+            newer: last.newer,
+            missing: last.missing,
             keeps_newest: report.one_key == Some(OneKey::Converged),
             one_key: report.one_key,
             ordering: report.ordering(),
@@ -153,7 +175,7 @@ impl Consistency {
                 FollowerOrder::Arrival if report.has_observed_reordering() => "measured",
                 _ => "declared",
             },
-            table: rows.iter().filter_map(|row| ConsistencyRow::new(row, unrecorded)).collect(),
+            table: rows.iter().filter_map(|row| ConsistencyRow::new(report, row)).collect(),
             constant_rate: report.steady.map(ConstantRate::new),
             has_token: report.runs.iter().any(|run| run.manifest.run_token.is_some()),
             has_dumps: report.runs.iter().any(|run| run.has_stores),
@@ -170,56 +192,68 @@ fn describe_share(finding: &Convergence) -> String {
     format!("{} of {} at W = {}", grouped(finding.divergent), grouped(finding.compared), finding.quorum)
 }
 
+fn last_gap_ms(report: &Report, row: &SummaryRow) -> Option<f64> {
+    report.causes.last_writes(|quorum| quorum == row.quorum).mean_gap_ms()
+}
+
 impl Pace {
-    fn new(rows: &[SummaryRow]) -> Option<Self> {
-        let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| row.spacing.mean_gap_ms()).collect();
+    fn new(report: &Report, rows: &[SummaryRow]) -> Option<Self> {
+        let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| last_gap_ms(report, row)).collect();
         let [first_ms, .., last_ms] = gaps_ms[..] else { return None };
-        let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(row.spacing.mean_gap_ms()?))));
+        let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(last_gap_ms(report, row)?))));
         let rates = per_quorum(rows, |row| Some(format!("{} writes/s", per_second(row.writes_per_s?))));
-        Some(Self { rates: extremes(&rates, "and"), gaps: extremes(&gaps, "and"), slows: last_ms > 1.2 * first_ms })
+        let counts: Vec<_> = rows.iter().filter_map(|row| row.divergence.value()).collect();
+        Some(Self {
+            rates: extremes(&rates, "and"),
+            gaps: extremes(&gaps, "and"),
+            slows: last_ms > 1.2 * first_ms,
+            falls: matches!(counts[..], [low, .., high] if high.divergent * low.compared < low.divergent * high.compared),
+        })
     }
 }
 
 /// A cause's name in the templates, and its description.
 type CauseName = (&'static str, &'static str);
 
-const UNKNOWN: CauseName = ("unknown", "unknown");
-const PROBABLY_CANCELLED: CauseName = ("unknown", "probably cancelled replication");
-const PROBABLY_REORDERED: CauseName = ("reordering", "probably out-of-order arrival");
-
-/// Returns each cause that occurred with its count, most frequent first. `unrecorded` names the values whose cause
-/// the runs do not show.
-fn ranked_causes(mut counts: CauseCounts, unrecorded: CauseName) -> Vec<(u64, CauseName)> {
-    if unrecorded == PROBABLY_REORDERED {
-        counts.unknown += std::mem::take(&mut counts.reordered);
+/// Returns each cause that occurred with its count, most frequent first. The values that are neither recorded nor
+/// `unexplained` have the cause that predicts them.
+fn ranked_causes(report: &Report, mut counts: CauseCounts, unexplained: u64) -> Vec<(u64, CauseName)> {
+    let mut predicted = counts.unknown.saturating_sub(unexplained);
+    let mut prediction = ("unknown", "probably stored by only W followers");
+    if report.causes.divergence == Some(DivergenceFit::Race) && report.cause_counts().unknown > 0 {
+        predicted += std::mem::take(&mut counts.reordered);
+        prediction = ("reordering", "probably out-of-order arrival");
     }
     let mut causes = vec![
         (counts.reordered, ("reordering", "out-of-order arrival")),
         (counts.timed_out, ("timeouts", "replication timeouts")),
         (counts.failed, ("failures", "failed replication requests")),
         (counts.erased, ("restarts", "follower restarts")),
-        (counts.unknown, unrecorded),
+        (predicted, prediction),
+        (unexplained, ("unknown", "unknown")),
     ];
     causes.retain(|(count, _)| *count > 0);
     causes.sort_by_key(|(count, _)| Reverse(*count));
     causes
 }
 
-fn describe_causes(counts: CauseCounts, unrecorded: CauseName) -> String {
-    let causes = ranked_causes(counts, unrecorded);
-    listed(causes.into_iter().map(|(count, (_, text))| format!("{text} ({})", grouped(count))))
+fn describe_causes(causes: &[(u64, CauseName)]) -> String {
+    listed(causes.iter().map(|(count, (_, text))| format!("{text} ({})", grouped(*count))))
 }
 
 impl ConsistencyRow {
-    fn new(row: &SummaryRow, unrecorded: CauseName) -> Option<Self> {
+    fn new(report: &Report, row: &SummaryRow) -> Option<Self> {
         let values = row.divergence.value()?;
+        let unexplained = report.unexplained_values(|quorum| quorum == row.quorum);
+        let predicted = report.causes.last_writes(|quorum| quorum == row.quorum).predicted;
         Some(Self {
             quorum: row.quorum,
             rate: maybe(row.writes_per_s, per_second),
             compared: grouped(values.compared),
             behind: maybe(row.behind_at_last_ack, grouped),
             divergent: grouped(values.divergent),
-            causes: describe_causes(row.causes, unrecorded),
+            predicted: maybe(predicted, |values| fixed(values, 1)),
+            causes: describe_causes(&ranked_causes(report, row.causes, unexplained)),
         })
     }
 }

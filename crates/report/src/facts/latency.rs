@@ -9,6 +9,7 @@ use labctl_metrics::{Direction, Exclusion, LatencyChange, LatencyTrend, PooledLa
 use serde::Serialize;
 
 use super::lists::{per_quorum, quorums, total_share};
+use super::theory::Theory;
 use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, per_second, percent};
 use crate::model::{Report, RunReport};
 use crate::summary::SummaryRow;
@@ -39,6 +40,8 @@ pub(super) struct Latency {
     largest_step: Option<String>,
     /// The change per acknowledgement that the injected delays and the timeouts predict.
     predicted_step_ms: Option<String>,
+    /// Whether the injected delays predict the means. `None` with faults, without delays, or on ordered links.
+    theory: Option<Theory>,
     /// Whether the median is at least five percentage points closer to p95 at `last` than at `first`.
     tail_narrows: bool,
     /// Whether a fault interrupted writes at any W.
@@ -107,6 +110,7 @@ impl Latency {
             change_ms: compact_ms(change_ms),
             step_ms: compact_ms(change_ms / acknowledgements),
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
+            theory: report.causes.latency.as_ref().map(|fit| Theory::new(report, fit)),
             tail_narrows: median_share(last) >= median_share(first) + 0.05,
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),
             interrupted_at: quorums(rows, |row| row.latency.value().is_some_and(|latency| latency.is_before_fault)),

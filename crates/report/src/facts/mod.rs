@@ -15,6 +15,7 @@ mod matches;
 mod race;
 mod reads;
 mod setup;
+mod theory;
 mod user_text;
 mod variables;
 

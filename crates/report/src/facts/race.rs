@@ -16,11 +16,14 @@ pub(super) struct RaceFacts {
     older_sent: String,
     older_acknowledged: Option<String>,
     older_arrived: Option<String>,
+    /// When a read of the follower returned the write, if polling proved the overwrite.
+    older_read: Option<String>,
     /// The write that the leader ended with.
     newer: String,
     newer_sent: String,
     newer_acknowledged: Option<String>,
     newer_arrived: Option<String>,
+    newer_read: Option<String>,
     /// Whether a trace or polling showed that the older write replaced the newer one.
     was_overwritten: bool,
 }
@@ -36,10 +39,12 @@ impl RaceFacts {
             older_sent: sent(older),
             older_acknowledged: older.acknowledged_ms.map(compact_ms),
             older_arrived: older.arrived_ms.map(compact_ms),
+            older_read: older.read_ms.map(compact_ms),
             newer: newer.write.to_string(),
             newer_sent: sent(newer),
             newer_acknowledged: newer.acknowledged_ms.map(compact_ms),
             newer_arrived: newer.arrived_ms.map(compact_ms),
+            newer_read: newer.read_ms.map(compact_ms),
             was_overwritten: race.was_overwritten,
         }
     }

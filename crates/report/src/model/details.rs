@@ -6,7 +6,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::OneKey;
 use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
 use labctl_core::model::NodeId;
-use labctl_metrics::{ClientReads, RunFigures, Spacing, WriteFailures};
+use labctl_metrics::{ClientReads, LastWrites, RunFigures, Spacing, WriteFailures};
 use labctl_text::truncated;
 
 use super::listings::Listings;
@@ -22,6 +22,7 @@ const MAX_CHARACTERS: usize = 24;
 pub(crate) struct RunDetails {
     pub(crate) failures: WriteFailures,
     pub(crate) spacing: Spacing,
+    pub(crate) last_writes: LastWrites,
     /// The number of traced replication messages, and of those that timed out.
     pub(crate) messages: u64,
     pub(crate) timed_out_messages: u64,
@@ -61,6 +62,7 @@ impl RunDetails {
         Self {
             failures: WriteFailures::of(run),
             spacing: Spacing::of(run),
+            last_writes: LastWrites::of(run, settled),
             messages: run.replication.len() as u64,
             timed_out_messages: timed_out.count() as u64,
             replaced_messages: replaced_messages(run),

@@ -7,10 +7,11 @@ use labctl_core::data::OneKey;
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 use labctl_metrics::{
-    AllRounds, Claim, Convergence, CostPerAck, Diagnosis, Expected, ExperimentFigures, JudgedQuorums, LatencyTrend,
-    Mechanism, Need, Paired, PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict, diagnose,
+    AllRounds, CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, Expected, ExperimentFigures,
+    JudgedQuorums, LatencyTrend, Mechanism, Need, Paired, PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict,
 };
 
+mod causes;
 mod details;
 mod excerpts;
 mod listings;
@@ -20,6 +21,7 @@ mod race;
 mod run;
 mod traced_write;
 
+pub(crate) use causes::Causes;
 pub(crate) use details::{FinalValues, RunDetails};
 pub use excerpts::{ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries};
 pub(crate) use ordering::FollowerOrder;
@@ -103,7 +105,10 @@ pub struct Report {
     /// Whether a user's node converged after concurrent writes to one key.
     #[serde(skip)]
     pub(crate) one_key: Option<OneKey>,
-    /// An example of divergence, from the earliest round and the lowest W that has the best evidence.
+    #[serde(skip)]
+    pub(crate) causes: Causes,
+    /// An example of the race, from the earliest round and the lowest W that has the best evidence. `None` unless the
+    /// race is a cause of the divergence.
     #[serde(skip)]
     pub(crate) race: Option<Race>,
 }
@@ -195,15 +200,16 @@ impl Report {
         let has_reordering = runs.len() > 1 && convergence.iter().any(|finding| finding.causes.reordered > 0);
         let only_reordering = convergence.iter().all(|finding| finding.causes.reordered == finding.causes.total());
         let is_due_to_rate = only_reordering && decline(&convergence).is_some();
-        let races = details.iter().filter_map(|run| run.race.as_ref());
-        let report = Self {
+        let mut causes = Causes::new(&all_rounds, &runs.iter().chain(&rounds).collect::<Vec<_>>(), &details);
+        let mut report = Self {
             paired: figures.steps().cloned().collect(),
-            diagnoses: diagnoses(&figures, &runs),
+            diagnoses: causes.diagnose(&runs, &convergence),
             experiments: beside.into_iter().chain(&other_figures).map(ComparedExperiment::from_figures).collect(),
             steady: if is_due_to_rate { steady(&figures, &runs, &rounds) } else { None },
             with_version_checks: if has_reordering { with_version_checks(&runs) } else { Vec::new() },
             one_key: details.iter().find_map(|run| run.one_key),
-            race: races.min_by_key(|race| !race.was_overwritten).cloned(),
+            causes,
+            race: None,
             convergence,
             latencies: all_rounds.latencies().to_vec(),
             latency_trend: all_rounds.latency_trend(),
@@ -216,12 +222,43 @@ impl Report {
             none_lost_from: None,
             limits: JudgedQuorums::default(),
         };
+        if report.has_race() {
+            let races = details.iter().filter_map(|run| run.race.as_ref());
+            report.race = races.min_by_key(|race| !race.was_overwritten).cloned();
+        }
         Some((report.with_guarantee(None), details))
     }
 
-    /// Returns whether an older write was observed to overwrite a newer one, in a final value or in the `one-key` test.
+    /// Returns whether the race explains divergent values: a trace shows it, polling shows it for every value, or it
+    /// predicts their number.
+    pub(crate) fn has_race(&self) -> bool {
+        let counts = self.cause_counts();
+        let is_traced = self.runs.iter().all(|run| run.withheld(&[Need::Trace]).is_none());
+        self.causes.divergence == Some(DivergenceFit::Race)
+            || (counts.reordered > 0 && (is_traced || counts.unknown == 0))
+    }
+
+    /// Returns the recorded causes of the divergent values at every W that could be compared.
+    pub(crate) fn cause_counts(&self) -> CauseCounts {
+        self.convergence.iter().filter(|finding| finding.missing.is_none()).map(|finding| finding.causes).sum()
+    }
+
+    /// Returns the number of divergent values that have neither a recorded cause nor one that predicts them.
+    pub(crate) fn unexplained_values(&self, is_selected: impl Fn(u32) -> bool) -> u64 {
+        let findings =
+            self.convergence.iter().filter(|finding| finding.missing.is_none() && is_selected(finding.quorum));
+        let counts: CauseCounts = findings.map(|finding| finding.causes).sum();
+        match self.causes.divergence {
+            None => counts.unknown,
+            Some(DivergenceFit::Race) => counts.total().saturating_sub(self.causes.last_writes(is_selected).older),
+            Some(_) => 0,
+        }
+    }
+
+    /// Returns whether followers are known to let an older write overwrite a newer one. The `one-key` test counts only
+    /// if the runs have no divergent values, because those may show that it failed for another reason.
     pub(crate) fn has_observed_reordering(&self) -> bool {
-        self.one_key == Some(OneKey::Diverged) || self.convergence.iter().any(|finding| finding.causes.reordered > 0)
+        self.has_race() || (self.one_key == Some(OneKey::Diverged) && self.cause_counts().total() == 0)
     }
 
     /// Returns the order in which the followers apply writes.
@@ -275,14 +312,6 @@ impl Report {
         }
         self
     }
-}
-
-/// Checks for leader defects, provided that writes are independent enough for latency to reveal them.
-fn diagnoses(figures: &ExperimentFigures, runs: &[RunReport]) -> Vec<Diagnosis> {
-    if runs.iter().any(|run| run.withheld(&[Need::IndependentWrites]).is_some()) {
-        return Vec::new();
-    }
-    diagnose(&figures.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>())
 }
 
 /// Returns the findings at the lowest and the highest W if divergence fell: the lowest W has the largest share of

@@ -26,56 +26,62 @@ pub(crate) struct RacingWrite {
     pub(crate) acknowledged_ms: Option<f64>,
     /// When the write reached the follower. Only a trace records this.
     pub(crate) arrived_ms: Option<f64>,
+    /// When a poll or the final dump showed the write on the follower, if that proved the overwrite.
+    pub(crate) read_ms: Option<f64>,
 }
 
 impl Race {
-    /// Prefers the observed overwrite with the largest gap between its arrivals. A value that is known to have another
-    /// cause is never chosen.
+    /// Prefers the traced overwrite with the largest gap between its arrivals, or else the polled one with the smallest
+    /// gap between its reads. A value that is known to have another cause is never chosen.
     pub(super) fn of(run: &RunData, settled: &Consistency) -> Option<Self> {
         if !run.manifest.settled {
             return None;
         }
         let mut cells: Vec<&Cell> = settled.differing().collect();
         cells.retain(|cell| matches!(cell.cause, Some(Cause::Overtaken { .. } | Cause::Unknown)));
-        cells.sort_by_key(|cell| overwrite_gap(cell));
+        cells.sort_by_key(|cell| clarity(cell));
         cells.into_iter().rev().find_map(|cell| Self::of_cell(run, cell))
     }
 
     fn of_cell(run: &RunData, cell: &Cell) -> Option<Self> {
         let older = find_write(run, cell.follower_write?)?;
         let newer = find_write(run, cell.leader_write?)?;
-        let [older_at_us, newer_at_us] = match cell.cause {
-            Some(Cause::Overtaken { older_at_us, newer_at_us, seen_from_outside: false, .. }) => {
-                [Some(older_at_us), Some(newer_at_us)]
+        let (older_at_us, newer_at_us, is_polled) = match cell.cause {
+            Some(Cause::Overtaken { older_at_us, newer_at_us, seen_from_outside, .. }) => {
+                (Some(older_at_us), Some(newer_at_us), seen_from_outside)
             }
-            _ => [None, None],
+            _ if sent_us(older) <= sent_us(newer) => (None, None, false),
+            _ => return None,
         };
         let start_us = sent_us(older).min(sent_us(newer));
         Some(Self {
             quorum: run.manifest.quorum.get(),
             follower: cell.follower,
             key: cell.key.clone(),
-            older: RacingWrite::new(older, older_at_us, start_us),
-            newer: RacingWrite::new(newer, newer_at_us, start_us),
-            was_overwritten: overwrite_gap(cell).is_some(),
+            older: RacingWrite::new(older, older_at_us, is_polled, start_us),
+            newer: RacingWrite::new(newer, newer_at_us, is_polled, start_us),
+            was_overwritten: older_at_us.is_some(),
         })
     }
 }
 
 impl RacingWrite {
-    fn new(row: &WriteRow, arrived_us: Option<Micros>, start_us: Micros) -> Self {
+    fn new(row: &WriteRow, observed_us: Option<Micros>, is_polled: bool, start_us: Micros) -> Self {
+        let observed_ms = observed_us.map(|at_us| (at_us - start_us).as_ms());
         Self {
             write: row.write,
             sent_ms: (sent_us(row) - start_us).as_ms(),
             acknowledged_ms: if row.outcome == WriteOutcome::Ok { Some((row.end() - start_us).as_ms()) } else { None },
-            arrived_ms: arrived_us.map(|at_us| (at_us - start_us).as_ms()),
+            arrived_ms: if is_polled { None } else { observed_ms },
+            read_ms: if is_polled { observed_ms } else { None },
         }
     }
 }
 
-fn overwrite_gap(cell: &Cell) -> Option<Micros> {
+fn clarity(cell: &Cell) -> Option<i64> {
     match cell.cause? {
-        Cause::Overtaken { gap_us, .. } => Some(gap_us),
+        Cause::Overtaken { gap_us, seen_from_outside: true, .. } => Some(-gap_us.get()),
+        Cause::Overtaken { gap_us, .. } => Some(gap_us.get()),
         _ => None,
     }
 }

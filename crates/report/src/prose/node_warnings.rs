@@ -1,20 +1,20 @@
 //! Warnings that the measured node does not behave as the assignment requires.
 
 use labctl_core::data::{IntegrationTests, Manifest, TestResult};
-use labctl_metrics::{Need, Symptom, latency_mismatch};
+use labctl_metrics::{DivergenceFit, FitVerdict};
 
-use crate::layout::number::{compact_ms, count};
+use crate::layout::number::count;
 use crate::model::Report;
 
 /// Failed integration tests, and defects found in the measurements.
 pub(crate) fn node_warnings(report: &Report) -> Vec<String> {
     let tests = Manifest::newest_tests(report.runs.iter().map(|run| &run.manifest));
-    let mut warnings = Vec::from_iter(tests.and_then(failed_tests));
+    let mut warnings = Vec::from_iter(tests.and_then(|tests| failed_tests(tests, report)));
     warnings.extend(report.diagnoses.iter().map(|diagnosis| diagnosis.sentence.clone()));
     warnings
 }
 
-fn failed_tests(tests: &IntegrationTests) -> Option<String> {
+fn failed_tests(tests: &IntegrationTests, report: &Report) -> Option<String> {
     let failed: Vec<&TestResult> = tests.failed().collect();
     if failed.is_empty() {
         return None;
@@ -22,6 +22,9 @@ fn failed_tests(tests: &IntegrationTests) -> Option<String> {
     let names: Vec<String> = failed.iter().map(|result| format!("\"{}\"", result.test.requirement())).collect();
     let total = count(tests.0.len() as u64, "integration test");
     let mut text = format!("{} of {total} failed: {}.", failed.len(), names.join(" and "));
+    if has_own_findings(report) {
+        return Some(text);
+    }
     let mut causes: Vec<&str> = failed.iter().filter_map(|result| result.likely_cause.as_deref()).collect();
     causes.dedup();
     for cause in causes {
@@ -30,27 +33,11 @@ fn failed_tests(tests: &IntegrationTests) -> Option<String> {
     Some(text)
 }
 
-/// Describes latency that neither the delays nor a diagnosed defect explain. Only a user's node is checked: labctl
-/// controls the delays of the other systems, and reports their overhead.
-pub(crate) fn unexpected_latency(report: &Report) -> Option<String> {
-    let is_users_node = matches!(report.runs.first()?.manifest.config.system.kind.as_str(), "http" | "adapter");
-    let is_predictable = report.runs.iter().all(|run| run.withheld(&[Need::IndependentWrites]).is_none());
-    if !is_users_node || !is_predictable || !report.diagnoses.is_empty() {
-        return None;
-    }
-    let evidence: Vec<_> = report.runs.iter().map(|run| run.evidence).collect();
-    latency_mismatch(&evidence).map(describe_latency)
-}
-
-fn describe_latency(Symptom { quorum, measured, expected }: Symptom) -> String {
-    let causes = if measured < expected {
-        "The node may ignore the quorum or delay settings"
-    } else {
-        "The nodes may have been overloaded, or the leader may wait for more than W followers or add other delays"
-    };
-    format!(
-        "At W = {quorum}, the mean latency was {} ms, but the configured delays predict {} ms. {causes}.",
-        compact_ms(measured),
-        compact_ms(expected)
-    )
+/// Whether the measurements show a deviation themselves. A test's hint is a guess from one symptom, and could contradict
+/// the causes that were tested against the measurements.
+fn has_own_findings(report: &Report) -> bool {
+    !report.diagnoses.is_empty()
+        || report.causes.has_latency_verdict(FitVerdict::Departs)
+        || report.causes.divergence == Some(DivergenceFit::QuorumOnly)
+        || report.unexplained_values(|_| true) > 0
 }

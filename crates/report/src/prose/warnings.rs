@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::layout::number::{count, grouped, listed, ms, percent, range};
 use crate::model::{Report, RunReport};
 use crate::options::Presentation;
-use crate::prose::node_warnings::{node_warnings, unexpected_latency};
+use crate::prose::node_warnings::node_warnings;
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
 use labctl_core::collections::CollectBTree as _;
@@ -59,7 +59,7 @@ pub(crate) fn table_notes(report: &Report) -> Vec<String> {
 
 fn caveats(report: &Report) -> Vec<String> {
     let runs: Vec<&RunReport> = report.all_rounds().collect();
-    let caveats = [unexpected_latency(report), late_writes(&runs), client_bound(&runs), mixed(&report.runs)];
+    let caveats = [late_writes(&runs), client_bound(&runs), mixed(&report.runs)];
     caveats.into_iter().flatten().collect()
 }
 

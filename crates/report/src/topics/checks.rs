@@ -119,11 +119,11 @@ fn guarantee(runs: &[RunReport]) -> String {
         let unknown =
             if unchecked > 0 { format!(" {} could not be checked.", grouped(unchecked)) } else { String::new() };
         let cause = if is_polled {
-            "The leader responds too early"
+            "Either the leader responds too early, or followers acknowledge writes that they do not store"
         } else {
             "Either the leader responds too early, or writes.csv and the replication trace come from different runs"
         };
-        format!("Some writes were acknowledged before they had reached W followers: {breaches}.{unknown} {cause}.")
+        format!("Some writes were acknowledged before W followers had stored them: {breaches}.{unknown} {cause}.")
     };
     let fewer: Bounds<u64> = Bounds {
         lower: all.iter().map(|durability| durability.held_by_fewer.lower).sum(),

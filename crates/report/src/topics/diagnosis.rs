@@ -21,16 +21,17 @@ fn blocks(report: &Report, _: &mut Page<'_>) -> Blocks {
     for diagnosis in &report.diagnoses {
         blocks.push(Block::paragraph(diagnosis.sentence.clone()));
         if !diagnosis.readings.is_empty() {
-            blocks.push(Block::Table(readings(diagnosis)));
+            blocks.push(Block::Table(readings(diagnosis, report)));
         }
     }
     Ok(blocks)
 }
 
-fn readings(diagnosis: &Diagnosis) -> Table {
+fn readings(diagnosis: &Diagnosis, report: &Report) -> Table {
     let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
     let (quantity, decimals) = match diagnosis.fault {
-        LeaderDefect::CancelsAtQuorum => ("fraction of replication messages not seen to arrive", 2),
+        LeaderDefect::CancelsAtQuorum if report.causes.divergence.is_some() => ("fraction of values that diverged", 2),
+        LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that did not arrive", 2),
         LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
             ("mean latencies in ms", 1)
         }

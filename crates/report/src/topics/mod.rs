@@ -11,6 +11,7 @@ mod faults;
 mod lag;
 mod latency;
 mod one_write;
+mod one_writer;
 mod overhead;
 mod overtaking;
 mod overview;
@@ -49,6 +50,7 @@ pub(super) const TOPICS: &[Topic] = &[
     checks::MECHANISMS,
     diagnosis::TOPIC,
     one_write::TOPIC,
+    one_writer::TOPIC,
     writes::DISTRIBUTION,
     writes::LATENCY_OVER_TIME,
     writes::TIMELINES,

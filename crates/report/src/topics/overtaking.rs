@@ -37,9 +37,12 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
         follower: race.follower.to_string(),
         writes: [crossing_write(race.older, Hue::Vermillion), crossing_write(race.newer, Hue::Blue)],
     };
-    let messages = match race.older.arrived_ms {
-        Some(_) => "Diagonal lines are replication messages.",
-        None => "The arrival times at the follower were not recorded.",
+    let messages = if race.older.arrived_ms.is_some() {
+        "Diagonal lines are replication messages."
+    } else if race.older.read_ms.is_some() {
+        "Dots on the follower's line are reads."
+    } else {
+        "The arrival times at the follower were not recorded."
     };
     let reading =
         format!("A ring marks a write's acknowledgement. Colours show the write that a node holds. {messages}");
@@ -48,13 +51,14 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 fn crossing_write(write: RacingWrite, hue: Hue) -> CrossingWrite {
-    let RacingWrite { write, sent_ms, acknowledged_ms, arrived_ms } = write;
+    let RacingWrite { write, sent_ms, acknowledged_ms, arrived_ms, read_ms } = write;
     CrossingWrite {
         name: format!("write {write}"),
         hue,
         sent: sent_ms,
         acknowledged: acknowledged_ms,
         arrived: arrived_ms,
+        read: read_ms,
     }
 }
 

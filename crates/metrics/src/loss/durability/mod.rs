@@ -100,8 +100,8 @@ pub struct Durability {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, thiserror::Error)]
 #[error(
-    "{writes} of the {checked} acknowledged writes that could be checked had reached fewer than W = {quorum} \
-     followers when acknowledged; the first was write {}, which had reached at most {} of the followers {:.1} ms into \
+    "{writes} of the {checked} acknowledged writes that could be checked were stored on fewer than W = {quorum} \
+     followers when acknowledged; the first was write {}, which was stored on at most {} of the followers {:.1} ms into \
      the run", .first.write, .first.copies, .first.acknowledged_ms
 )]
 pub struct GuaranteeBreach {

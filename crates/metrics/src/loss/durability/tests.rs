@@ -88,7 +88,7 @@ fn an_early_response_violates_the_quorum() {
     assert_eq!(breach.first.copies, 2);
     assert!(
         breach.to_string().contains(
-            "had reached fewer than W = 3 followers when acknowledged; the first was write 0, which had reached at most 2 of the followers"
+            "were stored on fewer than W = 3 followers when acknowledged; the first was write 0, which was stored on at most 2 of the followers"
         ),
         "{breach}"
     );

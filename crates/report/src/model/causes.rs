@@ -1,0 +1,89 @@
+//! The causes that predict the measurements, and the defects of the leader.
+
+use labctl_core::data::{IntegrationTest, IntegrationTests, Manifest, TestOutcome};
+use labctl_metrics::{
+    AllRounds, Convergence, Diagnosis, DivergenceFit, FitVerdict, LastWrites, LatencyCause, LatencyFit, LeaderDefect,
+    Need, Symptom, diagnose,
+};
+
+use super::{RunDetails, RunReport};
+
+#[derive(Debug, Clone)]
+pub(crate) struct Causes {
+    /// `None` if the theory does not apply to this experiment.
+    pub(crate) latency: Option<LatencyFit>,
+    /// `None` if no cause predicts the divergent values, or if the runs have a trace or faults.
+    pub(crate) divergence: Option<DivergenceFit>,
+    /// The W and the last writes of each run whose final values could be compared.
+    last_writes: Vec<(u32, LastWrites)>,
+}
+
+impl Causes {
+    /// `details` has one entry for each of `runs`, which covers all rounds.
+    pub(super) fn new(all_rounds: &AllRounds<'_>, runs: &[&RunReport], details: &[RunDetails]) -> Self {
+        let compared = runs.iter().zip(details).filter(|(run, _)| run.summary.diverged.is_some());
+        let last_writes: Vec<_> = compared.map(|(run, details)| (run.quorum, details.last_writes)).collect();
+        let tested: Vec<LastWrites> = last_writes.iter().map(|(_, run)| *run).collect();
+        let is_tested = runs.iter().all(|run| run.withheld(&[Need::Trace]).is_some() && run.faults.is_none());
+        let divergence = if is_tested { DivergenceFit::of(&tested) } else { None };
+        Self { latency: all_rounds.latency_fit(), divergence, last_writes }
+    }
+
+    /// Finds the leader's defects in the first round, and discards the causes of latency that they rule out.
+    pub(super) fn diagnose(&mut self, runs: &[RunReport], convergence: &[Convergence]) -> Vec<Diagnosis> {
+        let Some(first) = runs.first() else { return Vec::new() };
+        if runs.iter().any(|run| run.withheld(&[Need::IndependentWrites]).is_some()) {
+            return Vec::new();
+        }
+        let mut found = diagnose(&first.manifest.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>());
+        if let Some(fit) = &mut self.latency {
+            narrow(&mut fit.causes, &found, Manifest::newest_tests(runs.iter().map(|run| &run.manifest)));
+        }
+        // A leader that never sends to the others waits for particular followers, not for the fastest.
+        if self.divergence == Some(DivergenceFit::QuorumOnly) && self.has_latency_verdict(FitVerdict::Follows) {
+            found.push(self.cancellation(convergence));
+        }
+        found
+    }
+
+    fn cancellation(&self, convergence: &[Convergence]) -> Diagnosis {
+        let mut readings = Vec::new();
+        for Convergence { quorum, .. } in convergence.iter().filter(|finding| finding.missing.is_none()) {
+            let last = self.last_writes(|other| other == *quorum);
+            let [measured, expected] =
+                [last.divergent as f64, last.beyond_quorum].map(|values| values / last.compared.max(1) as f64);
+            readings.push(Symptom { quorum: *quorum, measured, expected });
+        }
+        let sentence = "The final values and the latency indicate that only the W fastest followers store each write: the \
+            leader probably cancels replication once the quorum is reached.";
+        Diagnosis { fault: LeaderDefect::CancelsAtQuorum, sentence: sentence.to_owned(), readings }
+    }
+
+    pub(crate) fn has_latency_verdict(&self, verdict: FitVerdict) -> bool {
+        self.latency.as_ref().is_some_and(|fit| fit.verdict == verdict)
+    }
+
+    /// The totals of the runs at the selected quorums.
+    pub(crate) fn last_writes(&self, is_selected: impl Fn(u32) -> bool) -> LastWrites {
+        LastWrites::total(self.last_writes.iter().filter(|(quorum, _)| is_selected(*quorum)).map(|(_, run)| run))
+    }
+}
+
+/// Of the causes that fit the latency, keeps those that agree with the leader's known defects and the outcome of the
+/// integration tests.
+fn narrow(causes: &mut Vec<LatencyCause>, defects: &[Diagnosis], tests: Option<&IntegrationTests>) {
+    use LatencyCause::{FixedQuorum, OffByOne, ParticularFollowers, Queueing, Sequential, Timeout};
+
+    let mut results = tests.iter().flat_map(|tests| &tests.0);
+    let ignores_paused_follower =
+        results.any(|result| result.test == IntegrationTest::NotLate && result.outcome == TestOutcome::Passed);
+    let exceeds_followers = tests.is_some_and(|tests| tests.has_failed(IntegrationTest::ImpossibleQuorum));
+    if defects.iter().any(|defect| defect.fault != LeaderDefect::CancelsAtQuorum)
+        || (exceeds_followers && causes.contains(&OffByOne) && !causes.contains(&Queueing))
+    {
+        causes.retain(|cause| matches!(cause, FixedQuorum | OffByOne | Timeout));
+    } else if ignores_paused_follower && causes.contains(&Queueing) {
+        // The leader is too slow, and each of these designs would then have waited for the paused follower.
+        causes.retain(|cause| !matches!(cause, FixedQuorum | OffByOne | Sequential | ParticularFollowers));
+    }
+}

@@ -1,0 +1,39 @@
+//! The commands that tell the possible causes of an unexplained result apart.
+
+use std::path::Path;
+
+use crate::layout::document::Block;
+use crate::model::Report;
+use crate::recipe::RECIPE;
+use crate::topics::topic::{Blocks, Chapter, Page, Topic};
+use labctl_core::suggestion::Suggestion;
+use labctl_metrics::FitVerdict;
+
+pub(super) const TOPIC: Topic = Topic::new("one-writer", "Further measurements", Chapter::Checks, blocks);
+
+fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let Some(run) = report.runs.first().filter(|_| page.inputs.recipe.is_some()) else { return Ok(Vec::new()) };
+    let departs = report.causes.has_latency_verdict(FitVerdict::Departs);
+    let is_unexplained =
+        report.unexplained_values(|_| true) > 0 && report.causes.last_writes(|_| true).predicted.is_some();
+    if !departs && !is_unexplained {
+        return Ok(Vec::new());
+    }
+    let report_dir = page.inputs.presentation.report_dir.as_deref();
+    let recipe = report_dir.unwrap_or(Path::new("")).join(RECIPE);
+    let quorums = if run.followers() == 1 { "1".to_owned() } else { format!("1,{}", run.followers()) };
+    let one_writer = Suggestion::new("run").arg(quorums).option("-e", &report.experiment).path("--config", &recipe);
+    let mut text = one_writer
+        .option("--concurrency", 1)
+        .option("--data", "one-writer/data")
+        .option("--report", "one-writer/report")
+        .to_string();
+    if departs && run.manifest.config.system.kind.as_str() == "http" {
+        text += &format!("\n{}", Suggestion::new("conformance").arg(&report.experiment).path("--config", &recipe));
+    }
+    let place = if report_dir.is_some() { "where labctl was run" } else { "that contains this report" };
+    Ok(vec![
+        Block::paragraph(format!("To find out, run this in the directory {place}:")),
+        Block::Code { language: "sh", text },
+    ])
+}
