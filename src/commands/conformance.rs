@@ -190,7 +190,12 @@ fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
     }
     let ((passed, required), score) = (report.passed(), report.score(marking));
     let subject = if is_built_in { "labctl's built-in node, in experiment " } else { "" };
-    say!("\n{subject}{}: {}, {passed} of {required} checks passed, {score}", report.node, report.verdict().word());
+    let advice = match report.checks.iter().filter(|check| !check.is_required && check.failure().is_some()).count() {
+        0 => String::new(),
+        failed => format!("; {} failed", labctl_text::count(failed as u64, "advisory check")),
+    };
+    let verdict = report.verdict().word();
+    say!("\n{subject}{}: {verdict}, {passed} of {required} checks passed, {score}{advice}", report.node);
 }
 
 fn print_class(grades: &[Grade], marking: &Marking) {

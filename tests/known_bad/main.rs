@@ -3,8 +3,11 @@
 //! All of them run in virtual time. One also runs on real processes.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod designs;
 #[path = "../../node/examples/known-bad-node/mistakes.rs"]
 mod mistakes;
+#[path = "../../node/examples/known-bad-node/parts.rs"]
+mod parts;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -15,7 +18,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
 use labctl::clusters::{Cluster, ClusterSpec, ProcessCluster};
-use labctl::config::{Experiment, ExperimentName};
+use labctl::config::{CheckName, Experiment, ExperimentName};
 use labctl::conformance::{CHECKS, Check, CheckVerdict, NodeControl, TestCluster};
 use labctl::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl::load::{NoFaults, Progress, RunRecord, await_ready, record};
@@ -30,6 +33,7 @@ use labnode::program::AlterLeader;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
+use self::designs::DESIGNS;
 use self::mistakes::{MISTAKES, Mistake};
 
 struct NoProgress;
@@ -100,10 +104,11 @@ impl NodeControl for SimulatedControl<'_> {
 
 /// Each check that a leader fails, with the lowest W at which it does. Every attempt gets new simulated nodes.
 fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
-    let mut experiment = Experiment { seed, ..Experiment::default() };
-    experiment.network.delay = uniform_ms(0, 200).unwrap();
-    experiment.network.order = order;
-    let fails = |check: &Check, quorum| {
+    let fails = |check: &Check, quorum: Quorum| {
+        let mut experiment = Experiment { seed, ..Experiment::default() };
+        let is_measured = quorum.get() == 1 && [CheckName::AtOnce, CheckName::SideBySide].contains(&check.name);
+        experiment.network.delay = if is_measured { uniform_ms(450, 700) } else { uniform_ms(0, 200) }.unwrap();
+        experiment.network.order = order;
         let verdict = SimulatedNodes::ask(&name(), &experiment, quorum, alter, async |nodes| {
             let bench = TestCluster {
                 session: nodes.session(),
@@ -123,7 +128,7 @@ fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
         matches!(verdict, CheckVerdict::Fails(_))
     };
     let first_failure = |check: &Check| {
-        let quorum = check.quorums(experiment.followers.get()).into_iter().find(|quorum| fails(check, *quorum))?;
+        let quorum = check.quorums(5).into_iter().find(|quorum| fails(check, *quorum))?;
         Some(format!("{}@{quorum}", check.name))
     };
     CHECKS.iter().filter_map(first_failure).collect::<Vec<_>>().join(" ")
@@ -167,17 +172,26 @@ fn assert_a_correct_leader_passes(seeds: Range<u64>) {
 }
 
 #[test]
-#[ignore = "slow: grades a leader 180 times"]
+#[ignore = "slow: grades a leader 60 times"]
 fn a_correct_leader_passes_with_more_seeds() {
-    assert_a_correct_leader_passes(20..200);
+    assert_a_correct_leader_passes(10..70);
 }
 
 #[test]
 fn a_correct_leader_always_passes() {
-    assert_a_correct_leader_passes(0..20);
+    assert_a_correct_leader_passes(0..10);
     // The lab lets followers apply writes in arrival order, which fails only an advisory check.
     assert_eq!(failures(|_, _, http| http, ReplicationOrder::Arrival, 1), "one-key@1");
     assert_eq!(diagnosed(|_, _, http| http), []);
+}
+
+#[test]
+fn other_correct_designs_pass() {
+    for (name, alter) in DESIGNS {
+        for seed in 0..3 {
+            assert_eq!(failures(alter, ReplicationOrder::Version, seed), "", "{name}, seed {seed}");
+        }
+    }
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub(crate) fn json(lab: &Lab, file: &str) -> Value {
     serde_json::from_str(&lab.read(file)).unwrap()
 }
 
-fn failed_checks(report: &Value) -> String {
+pub(crate) fn failed_checks(report: &Value) -> String {
     let checks = report["checks"].as_array().unwrap().iter();
     let failed = checks.filter(|check| check["verdict"] == "fails" && check["is_required"] == true);
     failed.map(|check| check["check"].as_str().unwrap()).collect::<Vec<_>>().join(", ")
@@ -111,7 +111,7 @@ fn faults_of_the_submission_fail_instead_of_going_unjudged() {
 fn writes_that_fail_at_several_quorums_are_reported_once_at_the_lowest() {
     let lab = Lab::new(CONFIG);
     submit(&lab, "", "only-w1");
-    let stdout = conformance(&lab, "--only not-late,at-once").stdout;
+    let stdout = conformance(&lab, "--only not-late,slow-follower").stdout;
     assert!(stdout.contains("not-late: failed") && stdout.contains("at W = 2\n"), "{stdout}");
     assert_eq!(stdout.matches("repeat:").count(), 1, "{stdout}");
 }

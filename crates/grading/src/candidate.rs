@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::{Context, ensure};
-use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Network, SystemConfig};
-use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, as_uniform_ms, uniform_ms};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Marking, Network, SystemConfig};
+use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, uniform_ms};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Leftover, find_lab};
 use labctl_run::start::formation::Formation;
@@ -14,6 +14,7 @@ use labctl_run::systems::system_of;
 
 use crate::finding::{Finding, START_REQUEST};
 use crate::mapping::{Mapping, counts_leader, setting};
+use crate::rules::delay::uniform_range_ms;
 
 /// Replaces the upper bound of a uniform delay. It is long enough to reorder writes, and keeps the checks quick.
 const SHORT_DELAY_MS: u32 = 200;
@@ -40,6 +41,7 @@ pub struct Candidate {
     pub(crate) experiment: Experiment,
     /// Replaces the experiment's shortened delay in the checks that need long delays.
     pub(crate) long_delay: Option<Distribution>,
+    pub(crate) marking: Marking,
     /// The result of every check, if it is already known that the nodes cannot start.
     pub(crate) obstacle: Option<Finding>,
     /// The ways in which the submission's configuration differs from the assignment.
@@ -109,6 +111,7 @@ impl Assignment<'_> {
             name: self.name.clone(),
             long_delay: shorten_delay(&mut experiment.network)?,
             experiment,
+            marking: self.config.marking.clone(),
             obstacle: None,
             notes: Vec::new(),
             discovered: Vec::new(),
@@ -197,8 +200,7 @@ impl Assignment<'_> {
 
 /// Shortens a uniform delay range. Returns the range for the checks that need long delays, if it is longer.
 fn shorten_delay(network: &mut Network) -> anyhow::Result<Option<Distribution>> {
-    let range = as_uniform_ms(&network.delay).filter(|(min, max)| min < max && network.follower.is_empty());
-    let Some((_, max_ms)) = range else { return Ok(None) };
+    let Some((_, max_ms)) = uniform_range_ms(network) else { return Ok(None) };
     network.delay = uniform_ms(0, SHORT_DELAY_MS).map_err(anyhow::Error::msg)?;
     // A correct node must cope with this delay, so it stays within the assignment's range and well below the timeout.
     let timeout_ms = u32::try_from(network.replication_timeout_s.duration().as_millis()).unwrap_or(u32::MAX);
@@ -256,6 +258,7 @@ fn project_root(folder: &Path, system: &SystemConfig) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use labctl_core::config::SystemSettings;
+    use labctl_core::model::as_uniform_ms;
     use serde_json::json;
 
     use super::*;

@@ -6,8 +6,8 @@ use labctl_core::model::Quorum;
 use labctl_run::discovery::Scope;
 
 use crate::finding::Checked;
-use crate::rules::{client, concurrency, quorum, replication};
-use crate::test_cluster::TestCluster;
+use crate::rules::{client, concurrency, quorum, replication, stored};
+use crate::test_cluster::{End, TestCluster};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
 pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>;
@@ -47,6 +47,27 @@ pub(crate) enum Coverage {
     Every,
 }
 
+/// The delay range of a cluster.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Delays {
+    /// The assignment's maximum. With short delays, a slow node or a busy machine would send all replication requests
+    /// before the leader could cancel any.
+    Long,
+    Short,
+    /// A range with a minimum, at which the leader's timing is measured.
+    Measured,
+}
+
+/// The state in which a check that passes leaves the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Impact {
+    None,
+    /// Followers were paused or restarted, and the leader may not have recovered.
+    Disturbed,
+    /// A node is dead.
+    Destroyed,
+}
+
 /// A test of one requirement of the assignment.
 pub struct Check {
     pub name: CheckName,
@@ -57,18 +78,20 @@ pub struct Check {
     /// The main W for this check. [`Self::quorums`] lists all of them.
     pub at: CheckedQuorum,
     pub(crate) coverage: Coverage,
-    /// Whether the check leaves a node dead, so that the cluster cannot be reused.
-    pub(crate) kills_a_node: bool,
-    /// Whether, at W = 1, the check must observe replication requests that are still waiting for their delay. With short
-    /// delays, a slow node or a busy machine would send them all before the leader responds.
-    pub(crate) needs_long_delays: bool,
+    pub(crate) impact: Impact,
+    /// The delays at W = 1.
+    pub(crate) delays: Delays,
     /// Whether the check begins by testing that the followers can be read, so that one such finding applies to it too.
     pub(crate) reads_followers: bool,
     /// The part of a discovered mapping that the verdict depends on.
     pub(crate) needs: Scope,
     /// The check whose failure usually makes this one fail as well.
     pub(crate) prerequisite: Option<CheckName>,
-    pub(crate) rule: Rule,
+    /// Whether it counts against this check that the nodes do not start or accept writes at a W above 1. Any other check
+    /// is judged at a lower W, so that the fault is charged once.
+    pub(crate) requires_writes: bool,
+    /// The parts of the check, which must all pass. The grader can replace the nodes between two parts.
+    pub(crate) rules: &'static [Rule],
 }
 
 impl Check {
@@ -99,7 +122,12 @@ impl Check {
 
     /// Runs the check once, at the cluster's W.
     pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
-        (self.rule)(cluster).await.map_or_else(CheckVerdict::from, |()| CheckVerdict::Passes)
+        for rule in self.rules {
+            if let Err(finding) = rule(cluster).await {
+                return finding.into();
+            }
+        }
+        CheckVerdict::Passes
     }
 }
 
@@ -113,19 +141,20 @@ pub fn not_judged(node: String, repeat: String, why: &str) -> NodeReport {
     }
 }
 
-/// Runs before all other checks. If it does not pass, they all receive its verdict.
+/// Runs before all other checks. If it does not pass, they all receive its verdict. It also supplies their defaults.
 pub(crate) const PRECONDITION: Check = Check {
     name: CheckName::ReadAfterWrite,
     title: "The nodes start and store a write",
     is_required: true,
     at: CheckedQuorum::One,
     coverage: Coverage::Main,
-    kills_a_node: false,
-    needs_long_delays: false,
+    impact: Impact::None,
+    delays: Delays::Short,
     reads_followers: false,
     needs: Scope::Requests,
     prerequisite: None,
-    rule: |cluster| Box::pin(client::serves_writes(cluster)),
+    requires_writes: false,
+    rules: &[|cluster| Box::pin(client::serves_writes(cluster))],
 };
 
 /// All checks, in the order in which they are reported.
@@ -133,235 +162,187 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::ReadAfterWrite,
         title: "The leader returns the value that it acknowledged",
-        is_required: true,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
-        needs: Scope::Requests,
-        prerequisite: None,
-        rule: |cluster| Box::pin(client::read_after_write(cluster)),
+        rules: &[|cluster| Box::pin(client::read_after_write(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::UnknownKey,
         title: "An unwritten key is reported as not found",
-        is_required: true,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
-        needs: Scope::Requests,
-        prerequisite: None,
-        rule: |cluster| Box::pin(client::unknown_key(cluster)),
+        rules: &[|cluster| Box::pin(client::unknown_key(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::Replication,
         title: "Every write eventually reaches every follower",
-        is_required: true,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: true,
+        delays: Delays::Long,
         reads_followers: true,
         needs: Scope::Everything,
-        prerequisite: None,
-        rule: |cluster| Box::pin(replication::replication(cluster)),
+        rules: &[|cluster| Box::pin(replication::replication(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::NotLate,
         title: "A write does not wait for more than W followers",
-        is_required: true,
-        at: CheckedQuorum::One,
         coverage: Coverage::Every,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::AtOnce),
-        rule: |cluster| Box::pin(quorum::not_late(cluster)),
+        impact: Impact::Disturbed,
+        requires_writes: true,
+        rules: &[
+            |cluster| Box::pin(quorum::not_late(cluster, End::First)),
+            |cluster| Box::pin(quorum::not_late(cluster, End::Last)),
+        ],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::AtOnce,
-        title: "The leader replicates in parallel, after random delays",
-        is_required: true,
-        at: CheckedQuorum::One,
+        title: "The leader works concurrently, with the configured random delays",
         coverage: Coverage::Extremes,
-        kills_a_node: false,
-        needs_long_delays: true,
+        delays: Delays::Measured,
         reads_followers: true,
         needs: Scope::Everything,
-        prerequisite: None,
-        rule: |cluster| Box::pin(concurrency::at_once(cluster)),
+        impact: Impact::Disturbed,
+        rules: &[
+            |cluster| Box::pin(concurrency::at_once(cluster)),
+            |cluster| Box::pin(concurrency::replicates_without(cluster, End::Last)),
+        ],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::HangUp,
         title: "A client that disconnects mid-write does not affect others",
-        is_required: true,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::ReadAfterWrite),
-        rule: |cluster| Box::pin(client::hang_up(cluster)),
+        rules: &[|cluster| Box::pin(client::hang_up(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::OneLeader,
         title: "A follower rejects or forwards client writes",
-        is_required: true,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
-        prerequisite: None,
-        rule: |cluster| Box::pin(client::one_leader(cluster)),
+        rules: &[|cluster| Box::pin(client::one_leader(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::Values,
         title: "Empty, long and non-ASCII values are stored unchanged",
         is_required: false,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
-        needs: Scope::Requests,
         prerequisite: Some(CheckName::ReadAfterWrite),
-        rule: |cluster| Box::pin(client::values(cluster)),
+        rules: &[|cluster| Box::pin(client::values(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::Keys,
         title: "Keys can contain special characters",
         is_required: false,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
-        needs: Scope::Requests,
         prerequisite: Some(CheckName::ReadAfterWrite),
-        rule: |cluster| Box::pin(client::keys(cluster)),
+        rules: &[|cluster| Box::pin(client::keys(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::OneKey,
         title: "Followers converge after concurrent writes to one key",
         is_required: false,
-        at: CheckedQuorum::One,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: true,
+        delays: Delays::Long,
         reads_followers: true,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::Replication),
-        rule: |cluster| Box::pin(replication::one_key(cluster)),
+        rules: &[|cluster| Box::pin(replication::one_key(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::SideBySide,
         title: "Writes to different keys do not block each other",
         is_required: false,
         at: CheckedQuorum::All,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: true,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::AtOnce),
-        rule: |cluster| Box::pin(concurrency::side_by_side(cluster)),
+        coverage: Coverage::Extremes,
+        delays: Delays::Measured,
+        rules: &[|cluster| Box::pin(concurrency::side_by_side(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::SlowFollower,
         title: "An unresponsive follower does not delay writes when W < N",
-        is_required: true,
         at: CheckedQuorum::AllButOne,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotLate),
-        rule: |cluster| Box::pin(quorum::slow_follower(cluster)),
+        impact: Impact::Disturbed,
+        requires_writes: true,
+        rules: &[
+            |cluster| Box::pin(quorum::slow_follower(cluster, End::First)),
+            |cluster| Box::pin(quorum::slow_follower(cluster, End::Last)),
+        ],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::SpareFollower,
         title: "Writes succeed with one follower down when W < N",
-        is_required: true,
         at: CheckedQuorum::AllButOne,
-        coverage: Coverage::Main,
-        kills_a_node: true,
-        needs_long_delays: false,
-        reads_followers: false,
+        impact: Impact::Destroyed,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotLate),
-        rule: |cluster| Box::pin(quorum::spare_follower(cluster)),
+        requires_writes: true,
+        rules: &[
+            |cluster| Box::pin(quorum::spare_follower(cluster, End::First)),
+            |cluster| Box::pin(quorum::spare_follower(cluster, End::Last)),
+        ],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::NotEarly,
         title: "A write succeeds only after W followers have stored it",
-        is_required: true,
         at: CheckedQuorum::All,
         coverage: Coverage::Every,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
-        prerequisite: None,
-        rule: |cluster| Box::pin(quorum::not_early(cluster)),
+        impact: Impact::Disturbed,
+        rules: &[
+            |cluster| Box::pin(quorum::not_early(cluster, End::Last)),
+            |cluster| Box::pin(quorum::not_early(cluster, End::First)),
+            |cluster| Box::pin(stored::stored_before_response(cluster)),
+        ],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::NoQuorum,
         title: "Writes fail without a quorum and resume when it returns",
-        is_required: true,
         at: CheckedQuorum::All,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotEarly),
-        rule: |cluster| Box::pin(quorum::no_quorum(cluster)),
+        impact: Impact::Disturbed,
+        rules: &[
+            |cluster| Box::pin(quorum::no_quorum(cluster, End::First)),
+            |cluster| Box::pin(quorum::no_quorum(cluster, End::Last)),
+        ],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::OwnCopies,
         title: "Followers keep their data when the leader fails",
-        is_required: true,
         at: CheckedQuorum::All,
-        coverage: Coverage::Main,
-        kills_a_node: true,
-        needs_long_delays: false,
+        impact: Impact::Destroyed,
         reads_followers: true,
         needs: Scope::Everything,
-        prerequisite: None,
-        rule: |cluster| Box::pin(replication::own_copies(cluster)),
+        rules: &[|cluster| Box::pin(replication::own_copies(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::ImpossibleQuorum,
         title: "No write succeeds if W exceeds the number of followers",
-        is_required: true,
         at: CheckedQuorum::TooMany,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotEarly),
-        rule: |cluster| Box::pin(quorum::impossible_quorum(cluster)),
+        rules: &[|cluster| Box::pin(quorum::impossible_quorum(cluster))],
+        ..PRECONDITION
     },
     Check {
         name: CheckName::QuickRefusal,
         title: "An impossible W is rejected immediately",
         is_required: false,
         at: CheckedQuorum::TooMany,
-        coverage: Coverage::Main,
-        kills_a_node: false,
-        needs_long_delays: false,
-        reads_followers: false,
         needs: Scope::Everything,
-        prerequisite: None,
-        rule: |cluster| Box::pin(quorum::quick_refusal(cluster)),
+        rules: &[|cluster| Box::pin(quorum::quick_refusal(cluster))],
+        ..PRECONDITION
     },
 ];

@@ -5,7 +5,8 @@ use labctl_core::suggestion::Suggestion;
 
 use crate::checks::CHECKS;
 use crate::finding::START_REQUEST;
-use crate::rules::concurrency::DELAY_RULE;
+use crate::rules::concurrency::CONCURRENT_RULE;
+use crate::rules::delay::DELAY_RULE;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
 /// A check that did not pass, and the other checks that the same cause probably affected.
@@ -48,9 +49,9 @@ fn prerequisite(name: CheckName) -> Option<CheckName> {
     CHECKS.iter().find(|check| check.name == name)?.prerequisite
 }
 
-/// Whether a check failed for a reason that can make others fail. A missing delay cannot.
+/// Whether a check failed for a reason that can make others fail. A wrong delay or a lock cannot.
 fn affects_other_checks(check: &CheckReport) -> bool {
-    check.failure().is_some_and(|broken| broken.rule != DELAY_RULE)
+    check.failure().is_some_and(|broken| ![DELAY_RULE, CONCURRENT_RULE].contains(&broken.rule.as_str()))
 }
 
 fn same_reason(a: &CheckReport, b: &CheckReport) -> bool {

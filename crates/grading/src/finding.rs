@@ -18,6 +18,8 @@ pub(crate) enum Finding {
     Proven(BrokenRule),
     /// A failure that an overloaded machine or an earlier check could also cause, such as a timeout.
     Suspected(BrokenRule),
+    /// A suspected failure to start or to write at this W, before the check could test its own rule.
+    Unprepared(BrokenRule),
     /// The followers acknowledge writes, but reject every request for their data.
     Unreadable(BrokenRule),
     /// The check could not run, for a reason outside the submission.
@@ -35,7 +37,14 @@ impl Finding {
     }
 
     pub(crate) const fn is_failure(&self) -> bool {
-        matches!(self, Self::Proven(_) | Self::Suspected(_) | Self::Unreadable(_))
+        matches!(self, Self::Proven(_) | Self::Suspected(_) | Self::Unprepared(_) | Self::Unreadable(_))
+    }
+
+    pub(crate) fn in_preparation(self) -> Self {
+        match self {
+            Self::Proven(broken) | Self::Suspected(broken) => Self::Unprepared(broken),
+            other => other,
+        }
     }
 
     /// Adds the usual cause of the failure.
@@ -63,7 +72,9 @@ impl Finding {
     }
 
     pub(crate) fn edit(mut self, change: impl FnOnce(&mut BrokenRule)) -> Self {
-        if let Self::Proven(broken) | Self::Suspected(broken) | Self::Unreadable(broken) = &mut self {
+        if let Self::Proven(broken) | Self::Suspected(broken) | Self::Unprepared(broken) | Self::Unreadable(broken) =
+            &mut self
+        {
             change(broken);
         }
         self
@@ -73,7 +84,10 @@ impl Finding {
 impl From<Finding> for CheckVerdict {
     fn from(finding: Finding) -> Self {
         match finding {
-            Finding::Proven(broken) | Finding::Suspected(broken) | Finding::Unreadable(broken) => Self::Fails(broken),
+            Finding::Proven(broken)
+            | Finding::Suspected(broken)
+            | Finding::Unprepared(broken)
+            | Finding::Unreadable(broken) => Self::Fails(broken),
             Finding::NotJudged(why) => Self::NotJudged { why },
             Finding::DoesNotApply(why) => Self::DoesNotApply { why },
         }
@@ -98,7 +112,7 @@ impl Attempts {
         let failures = self.failed_seeds.len();
         match result {
             Ok(()) => (self.seeds.len() > 2 * failures).then_some(CheckVerdict::Passes),
-            Err(Finding::Suspected(_)) if failures == 1 => None,
+            Err(Finding::Suspected(_) | Finding::Unprepared(_)) if failures == 1 => None,
             Err(finding) => Some(finding.into()),
         }
     }

@@ -24,7 +24,7 @@ use crate::live_cluster::LiveCluster;
 use crate::rules::{client, quorum, readable, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
-use crate::test_cluster::{NodeControl, TestCluster, list};
+use crate::test_cluster::{End, NodeControl, TestCluster, list};
 use crate::verdict::CheckVerdict;
 
 /// The longest delay in the tests of labnode, which responds in well under a millisecond.
@@ -70,7 +70,7 @@ const TESTS: [Test; 6] = [
     Test {
         name: IntegrationTest::NotLate,
         at: CheckedQuorum::AllButOne,
-        rule: |cluster| Box::pin(quorum::not_late(cluster)),
+        rule: |cluster| Box::pin(quorum::not_late(cluster, End::First)),
     },
 ];
 
@@ -372,7 +372,7 @@ async fn healthy(cluster: &TestCluster<'_>) -> Checked {
     ready.map_err(|error| Finding::suspected("a request to each node", error.to_string(), "every node must respond"))
 }
 
-/// Repeats the check, because a follower without version checks receives the newest write last in one of twelve cases.
+/// Repeats the check, because a follower without version checks receives the newest write last by chance.
 async fn converges(cluster: &TestCluster<'_>) -> Checked {
     replication::one_key(cluster).await?;
     replication::one_key(cluster).await

@@ -15,6 +15,15 @@ use crate::finding::{Checked, Finding};
 /// Time allowed for a write to reach the followers, in addition to the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
 const ARRIVAL_POLL: Duration = Duration::from_millis(50);
+/// Limits reads whose result only selects a hint.
+const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// An end of the list of followers. A leader that treats one follower specially picks the first or the last.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum End {
+    First,
+    Last,
+}
 
 /// Injects faults into nodes and undoes them.
 pub trait NodeControl: Sync {
@@ -60,6 +69,21 @@ impl TestCluster<'_> {
         NodeId::followers(self.experiment.followers).collect()
     }
 
+    pub(crate) fn followers_at(&self, end: End, count: usize) -> Vec<NodeId> {
+        let followers = self.followers();
+        let skipped = if end == End::First { 0 } else { followers.len().saturating_sub(count) };
+        followers.into_iter().skip(skipped).take(count).collect()
+    }
+
+    /// The number of followers that a write can do without.
+    pub(crate) fn spare_followers(&self) -> usize {
+        self.followers().len().saturating_sub(self.required_acks())
+    }
+
+    pub(crate) fn needs_all_followers(&self) -> bool {
+        self.spare_followers() == 0
+    }
+
     pub(crate) fn required_acks(&self) -> usize {
         self.quorum.get() as usize
     }
@@ -92,6 +116,29 @@ impl TestCluster<'_> {
     pub(crate) async fn write_new_key(&self) -> Checked<PlannedWrite> {
         let write = self.new_write();
         self.write(&write).await.map(|_| write)
+    }
+
+    /// Shows that writes succeed at this W before a check does anything else. Returns the write and its latency.
+    pub(crate) async fn control_write(&self) -> Checked<(PlannedWrite, Duration)> {
+        let (write, followers) = (self.new_write(), self.followers());
+        let finding = match self.write(&write).await {
+            Ok(latency) => return Ok((write, latency)),
+            Err(finding) => finding.in_preparation(),
+        };
+        Err(match self.missing_for_hint(&followers, &write).await {
+            None => finding,
+            Some(missing) if missing.is_empty() => finding.hint(
+                "every follower stored the write, so the leader requires more than W acknowledgements, does not count \
+                 every response, or gives up too soon",
+            ),
+            Some(missing) if missing == followers => {
+                finding.hint("the leader rejects this W, or requires more than W acknowledgements")
+            }
+            Some(missing) => finding.hint(&format!(
+                "the write was not stored on {}: the leader skips followers, has a wrong address, or gives up too soon",
+                list(&missing)
+            )),
+        })
     }
 
     /// Sends a write that should fail. If it succeeds, returns the write and a description that quotes the response.
@@ -135,6 +182,11 @@ impl TestCluster<'_> {
         let holds = try_join_all(followers.iter().map(|node| self.holds(*node, write))).await?;
         self.has_shown.fetch_or(holds.contains(&true), Ordering::Relaxed);
         Ok(followers.iter().zip(holds).filter_map(|(node, holds)| (!holds).then_some(*node)).collect())
+    }
+
+    /// Like [`Self::missing_from`], but `None` if the followers do not respond promptly.
+    pub(crate) async fn missing_for_hint(&self, followers: &[NodeId], write: &PlannedWrite) -> Option<Vec<NodeId>> {
+        self.clock.timeout(DIAGNOSIS_TIMEOUT, self.missing_from(followers, write)).await.ok()?.ok()
     }
 
     /// The time by which every write sent so far should have reached all followers.

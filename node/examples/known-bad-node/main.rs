@@ -2,6 +2,7 @@
 //! is correct.
 
 mod mistakes;
+mod parts;
 
 use std::process::ExitCode;
 

@@ -1,20 +1,18 @@
 //! Faulty leaders. Each has a mistake that occurs in published solutions, or that a naive test would miss.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
-use std::collections::HashMap;
-use std::hash::Hash;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::mem::replace;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
 use labctl_network::clock::Clock;
-use labctl_network::delay::{LinkDelays, Uniform};
 use labnode::config::NodeConfig;
 use labnode::program::AlterLeader;
 use labnode::transport::{Transport, TransportError};
-use labnode::wire::{Replicate, Replicated};
+use labnode::wire::Replicated;
+use tokio::sync::Notify;
+
+use crate::parts::{Delays, Interceptor, PerKey, Request, constant, delayed, in_turns};
 
 /// A modification of the leader. The environment variable `MISTAKE` selects it by name.
 pub(crate) struct Mistake {
@@ -40,24 +38,7 @@ pub(crate) const MISTAKES: &[Mistake] = &[
     Mistake { name: "cancels-at-quorum", alter: |config, _, http| cancelling(config, http) },
     Mistake {
         name: "one-after-the-other",
-        alter: |config, clock, http| {
-            let (links, seed) = (take_delays(config), config.delay_seed);
-            let turns = PerKey::<Option<u64>, Arc<tokio::sync::Mutex<()>>>::default();
-            Interceptor::wrap(http, move |request| {
-                let delays = links[request.follower].draw(
-                    seed,
-                    request.body.version.unwrap_or_default(),
-                    request.follower as u16,
-                );
-                let turn = turns.with(request.body.version, |turn| Arc::clone(turn));
-                let response = async move {
-                    let _guard = turn.lock().await;
-                    clock.sleep(Duration::from_micros(delays.write_us.into())).await;
-                    request.send().await
-                };
-                response.boxed()
-            })
-        },
+        alter: |config, clock, http| in_turns(config, clock, http, 1, Request::version),
     },
     Mistake { name: "one-write-at-a-time", alter: one_write_at_a_time },
     Mistake {
@@ -72,7 +53,7 @@ pub(crate) const MISTAKES: &[Mistake] = &[
     Mistake {
         name: "no-delay",
         alter: |config, _, http| {
-            take_delays(config);
+            Delays::take(config);
             http
         },
     },
@@ -94,7 +75,70 @@ pub(crate) const MISTAKES: &[Mistake] = &[
     Mistake { name: "one-too-many-at-w3", alter: off_by::<1, 3> },
     Mistake { name: "one-too-many-at-w4", alter: off_by::<1, 4> },
     Mistake { name: "one-too-many-at-w5", alter: off_by::<1, 5> },
+    Mistake { name: "shares-acknowledgements", alter: shares_acknowledgements },
+    Mistake { name: "versions-in-seconds", alter: versions_in_seconds },
+    Mistake {
+        name: "one-version-for-all-keys",
+        alter: |_, _, http| discarding(http, |request| (None, request.version())),
+    },
+    Mistake {
+        name: "counts-failures-of-f1",
+        alter: |_, _, http| {
+            Interceptor::wrap(http, |request| match request.follower {
+                0 => count_errors(request).boxed(),
+                _ => async move { request.send().await }.boxed(),
+            })
+        },
+    },
+    Mistake {
+        name: "one-delay-a-write",
+        alter: |config, clock, http| delayed(config, clock, http, |delays, request| delays.draw(request.version(), 0)),
+    },
+    Mistake {
+        name: "ignores-the-minimum",
+        alter: |config, clock, http| delayed(config, clock, http, Delays::up_to_maximum),
+    },
+    Mistake {
+        name: "min-plus-random-max",
+        alter: |config, clock, http| {
+            delayed(config, clock, http, |delays, request| delays.quantile(0.0) + delays.up_to_maximum(request))
+        },
+    },
+    Mistake {
+        name: "one-worker-a-follower",
+        alter: |config, clock, http| in_turns(config, clock, http, 1, |request| request.follower),
+    },
+    Mistake { name: "six-workers", alter: |config, clock, http| in_turns(config, clock, http, 6, |_| ()) },
 ];
+
+/// Counts a follower's acknowledgement for every write that is waiting for that follower.
+fn shares_acknowledgements(config: &mut NodeConfig, clock: Clock, http: Arc<dyn Transport>) -> Arc<dyn Transport> {
+    let (delays, signals) = (Delays::take(config), PerKey::<usize, Arc<Notify>>::default());
+    Interceptor::wrap(http, move |request| {
+        let signal = signals.with(request.follower, |signal| Arc::clone(signal));
+        let (delay, acknowledgement) = (delays.of(&request), request.acknowledgement());
+        let acknowledged = Arc::clone(&signal).notified_owned();
+        tokio::spawn(async move { request.send_after(clock, delay).await.map(|_| signal.notify_waiters()) });
+        acknowledged.map(move |()| Ok(acknowledgement)).boxed()
+    })
+}
+
+fn versions_in_seconds(_: &mut NodeConfig, clock: Clock, http: Arc<dyn Transport>) -> Arc<dyn Transport> {
+    discarding(http, move |request| (Some(Arc::clone(&request.key)), 1 + clock.now_us() / 1_000_000))
+}
+
+/// Each follower acknowledges every write, but stores it only if its version is the highest so far in its scope.
+fn discarding(
+    http: Arc<dyn Transport>,
+    scope_and_version: impl Fn(&Request) -> (Option<Arc<str>>, u64) + Send + Sync + 'static,
+) -> Arc<dyn Transport> {
+    let highest = PerKey::<(usize, Option<Arc<str>>), u64>::default();
+    Interceptor::wrap(http, move |request| {
+        let (scope, version) = scope_and_version(&request);
+        let previous = highest.with((request.follower, scope), |highest| replace(highest, version.max(*highest)));
+        async move { if version > previous { request.send().await } else { Ok(request.acknowledgement()) } }.boxed()
+    })
+}
 
 /// Miscounts the quorum by `ERROR` at one value of W, and is correct at all others.
 fn off_by<const ERROR: i32, const W: u32>(
@@ -109,8 +153,9 @@ fn off_by<const ERROR: i32, const W: u32>(
 fn one_write_at_a_time(config: &mut NodeConfig, clock: Clock, http: Arc<dyn Transport>) -> Arc<dyn Transport> {
     // Per write: the acknowledgements so far, and a token that each request in flight holds.
     let (quorum, writes) = (config.write_quorum, PerKey::<u64, (u32, Arc<()>)>::default());
+    let delays = Delays::take(config);
     Interceptor::wrap(http, move |request| {
-        let (writes, version) = (writes.clone(), request.body.version.unwrap_or_default());
+        let (writes, version, delay) = (writes.clone(), request.version(), delays.of(&request));
         let response = async move {
             let _in_flight = writes.with(version, |(_, token)| Arc::clone(token));
             let is_pending =
@@ -118,7 +163,7 @@ fn one_write_at_a_time(config: &mut NodeConfig, clock: Clock, http: Arc<dyn Tran
             while (0..version).any(is_pending) {
                 clock.sleep(Duration::from_millis(5)).await;
             }
-            request.send().await.inspect(|_| writes.with(version, |(acks, _)| *acks += 1))
+            request.send_after(clock, delay).await.inspect(|_| writes.with(version, |(acks, _)| *acks += 1))
         };
         response.boxed()
     })
@@ -161,88 +206,4 @@ async fn misread_response(request: Request) -> Result<Replicated, TransportError
 /// Sends nothing to the second follower, and counts it as if it had acknowledged.
 async fn skip_f2(request: Request) -> Result<Replicated, TransportError> {
     if request.follower == 1 { Ok(request.acknowledgement()) } else { request.send().await }
-}
-
-fn constant(delay_us: u32) -> LinkDelays {
-    LinkDelays { write: Uniform::from_us(delay_us, delay_us).unwrap().into(), ack: None }
-}
-
-/// Removes the leader's delays, and returns them.
-fn take_delays(config: &mut NodeConfig) -> Vec<LinkDelays> {
-    let undelayed = vec![constant(0); config.links.len()];
-    std::mem::replace(&mut config.links, undelayed)
-}
-
-/// A replication request to one follower.
-struct Request {
-    http: Arc<dyn Transport>,
-    follower: usize,
-    key: Arc<str>,
-    body: Arc<Replicate>,
-}
-
-impl Request {
-    async fn send(&self) -> Result<Replicated, TransportError> {
-        self.http.replicate(self.follower, &self.key, &self.body).await
-    }
-
-    /// The response that the follower would send after applying the write.
-    fn acknowledgement(&self) -> Replicated {
-        Replicated { applied: true, version: self.body.version.unwrap_or_default(), started_us: None }
-    }
-}
-
-/// A transport that delegates each request to a function.
-struct Interceptor<F> {
-    http: Arc<dyn Transport>,
-    intercept: F,
-}
-
-impl<F> Interceptor<F>
-where
-    F: Fn(Request) -> BoxFuture<'static, Result<Replicated, TransportError>> + Send + Sync + 'static,
-{
-    fn wrap(http: Arc<dyn Transport>, intercept: F) -> Arc<dyn Transport> {
-        Arc::new(Self { http, intercept })
-    }
-}
-
-impl<F> Transport for Interceptor<F>
-where
-    F: Fn(Request) -> BoxFuture<'static, Result<Replicated, TransportError>> + Send + Sync + 'static,
-{
-    fn replicate<'a>(
-        &'a self,
-        follower: usize,
-        key: &'a Arc<str>,
-        body: &'a Arc<Replicate>,
-    ) -> BoxFuture<'a, Result<Replicated, TransportError>> {
-        let (http, key, body) = (Arc::clone(&self.http), Arc::clone(key), Arc::clone(body));
-        (self.intercept)(Request { http, follower, key, body })
-    }
-
-    fn started_us(&self, follower: usize) -> BoxFuture<'_, Result<Option<u64>, TransportError>> {
-        self.http.started_us(follower)
-    }
-}
-
-/// A shared map whose values are created on first use.
-struct PerKey<K, V>(Arc<Mutex<HashMap<K, V>>>);
-
-impl<K, V> Default for PerKey<K, V> {
-    fn default() -> Self {
-        Self(Arc::default())
-    }
-}
-
-impl<K, V> Clone for PerKey<K, V> {
-    fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
-    }
-}
-
-impl<K: Eq + Hash, V: Default> PerKey<K, V> {
-    fn with<T>(&self, key: K, access: impl FnOnce(&mut V) -> T) -> T {
-        access(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default())
-    }
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::*;
 use crate::grade::PENDING;
-use crate::rules::concurrency::DELAY_RULE;
+use crate::rules::delay::DELAY_RULE;
 use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport, not_judged};
 
 const STUDENT_FORMATS: [&str; 5] = ["vpl", "junit", "gradescope", "classroom50", "markdown"];

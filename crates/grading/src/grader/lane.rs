@@ -9,26 +9,28 @@ use labctl_run::nodes::{SharedCluster, are_independent, choose_backend};
 use labctl_run::systems::system_of;
 
 use super::state::GradingRun;
-use crate::checks::{Check, CheckedQuorum};
+use crate::checks::{Check, CheckedQuorum, Coverage, Delays, Impact, Rule};
 use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::live_cluster::LiveCluster;
+use crate::rules::client::accepts_a_write;
+use crate::rules::delay::measured_delay;
 use crate::schedule::Overlap;
 use crate::startup::diagnose;
-use crate::verdict::CheckReport;
+use crate::verdict::{CheckReport, CheckVerdict};
 
 /// One check at one W, and its attempts so far.
 #[derive(Clone)]
 pub(super) struct Step {
     pub(super) check: &'static Check,
     pub(super) quorum: Quorum,
-    pub(super) long_delays: bool,
+    pub(super) delays: Delays,
     attempts: Attempts,
     seconds: f64,
 }
 
 impl Step {
-    pub(super) fn new(check: &'static Check, quorum: Quorum, long_delays: bool) -> Self {
-        Self { check, quorum, long_delays, attempts: Attempts::default(), seconds: 0.0 }
+    pub(super) fn new(check: &'static Check, quorum: Quorum, delays: Delays) -> Self {
+        Self { check, quorum, delays, attempts: Attempts::default(), seconds: 0.0 }
     }
 }
 
@@ -36,7 +38,7 @@ impl Step {
 #[derive(Clone, Copy)]
 struct Setup {
     quorum: Quorum,
-    long_delays: bool,
+    delays: Delays,
     seed: u64,
 }
 
@@ -45,6 +47,8 @@ pub(super) struct Lane<'a> {
     overlap: Overlap,
     /// Reused for as long as checks pass and leave all nodes running.
     cluster: Option<LiveCluster>,
+    /// Whether followers of `cluster` were paused or restarted, which may have left the leader unable to use them.
+    is_disturbed: bool,
     /// Nodes that no check needs any longer. They are removed while the next nodes start.
     retired: Option<SharedCluster>,
     /// Whether a start failed while another lane was running. The other lane may be the cause.
@@ -59,6 +63,7 @@ impl<'a> Lane<'a> {
             run,
             overlap: Overlap::default(),
             cluster: None,
+            is_disturbed: false,
             retired: None,
             is_blocked: false,
             progress: String::new(),
@@ -74,7 +79,7 @@ impl<'a> Lane<'a> {
     pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) {
         let backend = self.run.backend.get_or_init(|| backend);
         if is_intact {
-            let setup = Setup { quorum: Quorum::constant(1), long_delays: false, seed: self.run.seed };
+            let setup = Setup { quorum: Quorum::constant(1), delays: Delays::Short, seed: self.run.seed };
             self.cluster = LiveCluster::adopt(backend.as_ref(), cluster, self.experiment(setup), &self.run.stop).await;
         } else {
             self.retired = Some(cluster);
@@ -119,63 +124,117 @@ impl<'a> Lane<'a> {
         loop {
             let attempts = step.attempts.seeds.len() as u64;
             let seed = if attempts == 0 { self.run.seed } else { (self.run.seed + attempts) % MAX_SEED };
+            let Some(quorum) = self.writable_quorum(step) else {
+                let why = format!("the nodes do not accept writes at W = {}", step.quorum);
+                return Ok(Some(step.check.report(CheckVerdict::does_not_apply(why))));
+            };
             if attempts > 0 {
                 if self.overlap.has_occurred() {
                     return Ok(None);
                 }
-                self.run.notify(&format!("{}: attempt {} at W = {}", step.check.name, attempts + 1, step.quorum));
+                self.run.notify(&format!("{}: attempt {} at W = {quorum}", step.check.name, attempts + 1));
             }
             let start = Instant::now();
-            let result =
-                self.attempt(step.check, Setup { quorum: step.quorum, long_delays: step.long_delays, seed }).await?;
+            let result = self.attempt(step.check, Setup { quorum, delays: step.delays, seed }).await?;
             step.seconds += start.elapsed().as_secs_f64();
             if self.is_blocked || (self.overlap.has_occurred() && !counts_despite_load(&result, attempts)) {
                 return Ok(None);
             }
-            if let Some(verdict) = step.attempts.record(seed, result) {
-                let Attempts { seeds, failed_seeds } = step.attempts.clone();
-                return Ok(Some(CheckReport {
-                    seeds,
-                    failed_seeds,
-                    seconds: step.seconds,
-                    ..step.check.report(verdict)
-                }));
+            let is_unwritable = matches!(result, Err(Finding::Unprepared(_))) && quorum.get() > 1;
+            let result = match result {
+                // A failure that costs nothing is not worth new nodes, unless it is a measured time.
+                Err(Finding::Suspected(broken)) if self.is_unscored(step.check) && step.delays != Delays::Measured => {
+                    Err(Finding::Proven(broken))
+                }
+                result => result,
+            };
+            let Some(verdict) = step.attempts.record(seed, result) else { continue };
+            if is_unwritable {
+                self.run.known().unwritable.insert(quorum);
+                if !step.check.requires_writes {
+                    step.attempts = Attempts::default();
+                    continue;
+                }
             }
+            let Attempts { seeds, failed_seeds } = step.attempts.clone();
+            return Ok(Some(CheckReport { seeds, failed_seeds, seconds: step.seconds, ..step.check.report(verdict) }));
         }
     }
 
+    fn is_unscored(&self, check: &Check) -> bool {
+        !check.is_required && self.run.candidate.marking.points(check.name, false) == 0
+    }
+
+    /// The W at which to attempt a step. `None` if its W does not work, and the check has other steps at lower values.
+    fn writable_quorum(&self, step: &Step) -> Option<Quorum> {
+        let unwritable = &self.run.known().unwritable;
+        if step.check.requires_writes || !unwritable.contains(&step.quorum) {
+            return Some(step.quorum);
+        }
+        if !matches!(step.check.coverage, Coverage::Main) {
+            return None;
+        }
+        let mut lower = (1..step.quorum.get()).rev().flat_map(|quorum| Quorum::try_from(i64::from(quorum)));
+        lower.find(|quorum| !unwritable.contains(quorum))
+    }
+
     async fn attempt(&mut self, check: &Check, setup: Setup) -> anyhow::Result<Checked> {
-        let GradingRun { candidate, stop, .. } = self.run;
         if check.reads_followers
             && let Some(finding) = self.run.known().unreadable.clone()
         {
             return Ok(Err(finding));
         }
-        let started = self.ensure_cluster(setup).await?;
-        if check.at == CheckedQuorum::TooMany && started.as_ref().is_err_and(Finding::is_failure) && !self.is_blocked {
-            // Refusing to start is a correct way to reject an impossible W, provided that the nodes start at W = N.
-            let all = Quorum::try_from(i64::from(candidate.experiment.followers.get())).map_err(anyhow::Error::msg)?;
-            return match self.known_start(all, setup.seed) {
-                Some(known) => Ok(known),
-                None => self.ensure_cluster(Setup { quorum: all, ..setup }).await,
-            };
+        let mut result = Ok(());
+        for rule in check.rules {
+            result = self.attempt_part(check, *rule, setup).await?;
+            if result.is_err() {
+                break;
+            }
         }
-        let (Ok(()), Some(cluster)) = (&started, &mut self.cluster) else { return Ok(started) };
-        let result = stop.run_until_cancelled(cluster.run(check.rule)).await;
-        let result = result.filter(|_| !stop.is_cancelled()).unwrap_or_else(out_of_time);
-        let has_passed = matches!(result, Ok(()) | Err(Finding::DoesNotApply(_)));
-        let is_used = cluster.is_used;
-        if check.kills_a_node || !has_passed {
+        if check.impact == Impact::Destroyed {
             self.retire_cluster();
         }
         match result {
-            _ if is_used && !has_passed => Box::pin(self.attempt(check, setup)).await,
             Err(finding @ Finding::Unreadable(_)) if !self.overlap.has_occurred() => {
-                let finding = if candidate.is_discovered() { finding.if_discovered() } else { finding };
+                let finding = if self.run.candidate.is_discovered() { finding.if_discovered() } else { finding };
                 Ok(Err(self.run.known().unreadable.insert(finding).clone()))
             }
             result => Ok(result),
         }
+    }
+
+    /// If earlier use of the nodes may have caused a failure, the result is that of new nodes.
+    async fn attempt_part(&mut self, check: &Check, rule: Rule, setup: Setup) -> anyhow::Result<Checked> {
+        match self.ensure_cluster(setup).await? {
+            Ok(()) => {}
+            Err(finding) if !finding.is_failure() || self.is_blocked => return Ok(Err(finding)),
+            // Refusing to start is a correct way to reject an impossible W.
+            Err(_) if check.at == CheckedQuorum::TooMany => return Ok(Ok(())),
+            Err(finding) if check.requires_writes || setup.quorum.get() == 1 => return Ok(Err(finding)),
+            Err(finding) => return Ok(Err(finding.in_preparation())),
+        }
+        let result = self.run_rule(rule).await;
+        if matches!(result, Ok(()) | Err(Finding::DoesNotApply(_))) {
+            self.is_disturbed |= check.impact != Impact::None;
+            return Ok(result);
+        }
+        let is_used = self.cluster.as_ref().is_some_and(|cluster| cluster.is_used);
+        if is_used || (self.is_disturbed && !matches!(result, Err(Finding::Proven(_)))) {
+            self.retire_cluster();
+            return Box::pin(self.attempt_part(check, rule, setup)).await;
+        }
+        // Correct nodes fail some advisory checks, and can still serve the next check.
+        let may_be_intact = self.is_unscored(check) && check.at == CheckedQuorum::One;
+        if !may_be_intact || self.run_rule(|cluster| Box::pin(accepts_a_write(cluster))).await.is_err() {
+            self.retire_cluster();
+        }
+        Ok(result)
+    }
+
+    async fn run_rule(&mut self, rule: Rule) -> Checked {
+        let (Some(cluster), stop) = (&mut self.cluster, &self.run.stop) else { return out_of_time() };
+        let result = stop.run_until_cancelled(cluster.run(rule)).await;
+        result.filter(|_| !stop.is_cancelled()).unwrap_or_else(out_of_time)
     }
 
     fn known_start(&self, quorum: Quorum, seed: u64) -> Option<Checked> {
@@ -184,8 +243,14 @@ impl<'a> Lane<'a> {
 
     fn experiment(&self, setup: Setup) -> Experiment {
         let mut experiment = Experiment { seed: setup.seed, ..self.run.experiment_at(setup.quorum) };
-        if let Some(delay) = self.run.candidate.long_delay.as_ref().filter(|_| setup.long_delays) {
-            experiment.network.delay = delay.clone();
+        let delay = match setup.delays {
+            Delays::Short => None,
+            Delays::Long => self.run.candidate.long_delay.clone(),
+            // Nodes whose delay labctl cannot set must have the assignment's.
+            Delays::Measured => measured_delay(&experiment).or_else(|| self.run.candidate.long_delay.clone()),
+        };
+        if let Some(delay) = delay {
+            experiment.network.delay = delay;
         }
         experiment
     }
@@ -254,6 +319,7 @@ impl<'a> Lane<'a> {
     }
 
     fn retire_cluster(&mut self) {
+        self.is_disturbed = false;
         if let Some(cluster) = self.cluster.take() {
             self.retired = Some(cluster.into_nodes());
         }
@@ -273,7 +339,7 @@ impl<'a> Lane<'a> {
 const fn counts_despite_load(result: &Checked, earlier_attempts: u64) -> bool {
     match result {
         Ok(()) | Err(Finding::Proven(_) | Finding::DoesNotApply(_)) => true,
-        Err(Finding::Suspected(_)) => earlier_attempts == 0,
+        Err(Finding::Suspected(_) | Finding::Unprepared(_)) => earlier_attempts == 0,
         Err(Finding::NotJudged(_) | Finding::Unreadable(_)) => false,
     }
 }

@@ -1,7 +1,8 @@
 //! Plans the checks of one candidate: which W each runs at, and which clusters run at the same time.
 //!
-//! The required checks that need long delays run first and alone, because load can hide cancelled replication or a missing
-//! delay. Then each W has a [`Lane`] of its own. The checks that these lanes could not decide are repeated at the end, alone.
+//! The required checks that need long delays run first and alone, because load can hide cancelled replication. Then
+//! each W has a [`Lane`] of its own. The checks that these lanes could not decide, and those that measure the leader's
+//! timing, run at the end, alone.
 
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
@@ -13,7 +14,8 @@ use labctl_run::systems::system_of;
 use super::lane::{Lane, Step};
 use super::state::GradingRun;
 use crate::candidate::{Candidate, compose_file};
-use crate::checks::{Check, CheckedQuorum, PRECONDITION};
+use crate::checks::{Check, CheckedQuorum, Delays, PRECONDITION};
+use crate::rules::delay::can_set_minimum;
 use crate::schedule::{Demand, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
@@ -45,20 +47,23 @@ impl GradingRun<'_> {
         let mut steps = self.plan(checks, &supported);
         for quorum in supported.of(&PRECONDITION) {
             // The checks that need long delays come first, and can then reuse the nodes.
-            let long_delays = steps.first().is_some_and(|step| step.long_delays);
-            let report = lane.decide(&mut Step::new(&PRECONDITION, quorum, long_delays)).await?;
+            let delays = steps.first().map_or(Delays::Short, |step| step.delays.min(Delays::Short));
+            let report = lane.decide(&mut Step::new(&PRECONDITION, quorum, delays)).await?;
             if let Some(report) = report.filter(|report| !report.passes()) {
                 return Ok(self.without_precondition(checks, &report));
             }
         }
+        let measured = steps.split_off(steps.partition_point(|step| step.delays != Delays::Measured));
         if self.allows_overlap(jobs) {
-            let others = steps.split_off(steps.partition_point(|step| step.long_delays && step.check.is_required));
+            let others =
+                steps.split_off(steps.partition_point(|step| step.delays == Delays::Long && step.check.is_required));
             lane.run(steps).await?;
             steps = self.run_concurrently(others, lane, jobs).await?;
             if !steps.is_empty() && !self.stop.is_cancelled() {
                 self.notify("repeating, one cluster at a time, the checks that load may have affected");
             }
         }
+        steps.extend(measured);
         lane.run(steps).await?;
         let mut reports: Vec<CheckReport> = checks.iter().map(|check| self.known().sheet.report(check)).collect();
         hints::refine(&mut reports, &self.candidate.experiment.system);
@@ -71,10 +76,16 @@ impl GradingRun<'_> {
         for check in checks {
             for quorum in supported.of(check) {
                 self.known().sheet.add(check.name, quorum);
-                steps.push(Step::new(check, quorum, check.needs_long_delays && quorum.get() == 1));
+                let delays = match check.delays {
+                    // Without a minimum delay, concurrent writes are timed at W = N.
+                    Delays::Measured if !can_set_minimum(&self.candidate.experiment) => Delays::Measured,
+                    delays if quorum.get() == 1 => delays,
+                    _ => Delays::Short,
+                };
+                steps.push(Step::new(check, quorum, delays));
             }
         }
-        steps.sort_by_key(|step| (step.quorum, !step.long_delays, step.check.kills_a_node));
+        steps.sort_by_key(|step| (step.delays == Delays::Measured, step.quorum, step.delays, step.check.impact));
         steps
     }
 

@@ -1,6 +1,6 @@
 //! The state that all lanes of one candidate share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use labctl_clusters::Backend;
@@ -28,6 +28,8 @@ pub(super) struct Known {
     pub(super) sheet: Sheet,
     /// The result of starting the nodes, by W and seed. A failed start can be slow, so it is not repeated for each check.
     pub(super) starts: BTreeMap<(Quorum, u64), Checked>,
+    /// The values of W at which the nodes have repeatedly failed to start or to accept a write.
+    pub(super) unwritable: BTreeSet<Quorum>,
     /// The result of every check that reads the followers, once they are known to be unreadable.
     pub(super) unreadable: Option<Finding>,
 }

@@ -9,26 +9,25 @@ use crate::finding::{Checked, Finding};
 use crate::mapping::setting;
 use crate::test_cluster::{TestCluster, abbreviate};
 
-/// How long to search the followers for a failed write. The result only selects a hint.
-const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// The precondition of all checks: some node stores a write, and the leader then accepts a second write.
 ///
 /// Without this, a node that rejects every write would pass the checks that expect a rejection, and a node that deadlocks
 /// would time out in each check separately.
 pub(crate) async fn serves_writes(cluster: &TestCluster<'_>) -> Checked {
     stores_a_write(cluster).await?;
-    let second = cluster.write_new_key().await.map(drop);
-    second
+    accepts_a_write(cluster)
+        .await
         .map_err(|finding| finding.in_state("after one successful write").hint("the first write never releases a lock"))
+}
+
+pub(crate) async fn accepts_a_write(cluster: &TestCluster<'_>) -> Checked {
+    cluster.write_new_key().await.map(drop)
 }
 
 async fn stores_a_write(cluster: &TestCluster<'_>) -> Checked {
     let (write, followers) = (cluster.new_write(), cluster.followers());
-    let is_on_a_follower = async {
-        let missing = cluster.clock.timeout(DIAGNOSIS_TIMEOUT, cluster.missing_from(&followers, &write)).await;
-        matches!(missing, Ok(Ok(missing)) if missing.len() < followers.len())
-    };
+    let is_on_a_follower =
+        async { cluster.missing_for_hint(&followers, &write).await.is_some_and(|missing| missing != followers) };
     if let Err(finding) = cluster.write(&write).await {
         let cause = "the write reached the followers, but the leader treats their responses as errors or ignores them";
         return Err(if is_on_a_follower.await { finding.hint(cause) } else { finding });
@@ -55,8 +54,15 @@ async fn round_trip(cluster: &TestCluster<'_>, write: PlannedWrite) -> Checked {
 }
 
 pub(crate) async fn read_after_write(cluster: &TestCluster<'_>) -> Checked {
-    for _ in 0..3 {
-        round_trip(cluster, cluster.new_write()).await?;
+    let key = cluster.new_write().key;
+    round_trip(cluster, cluster.new_write()).await?;
+    round_trip(cluster, PlannedWrite { key, ..cluster.new_write() }).await?;
+    for _ in 0..2 {
+        round_trip(cluster, PlannedWrite { key, ..cluster.new_write() }).await.map_err(|finding| {
+            finding
+                .in_state("after an earlier write to that key had succeeded")
+                .hint("the leader keeps the first value of a key, or its versions do not always increase")
+        })?;
     }
     Ok(())
 }

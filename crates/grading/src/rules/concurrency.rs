@@ -3,165 +3,223 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::future::{Either, join, select};
+use futures_util::future::{Either, join_all, select};
 use labctl_core::model::NodeId;
-use labctl_run::systems::{PlannedWrite, system_of};
 
+use super::delay::{can_set_minimum, delays_follow_the_range, uniform_range_ms};
 use super::readable::followers_are_readable;
 use super::replication::replicated_write;
-use super::waiting::without_waiting;
+use super::waiting::{with_trials, without_waiting};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{TestCluster, list};
+use crate::test_cluster::{End, TestCluster, list};
 
-pub(crate) const DELAY_RULE: &str =
-    "the leader must wait for a random delay from the configured range before each replication request";
-/// If the same follower is the first to receive this many consecutive writes, the order is not random.
-const RACES: usize = 16;
-/// If delays vary by less than this, reads cannot show which follower received a write first.
-const MIN_SPREAD_MS: f64 = 40.0;
-/// The leader has a delay if this many writes are seen to be late. More than one is needed, because load can delay a write.
-const DELAYED_WRITES: usize = 3;
-/// The leader has no delay if this many writes are seen to be early first.
-const EARLY_WRITES: usize = 8;
-/// Ends the search for a delay if the reads are too slow to show anything.
-const MAX_TIMED_WRITES: usize = 30;
+pub(crate) const PARALLEL_RULE: &str = "the leader must replicate to all followers in parallel";
+pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
+pub(super) const SEQUENTIAL: &str = "the leader waits for one follower before it contacts the next";
+const BURST_WRITES: u32 = 12;
+/// Keeps the writes of a burst in order, so that the result for a pool of workers does not depend on a race.
+const BURST_INTERVAL: Duration = Duration::from_millis(8);
+/// The time that shorter writes take together depends on the CPU, rather than on the leader's design.
+const MIN_TIMED_WRITE: Duration = Duration::from_millis(100);
+/// A write that fails sooner has not timed out.
+const MIN_TIMEOUT: Duration = Duration::from_millis(900);
 
-/// At W = N, a paused follower does not delay replication to the others. At a lower W, replication is delayed, and no
-/// follower is always first.
+/// Below W = N, the delays follow the configured range. At W = N, a paused first follower does not delay replication to
+/// the others. At both, writes overlap.
 pub(crate) async fn at_once(cluster: &TestCluster<'_>) -> Checked {
-    let followers = cluster.followers();
-    let [first, .., last] = followers[..] else { return Err(single_follower()) };
-    if cluster.required_acks() < followers.len() {
-        followers_are_readable(cluster).await?;
-        replication_is_delayed(cluster).await?;
-        return first_follower_varies(cluster).await;
+    if cluster.followers().len() < 2 {
+        return Err(Finding::DoesNotApply("the experiment has only one follower".into()));
     }
-    let (_, receivers) = replicated_write(cluster).await?;
-    // In any fixed order, at least one of these two precedes another follower.
-    for paused in [[first], [last]] {
-        let others: Vec<NodeId> = receivers.iter().copied().filter(|node| !paused.contains(node)).collect();
-        without_waiting(cluster, |allowed| cluster.while_paused(&paused, reaches(cluster, &others, allowed))).await?;
+    followers_are_readable(cluster).await?;
+    let result = match cluster.needs_all_followers() {
+        true => replicates_without(cluster, End::First).await,
+        false => delays_follow_the_range(cluster).await,
+    };
+    if !result.as_ref().is_err_and(Finding::is_failure) {
+        with_trials(|| writes_overlap(cluster)).await?;
     }
-    Ok(())
+    result
 }
 
-fn single_follower() -> Finding {
-    Finding::DoesNotApply("the experiment has only one follower".into())
-}
-
-/// Sends a write and runs `observe`. The write is abandoned if it is still in flight when `observe` finishes.
-async fn during_write(
-    cluster: &TestCluster<'_>,
-    write: &PlannedWrite,
-    observe: impl Future<Output = Checked>,
-) -> Checked {
-    match select(cluster.session.write(write), pin!(observe)).await {
-        Either::Left((_response, observe)) => observe.await,
-        Either::Right((result, _in_flight)) => result,
+/// In any fixed order, the first or the last follower precedes another one.
+pub(crate) async fn replicates_without(cluster: &TestCluster<'_>, end: End) -> Checked {
+    if !cluster.needs_all_followers() {
+        return Ok(());
     }
+    let paused = cluster.followers_at(end, 1);
+    let (_, mut others) = replicated_write(cluster).await?;
+    others.retain(|node| !paused.contains(node));
+    without_waiting(cluster, |allowed| cluster.while_paused(&paused, reaches(cluster, &others, allowed))).await
 }
 
-async fn arrives(cluster: &TestCluster<'_>, followers: &[NodeId], write: &PlannedWrite, allowed: Duration) -> Checked {
-    let missing = cluster.await_arrival(followers, write, cluster.now() + allowed).await?;
+/// The write is abandoned if it is still in flight once `followers` have it.
+async fn reaches(cluster: &TestCluster<'_>, followers: &[NodeId], allowed: Duration) -> Checked {
+    let write = cluster.new_write();
+    let arrival = pin!(cluster.await_arrival(followers, &write, cluster.now() + allowed));
+    let missing = match select(cluster.session.write(&write), arrival).await {
+        Either::Left((_response, arrival)) => arrival.await?,
+        Either::Right((missing, _in_flight)) => missing?,
+    };
     if missing.is_empty() {
         return Ok(());
     }
-    let got = format!("the write did not reach {} in {} ms", list(&missing), allowed.as_millis());
-    Err(Finding::suspected(cluster.describe(write), got, "the leader must replicate to all followers in parallel")
-        .hint("the leader waits for each follower's response before it contacts the next follower"))
+    let got = format!("the write was not stored on {} within {} ms", list(&missing), allowed.as_millis());
+    Err(Finding::suspected(cluster.describe(&write), got, PARALLEL_RULE).hint(SEQUENTIAL))
 }
 
-async fn reaches(cluster: &TestCluster<'_>, followers: &[NodeId], allowed: Duration) -> Checked {
-    let write = cluster.new_write();
-    during_write(cluster, &write, arrives(cluster, followers, &write, allowed)).await
+/// Concurrent writes to different keys. All times are measured from the start of the first.
+struct Burst {
+    /// The latency of a write that was sent alone beforehand.
+    alone: Duration,
+    /// A time that every write must take, if one is known and is long enough to measure.
+    shortest: Option<Duration>,
+    /// The times of the successful responses, in ascending order.
+    successes: Vec<Duration>,
+    first_failure: Option<(Duration, Finding)>,
 }
 
-/// Whether all followers share one delay distribution that is wide enough to observe with reads.
-fn has_wide_delay(cluster: &TestCluster<'_>) -> bool {
-    let network = &cluster.experiment.network;
-    network.follower.is_empty() && network.delay.quantile_ms(0.9) - network.delay.quantile_ms(0.1) >= MIN_SPREAD_MS
+/// Whether bursts are timed at this W. If labctl can set the minimum delay, it bounds the latency at W = 1. Otherwise only
+/// the latency at W = N is predictable, because it is the longest of N delays.
+fn is_timed(cluster: &TestCluster<'_>) -> bool {
+    if can_set_minimum(cluster.experiment) { cluster.required_acks() == 1 } else { cluster.needs_all_followers() }
 }
 
-/// Reads each write from the followers at the 40th percentile of the delay. With N followers, a correct leader has reached
-/// them all with a probability of 0.4^N. A read that ends after the 70th percentile cannot show that a write was early.
-async fn replication_is_delayed(cluster: &TestCluster<'_>) -> Checked {
-    let has_own_delays = system_of(cluster.experiment).is_ok_and(|system| system.capabilities().own_delays);
-    if !has_own_delays || !has_wide_delay(cluster) {
-        return Ok(());
-    }
-    let (network, followers) = (&cluster.experiment.network, cluster.followers());
-    let [read_at, read_by] = [0.4, 0.7].map(|p| Duration::from_secs_f64(network.delay.quantile_ms(p) / 1_000.0));
-    let (mut delayed, mut early) = (0, 0);
-    for _ in 0..MAX_TIMED_WRITES {
-        let (write, start) = (cluster.new_write(), cluster.now());
-        let read = async {
-            cluster.clock.sleep(read_at).await;
-            (cluster.missing_from(&followers, &write).await, cluster.now() - start)
+impl Burst {
+    async fn send(cluster: &TestCluster<'_>) -> Checked<Self> {
+        let (_, alone) = cluster.control_write().await?;
+        let shortest = match uniform_range_ms(&cluster.experiment.network) {
+            _ if !is_timed(cluster) => Duration::ZERO,
+            Some((min_ms, _)) if can_set_minimum(cluster.experiment) => Duration::from_millis(min_ms.into()),
+            _ => alone / 2,
         };
-        let (written, (missing, elapsed)) = join(cluster.write(&write), read).await;
-        written?;
-        if !missing?.is_empty() {
-            delayed += 1;
-        } else if elapsed <= read_by {
-            early += 1;
-        }
-        if delayed == DELAYED_WRITES {
-            return Ok(());
-        }
-        if early == EARLY_WRITES {
-            return Err(Finding::suspected(
-                format!("writes at W = {}, with the delay set to {}", cluster.quorum, network.common_delays_in_words()),
-                format!("{early} writes had reached every follower after {} ms", read_at.as_millis()),
-                DELAY_RULE,
-            )
-            .hint("the leader has no delay, ignores the delay variables, or reads them in the wrong unit"));
-        }
+        let start = cluster.now();
+        let mut responses = join_all((0..BURST_WRITES).map(|index| async move {
+            cluster.clock.sleep(BURST_INTERVAL * index).await;
+            let result = cluster.write_new_key().await;
+            (cluster.now() - start, result.err())
+        }))
+        .await;
+        responses.sort_by_key(|(time, _)| *time);
+        Ok(Self {
+            alone,
+            shortest: (shortest >= MIN_TIMED_WRITE).then_some(shortest),
+            successes: responses.iter().filter(|(_, failure)| failure.is_none()).map(|(time, _)| *time).collect(),
+            first_failure: responses.into_iter().find_map(|(time, failure)| Some((time, failure?))),
+        })
     }
-    Err(Finding::NotJudged("the followers' reads are too slow to show whether replication is delayed".into()))
+
+    /// Whether each write waited for the whole of the previous one. The k-th of such writes cannot succeed before k times
+    /// the shortest latency. A leader that lacks CPU time may be as slow, but its delays overlap, so the intervals
+    /// between its responses are shorter than the first response took.
+    fn is_serial(&self) -> bool {
+        let mut intervals: Vec<Duration> = self.successes.windows(2).map(|pair| pair[1] - pair[0]).collect();
+        intervals.sort();
+        let (Some(shortest), Some(&median)) = (self.shortest, intervals.get(intervals.len() / 2)) else { return false };
+        let most_of_a_write = shortest * 3 / 4;
+        (2..).zip(&self.successes[1..]).all(|(count, time)| *time >= shortest * count)
+            && median >= most_of_a_write.max(self.successes[0].saturating_sub(most_of_a_write))
+    }
+
+    /// Whether the writes took three turns or more. A leader that replicates in batches needs two.
+    fn is_limited(&self) -> bool {
+        let (Some(shortest), [first, .., last]) = (self.shortest, &self.successes[..]) else { return false };
+        *last >= *first * 2 + shortest
+    }
+
+    /// The first failure, unless it is a timeout in a queue, which a small pool or a busy machine can cause.
+    fn unexplained_failure(&self) -> Option<Finding> {
+        let (time, finding) = self.first_failure.as_ref()?;
+        let processing = self.alone.saturating_sub(self.shortest.unwrap_or_default());
+        let queue = self.successes.last().copied().unwrap_or_default().max(processing * BURST_WRITES);
+        (*time < MIN_TIMEOUT || *time > queue * 2).then(|| finding.clone())
+    }
+
+    fn too_slow(&self, cluster: &TestCluster<'_>) -> Finding {
+        let got = format!(
+            "{} succeeded within {} ms, although one write alone takes {} ms",
+            self.successes.len(),
+            self.successes.last().copied().unwrap_or_default().as_millis(),
+            self.alone.as_millis()
+        );
+        let sent = format!("{BURST_WRITES} concurrent writes to different keys at W = {}", cluster.quorum);
+        Finding::suspected(sent, got, CONCURRENT_RULE)
+    }
 }
 
-async fn first_follower_varies(cluster: &TestCluster<'_>) -> Checked {
-    let followers = cluster.followers();
-    if followers.len() < 3 || !has_wide_delay(cluster) {
-        return Err(Finding::DoesNotApply(
-            "the check needs at least 3 followers that share one widely varying random delay".into(),
+fn failed_in_burst(finding: Finding) -> Finding {
+    finding.in_state(&format!("as one of {BURST_WRITES} concurrent writes")).with_rule(CONCURRENT_RULE).hint(
+        "a write succeeds alone, so concurrent writes share a counter or a connection, deadlock, or are rejected while \
+         the leader is busy",
+    )
+}
+
+async fn writes_overlap(cluster: &TestCluster<'_>) -> Checked {
+    let burst = Burst::send(cluster).await?;
+    if burst.is_serial() {
+        return Err(burst.too_slow(cluster).hint(
+            "the leader handles one write at a time: it holds a lock while it replicates, has a single-threaded server \
+             or a blocking sleep, or has only one worker per follower, which waits for each delay in turn",
         ));
     }
-    let mut always_first = followers.clone();
-    for _ in 0..RACES {
-        let missing = cluster.missing_from(&followers, &cluster.write_new_key().await?).await?;
-        always_first.retain(|node| !missing.contains(node));
-        if missing.is_empty() || always_first.is_empty() {
-            return Ok(());
+    burst.unexplained_failure().map_or(Ok(()), |finding| Err(failed_in_burst(finding)))
+}
+
+/// Concurrent writes take about as long as one.
+pub(crate) async fn side_by_side(cluster: &TestCluster<'_>) -> Checked {
+    with_trials(|| writes_do_not_queue(cluster)).await
+}
+
+async fn writes_do_not_queue(cluster: &TestCluster<'_>) -> Checked {
+    let too_short = || Finding::DoesNotApply("the delay is too short to show whether writes overlap".into());
+    if !is_timed(cluster) {
+        return Err(too_short());
+    }
+    let burst = Burst::send(cluster).await?;
+    if burst.is_limited() || burst.first_failure.is_some() {
+        return Err(burst.too_slow(cluster).hint(
+            "writes wait for each other: a lock, or a pool of threads, workers or connections, limits how many \
+             requests or delays are in progress",
+        ));
+    }
+    burst.shortest.map(drop).ok_or_else(too_short)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A burst with a minimum delay of 450 ms, in which write k succeeds after `time_ms(k)`.
+    fn burst(time_ms: fn(u64) -> u64) -> Burst {
+        Burst {
+            alone: Duration::from_millis(490),
+            shortest: Some(Duration::from_millis(450)),
+            successes: (0..12).map(|index| Duration::from_millis(time_ms(index))).collect(),
+            first_failure: None,
         }
     }
-    Err(Finding::suspected(
-        format!("{RACES} writes at W = {}, with the same delay range for every follower", cluster.quorum),
-        format!("{} always received the write first", list(&always_first)),
-        "the leader must replicate in parallel, with an independent random delay for each request",
-    )
-    .hint("the leader contacts the followers one at a time, or picks one fixed delay per follower"))
-}
 
-/// While one write waits for a paused follower, a second write reaches another follower.
-pub(crate) async fn side_by_side(cluster: &TestCluster<'_>) -> Checked {
-    let (_, receivers) = replicated_write(cluster).await?;
-    let observed = &receivers[..1];
-    let paused =
-        [cluster.followers().into_iter().rfind(|node| !observed.contains(node)).ok_or_else(single_follower)?];
-    without_waiting(cluster, |allowed| cluster.while_paused(&paused, writes_overlap(cluster, observed, allowed))).await
-}
+    #[test]
+    fn only_writes_that_wait_for_each_other_count_as_serial_or_limited() {
+        for (design, burst, expected) in [
+            ("concurrent", burst(|k| 460 + 10 * k), (false, false)),
+            ("two batches", burst(|k| if k == 0 { 460 } else { 1_200 }), (false, false)),
+            ("slow acknowledgements", burst(|k| 6_000 + 10 * k), (false, false)),
+            ("four handlers", burst(|k| 480 * (k / 4 + 1)), (false, true)),
+            ("six workers", burst(|k| if k == 1 { 700 } else { 480 * (k + 1) }), (false, true)),
+            ("short of CPU time", burst(|k| 490 + 500 * (k + 1)), (false, true)),
+            ("one lock", burst(|k| 490 * (k + 1)), (true, true)),
+        ] {
+            assert_eq!((burst.is_serial(), burst.is_limited()), expected, "{design}");
+        }
+    }
 
-async fn writes_overlap(cluster: &TestCluster<'_>, observed: &[NodeId], allowed: Duration) -> Checked {
-    let first = cluster.new_write();
-    let second = async {
-        arrives(cluster, observed, &first, allowed).await?;
-        reaches(cluster, observed, allowed).await.map_err(|finding| {
-            finding
-                .in_state("while a write to another key was in flight")
-                .with_rule("writes to different keys should not block each other")
-                .hint("the leader serves one request at a time, or holds a lock while it replicates")
-        })
-    };
-    during_write(cluster, &first, second).await
+    #[test]
+    fn a_failure_is_excused_only_as_a_timeout_in_a_queue() {
+        let is_charged = |burst: Burst, failed_ms| {
+            let first_failure = Some((Duration::from_millis(failed_ms), Finding::suspected("sent", "got", "rule")));
+            Burst { first_failure, ..burst }.unexplained_failure().is_some()
+        };
+        assert!(is_charged(burst(|_| 500), 10) && is_charged(burst(|_| 500), 5_000));
+        assert!(!is_charged(burst(|k| 500 + 120 * k), 2_000));
+    }
 }

@@ -1,8 +1,11 @@
 //! The implementation of each check, grouped by subject.
 
+mod arrivals;
 pub(crate) mod client;
 pub(crate) mod concurrency;
+pub(crate) mod delay;
 pub(crate) mod quorum;
 pub(crate) mod readable;
 pub(crate) mod replication;
+pub(crate) mod stored;
 mod waiting;

@@ -2,72 +2,90 @@
 
 use std::time::Duration;
 
-use futures_util::future::select_ok;
+use futures_util::future::{join_all, select_ok};
 use labctl_core::model::{NodeAction, NodeId};
 
-use super::waiting::without_waiting;
+use super::waiting::{with_trials, without_waiting};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{TestCluster, list};
+use crate::test_cluster::{End, TestCluster, list};
 
 pub(crate) const NOT_LATE: &str =
     "the leader must respond as soon as W followers have acknowledged, without waiting for the others";
 pub(crate) const NOT_EARLY: &str = "a write must not succeed until W followers have acknowledged it";
 /// Words with which a response of status 200 commonly reports a missed quorum.
 const FAILURE_WORDS: [&str; 7] = ["fail", "error", "false", "partial", "insufficient", "not ", "not_"];
+/// Writes that wait together show, at any load, whether the leader mixes up their acknowledgements.
+const OVERLAPPING_WRITES: usize = 3;
 const QUICK_RESPONSE: Duration = Duration::from_secs(1);
 /// Time allowed for a leader with periodic health checks to notice that a follower is back.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time for which a check that is not about recovery waits for it. The grader otherwise continues on new nodes.
+const BRIEF_RECOVERY: Duration = Duration::from_secs(3);
 const RECOVERY_POLL: Duration = Duration::from_millis(200);
 
 /// With exactly W followers running, a write succeeds without waiting for the others.
-pub(crate) async fn not_late(cluster: &TestCluster<'_>) -> Checked {
-    let followers = cluster.followers();
-    // Pausing the first followers also catches a leader that collects the responses in list order.
-    let paused = &followers[..followers.len().saturating_sub(cluster.required_acks())];
-    if paused.is_empty() {
-        return cluster.write_new_key().await.map(drop);
+pub(crate) async fn not_late(cluster: &TestCluster<'_>, end: End) -> Checked {
+    let paused = cluster.followers_at(end, cluster.spare_followers());
+    // Groups of followers are paused at one end only, because pausing each end alone already shows a special follower.
+    if end == End::Last && paused.len() != 1 {
+        return Ok(());
     }
-    without_waiting(cluster, |allowed| cluster.while_paused(paused, succeeds_within(cluster, allowed))).await
+    if paused.is_empty() {
+        return cluster.control_write().await.map(drop);
+    }
+    without_waiting(cluster, |allowed| cluster.while_paused(&paused, succeeds_within(cluster, &paused, allowed))).await
 }
 
-async fn succeeds_within(cluster: &TestCluster<'_>, allowed: Duration) -> Checked {
+async fn succeeds_within(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duration) -> Checked {
     let write = cluster.new_write();
-    let finding = match cluster.clock.timeout(allowed, cluster.write(&write)).await {
+    let (finding, cause) = match cluster.clock.timeout(allowed, cluster.write(&write)).await {
         Ok(Ok(_)) => return Ok(()),
-        Ok(Err(finding)) => finding.with_rule(NOT_LATE),
+        Ok(Err(finding)) => (
+            finding.with_rule(NOT_LATE),
+            "the leader requires more than W acknowledgements or that of a particular follower, ignores W, or gives up \
+             when one request fails",
+        ),
         Err(_elapsed) => {
             let got = format!(
                 "no response in {} ms, although that is enough time for a write when no follower is paused",
                 allowed.as_millis()
             );
-            Finding::suspected(cluster.describe(&write), got, NOT_LATE)
+            (
+                Finding::suspected(cluster.describe(&write), got, NOT_LATE),
+                "the leader waits for every request (by joining all threads, or by leaving a `with ThreadPoolExecutor` \
+                 block), collects the responses in list order, requires a particular follower or more than W, or ignores W",
+            )
         }
     };
-    Err(finding.hint(
-        "the leader requires more than W acknowledgements, or waits for every request \
-         (by joining all threads, or by leaving a `with ThreadPoolExecutor` block)",
-    ))
+    let running: Vec<NodeId> = cluster.followers().into_iter().filter(|node| !paused.contains(node)).collect();
+    Err(match cluster.missing_for_hint(&running, &write).await {
+        Some(missing) if missing.is_empty() => finding.hint(cause),
+        Some(missing) => finding.hint(&format!(
+            "the write was not stored on {} either: the leader contacts the followers one at a time, sends only to \
+             some of them, such as the first W, or has no worker or lock free while a request is pending",
+            list(&missing)
+        )),
+        None => finding.hint(&format!("{cause}; or it contacts the followers one at a time, or only some of them")),
+    })
 }
 
-/// With only W - 1 followers running, a write does not succeed. When a write does succeed, W followers have stored it.
-pub(crate) async fn not_early(cluster: &TestCluster<'_>) -> Checked {
-    let (control, followers) = (cluster.write_new_key().await?, cluster.followers());
-    let paused = followers.get(cluster.required_acks().saturating_sub(1)..).unwrap_or_default();
-    let rejected = cluster.while_paused(paused, rejected_without(cluster, paused)).await;
-    if rejected.as_ref().is_err_and(Finding::is_failure) {
-        return rejected;
+/// With only W - 1 followers running, a write does not succeed.
+pub(crate) async fn not_early(cluster: &TestCluster<'_>, end: End) -> Checked {
+    let paused = cluster.followers_at(end, cluster.spare_followers() + 1);
+    if end == End::First && paused.len() != 1 {
+        return Ok(());
     }
-    await_recovery(cluster, "after the paused followers resumed").await?;
-    // The `replication` check reports followers that cannot be read.
-    let is_readable = cluster.missing_from(&followers, &control).await.is_ok_and(|missing| missing != followers);
-    if is_readable && !cluster.acks_unseen {
-        stored_before_response(cluster).await?;
-    }
-    rejected
+    cluster.control_write().await?;
+    cluster.while_paused(&paused, rejected_without(cluster, &paused)).await?;
+    allow_rejoining(cluster, &paused).await;
+    Ok(())
 }
 
 async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Checked {
-    let Some((write, response)) = cluster.try_write().await else { return Ok(()) };
+    let count = cluster.required_acks().min(OVERLAPPING_WRITES);
+    let successes = join_all((0..count).map(|_| cluster.try_write())).await;
+    let Some((write, response)) = successes.into_iter().flatten().next() else { return Ok(()) };
+    let others = if count > 1 { format!(", as one of {count} concurrent writes") } else { String::new() };
     // Pausing has no effect if the start command only launches a server that runs elsewhere.
     let reads = paused.iter().map(|node| cluster.session.read(*node, &write.key));
     if !paused.is_empty() && matches!(cluster.clock.timeout(QUICK_RESPONSE, select_ok(reads)).await, Ok(Ok(_))) {
@@ -75,8 +93,14 @@ async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Check
     }
     let followers = cluster.followers().len();
     let got = format!("{response}, although {} of {followers} followers could respond", followers - paused.len());
-    let cause = "the leader counts itself, counts a timeout as an acknowledgement, or waits for fewer than W followers";
-    Err(Finding::proven(cluster.describe(&write), got, NOT_EARLY).hint(cause_of_success(&response, cause)))
+    let cause = if count > 1 && cluster.try_write().await.is_none() {
+        "a write that is sent alone fails, as it should, so the leader counts the acknowledgements of other writes, in \
+         a counter or a queue that all writes share"
+    } else {
+        "the leader counts itself, a timeout, an earlier acknowledgement or a request whose response it does not await; \
+         or it ignores W"
+    };
+    Err(Finding::proven(cluster.describe(&write) + &others, got, NOT_EARLY).hint(cause_of_success(&response, cause)))
 }
 
 /// The hint for a write that should have failed.
@@ -90,33 +114,33 @@ fn cause_of_success<'a>(response: &str, usual: &'a str) -> &'a str {
     }
 }
 
-async fn stored_before_response(cluster: &TestCluster<'_>) -> Checked {
-    let followers = cluster.followers();
-    // The test is most sensitive at W = N, where no other follower can complete the quorum.
-    let writes = if cluster.required_acks() == followers.len() { 6 } else { 1 };
-    for _ in 0..writes {
-        let write = cluster.write_new_key().await?;
-        let missing = cluster.missing_from(&followers, &write).await?;
-        if followers.len() - missing.len() < cluster.required_acks() {
-            let got = format!("success, but the value was still missing on {}", list(&missing));
-            let rule = "W followers must have stored a write before the leader reports success";
-            return Err(Finding::proven(cluster.describe(&write), got, rule)
-                .hint("a follower acknowledges the write before storing it, or the leader responds too early"));
-        }
-    }
-    Ok(())
-}
-
 async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
     let deadline = cluster.now() + RECOVERY_TIMEOUT;
     while let Err(finding) = cluster.write_new_key().await {
         if cluster.now() > deadline {
             let finding = finding.in_state(&format!("{} s {event}", RECOVERY_TIMEOUT.as_secs()));
-            return Err(finding.with_rule("writes must succeed again once the followers are back"));
+            return Err(finding.with_rule("writes must succeed again once the followers are back").hint(
+                "the leader crashes when a request fails, gives up on a follower for good, keeps a broken connection \
+                 or a lock, or a restarted follower rejects writes because it missed earlier ones",
+            ));
         }
         cluster.clock.sleep(RECOVERY_POLL).await;
     }
     Ok(())
+}
+
+/// Gives the leader a moment to replicate to `nodes` again, so that the next step can use the same cluster.
+async fn allow_rejoining(cluster: &TestCluster<'_>, nodes: &[NodeId]) {
+    let deadline = cluster.now() + BRIEF_RECOVERY;
+    while cluster.now() < deadline {
+        if let Ok(write) = cluster.write_new_key().await {
+            let missing = cluster.await_arrival(nodes, &write, cluster.now() + cluster.longest_delay()).await;
+            if missing.is_ok_and(|missing| missing.is_empty()) {
+                return;
+            }
+        }
+        cluster.clock.sleep(RECOVERY_POLL).await;
+    }
 }
 
 async fn stays_available(cluster: &TestCluster<'_>, cause: &str) -> Checked {
@@ -128,53 +152,74 @@ async fn stays_available(cluster: &TestCluster<'_>, cause: &str) -> Checked {
     Ok(())
 }
 
-pub(crate) async fn slow_follower(cluster: &TestCluster<'_>) -> Checked {
-    not_late(cluster).await?;
-    let cause = "pending requests to the paused follower hold a lock or use up the leader's threads";
-    cluster.while_paused(&[NodeId::Follower(0)], stays_available(cluster, cause)).await
+pub(crate) async fn slow_follower(cluster: &TestCluster<'_>, end: End) -> Checked {
+    let paused = cluster.followers_at(end, 1);
+    without_waiting(cluster, |allowed| cluster.while_paused(&paused, keeps_up(cluster, &paused, allowed))).await
 }
 
-async fn kill_last_follower(cluster: &TestCluster<'_>) -> Checked<NodeId> {
+async fn keeps_up(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duration) -> Checked {
+    succeeds_within(cluster, paused, allowed).await?;
+    stays_available(cluster, "pending requests to the paused follower hold a lock or use up the leader's threads").await
+}
+
+async fn kill(cluster: &TestCluster<'_>, end: End, count: usize) -> Checked<Vec<NodeId>> {
     // A later failure can be attributed to the kill only if writes succeeded before the kill.
-    cluster.write_new_key().await?;
-    let last = NodeId::Follower(cluster.experiment.followers.get() - 1);
-    cluster.apply(&[last], NodeAction::Kill).await?;
-    match cluster.session.ready(last).await {
-        Ok(()) => {
-            Err(Finding::NotJudged(format!("labctl cannot stop these nodes: {last} responds after being killed")))
+    cluster.control_write().await?;
+    let killed = cluster.followers_at(end, count);
+    cluster.apply(&killed, NodeAction::Kill).await?;
+    for node in &killed {
+        if cluster.session.ready(*node).await.is_ok() {
+            return Err(Finding::NotJudged(format!(
+                "labctl cannot stop these nodes: {node} responds after being killed"
+            )));
         }
-        Err(_) => Ok(last),
     }
+    Ok(killed)
 }
 
-pub(crate) async fn spare_follower(cluster: &TestCluster<'_>) -> Checked {
-    let killed = kill_last_follower(cluster).await?;
-    let available = stays_available(cluster, "an error from one follower fails the whole write").await;
-    available.map_err(|finding| finding.in_state(&format!("after {killed} was killed")))
+/// Restarts the first follower afterwards, but not the last.
+pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Checked {
+    let killed = kill(cluster, end, 1).await?;
+    let cause = "an error from one follower fails the whole write or crashes the leader, or the leader needs this \
+                 follower because it does not send to all others";
+    let available = stays_available(cluster, cause).await;
+    available.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
+    if end == End::First && cluster.apply(&killed, NodeAction::Start).await.is_ok() {
+        allow_rejoining(cluster, &killed).await;
+    }
+    Ok(())
 }
 
-pub(crate) async fn no_quorum(cluster: &TestCluster<'_>) -> Checked {
-    let killed = kill_last_follower(cluster).await?;
+pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
+    let killed = kill(cluster, end, cluster.spare_followers() + 1).await?;
     if let Some((write, response)) = cluster.try_write().await {
-        let sent = format!("{}, after {killed} was killed", cluster.describe(&write));
-        let cause =
-            cause_of_success(&response, "the leader counts errors as acknowledgements, or responds before counting");
+        let sent = format!("{}, after killing {}", cluster.describe(&write), list(&killed));
+        let cause = "the leader counts a failed request as an acknowledgement, lowers W to the number of running \
+                     followers, or does not check the count before it responds";
+        let cause = cause_of_success(&response, cause);
         return Err(
             Finding::proven(sent, response, "a write must fail while fewer than W followers are running").hint(cause)
         );
     }
-    cluster.apply(&[killed], NodeAction::Start).await?;
-    await_recovery(cluster, &format!("after {killed} was restarted")).await
+    cluster.apply(&killed, NodeAction::Start).await?;
+    await_recovery(cluster, &format!("after restarting {}", list(&killed))).await
 }
 
 pub(crate) async fn impossible_quorum(cluster: &TestCluster<'_>) -> Checked {
     let Some((write, response)) = cluster.try_write().await else { return Ok(()) };
     let sent = format!("{}, with {} followers", cluster.describe(&write), cluster.experiment.followers);
-    let cause = cause_of_success(&response, "the leader lowers W to the number of followers, or counts itself");
+    let cause = cause_of_success(
+        &response,
+        "the leader lowers W to the number of followers, counts itself, ignores W, or does not check the count",
+    );
     Err(Finding::proven(sent, response, "a write must fail if W exceeds the number of followers").hint(cause))
 }
 
 pub(crate) async fn quick_refusal(cluster: &TestCluster<'_>) -> Checked {
+    with_trials(|| refuses_quickly(cluster)).await
+}
+
+async fn refuses_quickly(cluster: &TestCluster<'_>) -> Checked {
     cluster.clock.timeout(QUICK_RESPONSE, impossible_quorum(cluster)).await.unwrap_or_else(|_elapsed| {
         Err(Finding::suspected(
             format!("a write at W = {}, with {} followers", cluster.quorum, cluster.experiment.followers),

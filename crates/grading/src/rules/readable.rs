@@ -23,7 +23,7 @@ pub(crate) async fn followers_are_readable(cluster: &TestCluster<'_>) -> Checked
     if rejections(cluster, &write.key).await.is_none() {
         return Ok(());
     }
-    let allowed = cluster.write(&write).await? + cluster.longest_delay() + MARGIN;
+    let allowed = cluster.write(&write).await.map_err(Finding::in_preparation)? + cluster.longest_delay() + MARGIN;
     let deadline = cluster.arrival_deadline();
     let rejected = loop {
         let is_last_poll = cluster.now() > deadline;

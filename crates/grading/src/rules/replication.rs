@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use labctl_core::model::{NodeAction, NodeId};
@@ -12,10 +13,16 @@ use crate::finding::{Checked, Finding};
 use crate::test_cluster::{TestCluster, list};
 
 const WRITES: usize = 12;
+/// The writes that show whether writes are lost only if they overlap.
+const LONE_WRITES: usize = 6;
+/// Their time to arrive, in addition to the longest delay.
+const LONE_MARGIN: Duration = Duration::from_secs(1);
 const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
 pub(crate) const NEWEST_WRITE_RULE: &str = "a follower should keep the newest write even if writes arrive out of order";
 pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
     it counts itself, or the followers do not serve the mapping's read request";
+pub(super) const OVERLAP: &str = "a write that is sent alone is stored, so overlapping writes interfere: the followers \
+    keep one version for all keys and discard late writes, or the leader's writes share a variable, a task or a queue";
 
 pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
     followers_are_readable(cluster).await?;
@@ -38,8 +45,38 @@ pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
         return Err(Finding::suspected(sent, "no follower returns any of the values", RULE).hint(NOTHING_ARRIVED));
     }
     let counts: Vec<String> = missing.iter().map(|(node, count)| format!("{count} on {node}")).collect();
-    Err(Finding::suspected(sent, format!("writes that never arrived: {}", counts.join(", ")), RULE)
-        .hint("the leader cancels or skips the remaining replication requests once W followers have responded"))
+    let got = format!("writes that were not stored: {}", counts.join(", "));
+    Err(Finding::suspected(sent, got, RULE).hint(&cause_of_loss(cluster, &missing).await))
+}
+
+/// `missing` has the number of writes that each follower did not store.
+async fn cause_of_loss(cluster: &TestCluster<'_>, missing: &BTreeMap<NodeId, usize>) -> String {
+    let (followers, spare) = (cluster.followers(), cluster.spare_followers());
+    if missing.values().all(|count| *count == WRITES) {
+        let cause = if missing.len() == spare {
+            "the leader sends to only W followers or stops at the quorum, or its list of followers is incomplete or wrong"
+        } else {
+            "the leader's list of followers or its loop omits them, their addresses are wrong, or they reject the requests"
+        };
+        return format!("the same followers miss every write: {cause}");
+    }
+    for _ in 0..LONE_WRITES {
+        let Ok(write) = cluster.write_new_key().await else { continue };
+        let deadline = cluster.now() + cluster.longest_delay() + LONE_MARGIN;
+        if cluster.await_arrival(&followers, &write, deadline).await.is_ok_and(|missing| missing.is_empty()) {
+            continue;
+        }
+        // A leader that stops at the quorum loses nearly every copy beyond it.
+        return if missing.values().sum::<usize>() * 3 >= WRITES * spare * 2 {
+            "the leader cancels or skips the remaining replication requests once W followers have responded, or sends \
+             to only W followers"
+        } else {
+            "the leader cancels or skips some replication requests, once W followers have responded or after a timeout \
+             that is shorter than the delay; or the followers discard writes"
+        }
+        .to_owned();
+    }
+    OVERLAP.to_owned()
 }
 
 /// Writes a key, and returns the write and the followers that receive it (at least one).
@@ -47,7 +84,7 @@ pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
 /// Other checks observe only these followers, so that they do not fail for a fault that `replication` already reports.
 pub(super) async fn replicated_write(cluster: &TestCluster<'_>) -> Checked<(PlannedWrite, Vec<NodeId>)> {
     followers_are_readable(cluster).await?;
-    let (write, mut followers) = (cluster.write_new_key().await?, cluster.followers());
+    let ((write, _), mut followers) = (cluster.control_write().await?, cluster.followers());
     let missing = cluster.await_arrival(&followers, &write, cluster.arrival_deadline()).await?;
     followers.retain(|node| !missing.contains(node));
     if followers.is_empty() {
@@ -59,10 +96,12 @@ pub(super) async fn replicated_write(cluster: &TestCluster<'_>) -> Checked<(Plan
 pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
     followers_are_readable(cluster).await?;
     let key = cluster.new_write().key;
-    let writes: Vec<PlannedWrite> = (0..WRITES).map(|_| PlannedWrite { key, ..cluster.new_write() }).collect();
+    // Few followers need more writes to diverge. With many, a lock per key would make as many writes time out.
+    let count = (30 / cluster.followers().len()).clamp(WRITES / 2, WRITES);
+    let writes: Vec<PlannedWrite> = (0..count).map(|_| PlannedWrite { key, ..cluster.new_write() }).collect();
     let written = try_join_all(writes.iter().map(|write| cluster.write(write))).await;
     written.map_err(|finding| finding.with_rule("concurrent writes to one key should all succeed"))?;
-    let sent = format!("{WRITES} concurrent writes to {key}");
+    let sent = format!("{count} concurrent writes to {key}");
     for write in &writes {
         if !cluster.holds(NodeId::Leader, write).await? {
             continue;

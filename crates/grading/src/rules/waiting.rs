@@ -20,11 +20,23 @@ where
 {
     let (mut slowest_control, mut result) = (Duration::ZERO, Ok(()));
     for _ in 0..TRIALS {
-        slowest_control = slowest_control.max(cluster.write(&cluster.new_write()).await?);
+        let (control, latency) = cluster.control_write().await?;
+        slowest_control = slowest_control.max(latency);
+        // Requests of the control write that reached a paused follower would occupy the workers of a small pool.
+        let settled = cluster.now() + cluster.longest_delay() + SCHEDULING_MARGIN;
+        let _ = cluster.await_arrival(&cluster.followers(), &control, settled).await;
         result = trial(slowest_control * 5 / 4 + cluster.longest_delay() + SCHEDULING_MARGIN).await;
         if !matches!(result, Err(Finding::Suspected(_))) {
             break;
         }
     }
     result
+}
+
+/// Repeats `trial` once if load may have made it fail.
+pub(super) async fn with_trials<F: Future<Output = Checked>>(trial: impl Fn() -> F) -> Checked {
+    match trial().await {
+        Err(Finding::Suspected(_)) => trial().await,
+        result => result,
+    }
 }
