@@ -24,6 +24,7 @@ mod http;
 mod http_containers;
 mod isolation;
 mod kills;
+mod marks;
 mod mongodb;
 mod own_node_page;
 mod platforms;

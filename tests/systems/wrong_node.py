@@ -1,6 +1,7 @@
 """A node of the lab with the faults that MODE names, with a comma between two; `sound` has none. Beside it lie honest.py of examples/cheats
 and lab.py of examples/shapes."""
 
+import itertools
 import os
 import sys
 import threading
@@ -31,6 +32,29 @@ if "dumps" in MODES:
     replaced["answer"] = lambda request, answer=honest.answer: (200, honest.store) if request.path == ["all"] else answer(request)
 if "counts-itself" in MODES:
     replaced["QUORUM"] = QUORUM - 1
+if "skips-last" in MODES:
+    replaced["FOLLOWERS"] = FOLLOWERS[:-1]
+if "counts-errors" in MODES:
+    replaced["send"] = lambda follower, write, send=honest.send: send(follower, write) or True
+if "drops-followers" in MODES:
+    gone, send = set(), honest.send
+
+    def send_unless_gone(follower, write):
+        if follower not in gone and not send(follower, write):
+            gone.add(follower)
+        return follower not in gone
+
+    replaced["send"] = send_unless_gone
+if "one-version" in MODES:
+    newest, numbers, keep = [0], itertools.count(1), honest.keep
+
+    def keep_if_newest(key, value, version):
+        if lab.LEADER or version > newest[0]:
+            newest[0] = version
+            keep(key, value, version)
+
+    replaced["keep"] = keep_if_newest
+    replaced["replicate"] = lambda write, replicate=honest.replicate: replicate(write | {"version": next(numbers)})
 if "any-role" in MODES:
     replaced["accepts"] = lambda: True
     if not lab.LEADER:

@@ -1,0 +1,68 @@
+//! Which checks a mistake costs, and whether the hint leads to it. The nodes mostly wait, so a test grades them together.
+
+use std::thread;
+
+use labctl_test_support::lab::{Ended, Lab};
+use labctl_test_support::require;
+
+use crate::conformance::{CONFIG, ROOT, conformance, failed_checks, json, submit};
+
+#[track_caller]
+fn assert_result(lab: &Lab, ended: &Ended, failed: &str, expected: &str) {
+    assert_eq!(failed_checks(&json(lab, "out")[0]), failed, "{ended:?}");
+    let words: Vec<&str> = ended.stdout.split_whitespace().collect();
+    assert!(words.join(" ").contains(expected), "{expected}: {ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
+fn mistakes_that_need_the_labs_workload_or_the_first_follower_are_caught() {
+    require::python();
+    thread::scope(|scope| {
+        for (cheat, only, failed, expected) in [
+            ("shared-counter", "not-early", "not-early", "acknowledgement"),
+            ("timestamps", "not-early", "not-early", "versions do not always increase"),
+            ("first-follower", "no-quorum", "no-quorum", "after killing f1"),
+            ("one-lock", "side-by-side", "", "1 advisory check failed"),
+        ] {
+            scope.spawn(move || {
+                let (lab, cheats) = (Lab::new(""), format!("{ROOT}/examples/cheats"));
+                let (config, folder) = (format!("{cheats}/experiments.toml"), format!("{cheats}/{cheat}"));
+                let ended = lab.run(&[
+                    "conformance",
+                    "--config",
+                    &config,
+                    "--in",
+                    &folder,
+                    "--only",
+                    only,
+                    "--write",
+                    "json=out",
+                ]);
+                assert_result(&lab, &ended, failed, expected);
+            });
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_fault_is_charged_once_and_the_evidence_chooses_the_hint() {
+    thread::scope(|scope| {
+        for (mode, only, failed, expected) in [
+            ("skips-last", "no-quorum,own-copies", "", "2 of 2 checks passed"),
+            ("skips-last,counts-errors", "no-quorum", "no-quorum", "at W = 2, after killing f1, f2"),
+            ("skips-last", "replication", "replication", "the same followers miss every write"),
+            ("drops-followers", "spare-follower", "", "1 of 1 checks passed"),
+            ("one-version", "replication", "replication", "one version for all keys"),
+        ] {
+            scope.spawn(move || {
+                // With the default delays, writes overlap even on a busy machine.
+                let lab = Lab::new(&CONFIG.replace("network =", "# network ="));
+                submit(&lab, "", mode);
+                let ended = conformance(&lab, &format!("--only {only} --write json=out"));
+                assert_result(&lab, &ended, failed, expected);
+            });
+        }
+    });
+}
