@@ -50,7 +50,7 @@ services:
   copy-1:
     image: labctl-test-lab
     environment: {ROLE: follower}
-    healthcheck: {test: [CMD, labctl, no-such-command], interval: 1s}
+    healthcheck: {test: [CMD, /labctl, no-such-command], interval: 1s}
   copy-2: {image: labctl-test-lab, environment: {ROLE: follower}}
 "#;
     let mut nodes = nodes();
