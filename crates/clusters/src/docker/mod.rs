@@ -1,6 +1,7 @@
 //! Detects and invokes the Docker client and Compose.
 
 mod call;
+mod versions;
 
 use std::env;
 use std::ffi::OsString;
@@ -12,6 +13,7 @@ use std::time::Duration;
 pub(super) use call::{Call, tail};
 use tokio_util::sync::CancellationToken;
 
+use self::versions::{has_start_interval, new_enough};
 use super::folder::OwnedFolder;
 use super::host::{Host, docker_run};
 use super::{ClusterError, Notify};
@@ -25,9 +27,6 @@ const COMPOSE_PROBE_LIMIT: Duration = Duration::from_secs(30);
 
 /// The timeout for a query to the engine.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The oldest Compose that accepts a file without `version:`.
-const OLDEST_COMPOSE: (u32, u32) = (1, 27);
 
 /// An empty file, passed as `--env-file` to keep Compose from reading `.env`.
 const NO_VARIABLES: &str = "no-variables";
@@ -253,28 +252,6 @@ pub(crate) fn error_summary(output: &str) -> String {
     lines.collect::<Vec<_>>().join(" ")
 }
 
-/// Whether a Compose version is supported.
-fn new_enough(version: &str) -> bool {
-    match major_and_minor(version) {
-        Some(numbers) => numbers >= OLDEST_COMPOSE,
-        // Some distributions build Compose without a version number, and it then reports `dev`.
-        None => !version.is_empty() && !version.contains(char::is_whitespace),
-    }
-}
-
-/// Parses a version such as `2.26.1-4` or `v2.10.0`.
-fn major_and_minor(version: &str) -> Option<(u32, u32)> {
-    let mut parts = version.trim_start_matches('v').split('.');
-    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
-}
-
-/// Compose 2.20 to 2.23 accept `start_interval` but do not pass it on, so only the versions show whether it works.
-fn has_start_interval(facts: &DockerFacts, forced_api: Option<&str>) -> bool {
-    major_and_minor(&facts.engine) >= Some((25, 0))
-        && major_and_minor(&facts.compose) >= Some((2, 24))
-        && forced_api.is_none_or(|api| major_and_minor(api) >= Some((1, 44)))
-}
-
 impl Docker {
     /// Runs [`probe`] and creates the temporary directory.
     pub fn new(programs: Programs, cancel: &CancellationToken) -> Result<Self, Unavailable> {
@@ -306,7 +283,11 @@ impl Docker {
     /// Whether a health check can have a shorter interval until its first success.
     pub(super) fn has_start_interval(&self) -> bool {
         let forced_api = set_variables(["DOCKER_API_VERSION"]).next();
-        has_start_interval(&self.facts, forced_api.as_ref().map(|(_, version)| version.trim()))
+        has_start_interval(
+            &self.facts.engine,
+            &self.facts.compose,
+            forced_api.as_ref().map(|(_, version)| version.trim()),
+        )
     }
 
     pub(super) fn client(&self, limit: Duration) -> Call {
@@ -365,31 +346,6 @@ pub(super) fn set_variables<'a>(names: impl IntoIterator<Item = &'a str>) -> imp
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn compose_versions_are_compared_as_numbers() {
-        for version in ["1.27.0", "1.29.2", "2.26.1-4", "v2.5.0", "2.40.3+ds1", "dev"] {
-            assert!(new_enough(version), "{version}");
-        }
-        for version in ["1.9.0", "1.26.2", "", "Usage: docker [OPTIONS] COMMAND"] {
-            assert!(!new_enough(version), "{version}");
-        }
-    }
-
-    #[test]
-    fn a_start_interval_needs_a_new_engine_and_a_new_compose() {
-        for (engine, compose, forced_api, expected) in [
-            ("26.1.5+dfsg1", "2.26.1-4", None, true),
-            ("29.0.0", "5.0.1", Some("1.44"), true),
-            ("26.1.5", "2.26.1", Some("1.43"), false),
-            ("24.0.9", "2.26.1", None, false),
-            ("26.1.5", "2.23.3", None, false),
-            ("26.1.5", "dev", None, false),
-        ] {
-            let facts = DockerFacts { engine: engine.into(), compose: compose.into(), plugin: true };
-            assert_eq!(has_start_interval(&facts, forced_api), expected, "{facts:?}");
-        }
-    }
 
     #[test]
     fn the_advice_fits_the_platform() {
