@@ -216,8 +216,8 @@ fn failed_health_check_shows_the_service_and_output() {
         esac"#;
     let fake = Fake::new(&[ENGINE, RUNNING, fails]);
     let error = cluster(&fake).up(&CancellationToken::new()).unwrap_err().to_string();
-    let expected = "f1: its health check is failing, and other services are waiting for it to pass: \
-                    `curl -f localhost` (exit code 127)\n    sh: curl: not found";
+    let expected = "f1: Compose cannot start the services that wait for it, because its health check fails: \
+                    `curl -f localhost` (exit code 127): sh: curl: not found";
     assert_eq!(error, expected);
 }
 

@@ -35,7 +35,9 @@ impl ComposeCluster {
         if !may_be_health {
             return error;
         }
-        let failing = FailingCheck::find(&self.project, &self.awaited);
+        let mut services = self.awaited.clone();
+        services.extend(self.names().iter().map(|name| self.deployment.containers.service_of(name)));
+        let failing = FailingCheck::find(&self.project, &services);
         failing.iter().min_by_key(|check| !check.lacks_program()).map_or(error, FailingCheck::error)
     }
 
