@@ -9,10 +9,12 @@ use std::sync::{LazyLock, Mutex};
 use std::time::Instant;
 
 use anyhow::Context;
+use clap::error::ContextValue;
 use comfy_table::{
     Cell, CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle, Width, presets,
 };
 use indicatif::{MultiProgress, ProgressStyle};
+use labctl_core::input::without_passwords;
 use labctl_core::output;
 use labctl_text::wrap;
 use serde::{Serialize, Serializer};
@@ -154,12 +156,22 @@ pub(super) fn has_failed() -> bool {
 
 /// Prints clap's message: help and version are results, everything else is a usage error.
 pub fn usage(error: &clap::Error) -> Exit {
-    let printed = error.print();
+    let printed = mask_passwords(error).as_ref().unwrap_or(error).print();
     if error.use_stderr() {
         return Exit::Usage;
     }
     check(printed);
     if has_failed() { Exit::Machine } else { Exit::Success }
+}
+
+/// clap and the value parsers quote the argument that they reject, which may be a misplaced database URL.
+fn mask_passwords(error: &clap::Error) -> Option<clap::Error> {
+    let original = error.to_string();
+    let masked = error.context().fold(original.clone(), |message, (_, value)| match value {
+        ContextValue::String(argument) => message.replace(argument, &without_passwords(argument)),
+        _ => message,
+    });
+    if masked == original { None } else { Some(clap::Error::raw(error.kind(), masked.trim_start_matches("error: "))) }
 }
 
 /// Serializes paths as text, with U+FFFD for bytes that are not UTF-8. serde itself would refuse such

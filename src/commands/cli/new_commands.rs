@@ -1,18 +1,16 @@
 //! The complete command line: the released [`Cli`], and the subcommands that its enum cannot gain.
 
-use clap::error::ContextValue;
 use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _, Subcommand};
-use labctl_core::input::without_passwords;
 
 use super::{Additions, Cli, Paths, help};
 
 // Add a subcommand here. A doc comment on the enum would replace labctl's own description.
 #[derive(Debug, Subcommand)]
-pub(in crate::commands) enum NewCommand {}
+pub(crate) enum NewCommand {}
 
 /// A parsed command line.
 #[derive(Debug)]
-pub(in crate::commands) enum Invocation<New = NewCommand> {
+pub(crate) enum Invocation<New = NewCommand> {
     Released(Box<(Cli, Additions)>),
     New(Paths, New),
 }
@@ -24,8 +22,8 @@ pub fn definition() -> Command {
 }
 
 impl Invocation {
-    pub(in crate::commands) fn from_env() -> Result<Self, clap::Error> {
-        help::with_groups(definition()).try_get_matches().and_then(Self::from_matches).map_err(mask_passwords)
+    pub(crate) fn from_env() -> Result<Self, clap::Error> {
+        help::with_groups(definition()).try_get_matches().and_then(Self::from_matches)
     }
 }
 
@@ -36,16 +34,6 @@ impl<New: Subcommand> Invocation<New> {
         }
         Ok(Self::Released(Box::new(Cli::with_additions(matches)?)))
     }
-}
-
-/// clap and the value parsers quote the argument that they reject, which may be a misplaced database URL.
-fn mask_passwords(error: clap::Error) -> clap::Error {
-    let original = error.to_string();
-    let masked = error.context().fold(original.clone(), |message, (_, value)| match value {
-        ContextValue::String(argument) => message.replace(argument, &without_passwords(argument)),
-        _ => message,
-    });
-    if masked == original { error } else { clap::Error::raw(error.kind(), masked.trim_start_matches("error: ")) }
 }
 
 #[cfg(test)]

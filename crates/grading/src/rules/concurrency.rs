@@ -6,16 +6,14 @@ use std::time::Duration;
 use futures_util::future::{Either, join_all, select};
 use labctl_core::model::NodeId;
 
-use super::delay::{can_set_minimum, delays_follow_the_range, uniform_range_ms};
+use super::delay::{PARALLEL_RULE, SEQUENTIAL, can_set_minimum, delays_follow_the_range, uniform_range_ms};
 use super::readable::followers_are_readable;
 use super::replication::replicated_write;
 use super::waiting::{with_trials, without_waiting};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{End, TestCluster, list};
 
-pub(crate) const PARALLEL_RULE: &str = "the leader must replicate to all followers in parallel";
 pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
-pub(super) const SEQUENTIAL: &str = "the leader waits for one follower before it contacts the next";
 const BURST_WRITES: u32 = 12;
 /// Keeps the writes of a burst in order, so that the result for a pool of workers does not depend on a race.
 const BURST_INTERVAL: Duration = Duration::from_millis(8);

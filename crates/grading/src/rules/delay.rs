@@ -9,12 +9,13 @@ use labctl_core::model::{Distribution, NodeId, Quorum, as_uniform_ms, uniform_ms
 use labctl_run::systems::{PlannedWrite, system_of};
 
 use super::arrivals::{Arrival, Bounds, EarlyCause, MAX_WRITES, Sample, Verdict, judge};
-use super::concurrency::{PARALLEL_RULE, SEQUENTIAL};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
 pub(crate) const DELAY_RULE: &str =
     "before each replication request, the leader must wait for an independent random delay from the configured range";
+pub(super) const PARALLEL_RULE: &str = "the leader must replicate to all followers in parallel";
+pub(super) const SEQUENTIAL: &str = "the leader waits for one follower before it contacts the next";
 /// No node has this range as its default. Two delays in turn take longer than any single delay.
 const MEASURED_MS: (u32, u32) = (450, 700);
 /// Polls cannot resolve a narrower range.
