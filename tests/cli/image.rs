@@ -50,7 +50,9 @@ fn errors_about_things_outside_the_container_explain_its_limits() {
 
 #[test]
 fn a_missing_program_is_explained_and_no_database_needs_to_be_installed() {
-    let lab = Lab::new("[system.mine]\nkind = 'http'\npreset = 'lab'\nstart.command = ['no-such-python', 'node.py']\n");
+    let lab = Lab::new(
+        "[experiment.mine]\nsystem = 'mine'\n[system.mine]\nkind = 'http'\npreset = 'lab'\nstart.command = ['no-such-python', 'node.py']\n",
+    );
     let in_image = |args: &[&str]| {
         Ended::from(lab.command(args).env("PATH", "/nowhere").env("LABCTL_IMAGE", "1").output().unwrap())
     };

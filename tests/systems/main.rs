@@ -40,5 +40,6 @@ mod resubmissions;
 mod secrets;
 mod shapes;
 mod start;
+mod startup;
 mod terminal;
 mod up_examples;

@@ -12,7 +12,8 @@ use crate::drawn_referee::WRITE;
 use crate::python_node::{BASE, build_base_image};
 
 const FOLLOWERS: [&str; 2] = ["follower1", "follower2"];
-const READS_DUMP: &str = "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:8000/dump')";
+const READS_DUMP: &str =
+    "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:8000/dump')";
 
 /// A correct cluster at W = N. `leader` and `follower` are merged into the services.
 fn project(leader: &Value, follower: &Value) -> Value {

@@ -52,7 +52,7 @@ fn same_seed_produces_identical_files() {
         files(&path)
     };
     let first = saved("here");
-    assert_eq!(first.len(), 23);
+    assert_eq!(first.len(), 24);
     assert_eq!(first, saved("there/W3"));
     assert_eq!(RunData::load(&folder.path().join("here")).unwrap().writes.len(), 100);
     assert_ne!(run(&Experiment { seed: 43, ..Experiment::default() }, 3).writes, run(&Experiment::default(), 3).writes);
