@@ -211,7 +211,7 @@ impl Cluster for RunningNodes {
 
     fn unreachable(&mut self, node: NodeId) -> Option<String> {
         let Endpoints { leader, followers } = &self.endpoints;
-        let address = node.follower_index().map_or(Some(leader), |index| followers.get(index as usize))?;
+        let address = node.follower_index().map_or(Some(leader), |index| followers.get(index))?;
         let limit = ImageLimit::of_address(address)?;
         let refused = TcpStream::connect(address).err()?;
         Some(limit.add_to(format!("cannot connect to {address}: {refused}")))
