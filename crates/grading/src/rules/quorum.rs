@@ -120,7 +120,7 @@ async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
         if cluster.now() > deadline {
             let finding = finding.in_state(&format!("{} s {event}", RECOVERY_TIMEOUT.as_secs()));
             return Err(finding.with_rule("writes must succeed again once the followers are back").hint(
-                "the leader crashes when a request fails, gives up on a follower for good, keeps a broken connection \
+                "the leader crashes when a request fails, stops using a failed follower, keeps a broken connection \
                  or a lock, or a restarted follower rejects writes because it missed earlier ones",
             ));
         }

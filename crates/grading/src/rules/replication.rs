@@ -112,7 +112,7 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
         }
         let got = format!("the final value on {} differs from the leader's", list(&divergent));
         return Err(Finding::suspected(sent, got, NEWEST_WRITE_RULE)
-            .hint("writes have no version number, or the followers do not compare versions"));
+            .hint("writes have no version, their versions can be equal, or the followers do not compare them"));
     }
     Err(Finding::proven(sent, "the leader returns none of the values", "the leader should keep one of the values"))
 }
