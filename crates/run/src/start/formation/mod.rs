@@ -116,12 +116,12 @@ impl Formation {
 
     fn expected(&self, experiment: &Experiment, quorum: u32) -> Pending {
         let known = ignore_poison(self.0.lock());
-        Pending {
-            success: known.failing_quorum.is_none_or(|failing| quorum < failing),
-            followers: NodeId::followers(experiment.followers)
-                .filter(|node| !known.unreached.contains(node))
-                .collect_btree(),
-        }
+        let mut followers: BTreeSet<NodeId> = NodeId::followers(experiment.followers).collect_btree();
+        followers.retain(|node| !known.unreached.contains(node));
+        // If no follower ever shows a write, they may all be unreadable, and a write can still succeed.
+        let lacks_followers = !followers.is_empty() && followers.len() < quorum as usize;
+        let success = !lacks_followers && known.failing_quorum.is_none_or(|failing| quorum < failing);
+        Pending { success, followers }
     }
 
     /// The machine may have caused the first timeout, so only later ones lower the expectations.

@@ -85,13 +85,13 @@ async fn a_crash_ends_the_wait() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_never_replicates_costs_at_most_three_waits() {
-    for (known_from_s, expected_s) in [([0, 0, 0, 0, NEVER], 45), ([NEVER; 5], 30)] {
+async fn a_node_that_never_replicates_costs_two_waits() {
+    for known_from_s in [[0, 0, 0, 0, NEVER], [NEVER; 5]] {
         let (formation, mut total_s) = (Formation::default(), 0);
         for quorum in [1, 1, 3, 5].repeat(5) {
             total_s += Nodes::new(quorum, known_from_s).wait_s(&formation).await;
         }
-        assert_eq!(total_s, expected_s);
+        assert_eq!(total_s, 30);
     }
 }
 
