@@ -51,7 +51,7 @@ fn errors_about_things_outside_the_container_explain_its_limits() {
 #[test]
 fn a_missing_program_is_explained_and_no_database_needs_to_be_installed() {
     let lab = Lab::new(
-        "[experiment.mine]\nsystem = 'mine'\n[system.mine]\nkind = 'http'\npreset = 'lab'\nstart.command = ['no-such-python', 'node.py']\n",
+        "schema = 1\ndefault = 'mine'\n[experiment.mine]\nsystem = 'mine'\n[system.mine]\nkind = 'http'\npreset = 'lab'\nstart.command = ['no-such-python', 'node.py']\n",
     );
     let in_image = |args: &[&str]| {
         Ended::from(lab.command(args).env("PATH", "/nowhere").env("LABCTL_IMAGE", "1").output().unwrap())
@@ -59,5 +59,6 @@ fn a_missing_program_is_explained_and_no_database_needs_to_be_installed() {
     let ended = in_image(&["conformance", "mine"]);
     assert!(ended.stderr.contains("Installing the program on your computer does not help"), "{ended:?}");
     let doctor = in_image(&["doctor"]).stdout;
-    assert!(doctor.contains("redis: runs in containers") && !doctor.contains("apt"), "{doctor}");
+    let missing: Vec<&str> = doctor.lines().filter(|line| line.starts_with("missing  system")).collect();
+    assert!(missing.len() == 1 && missing[0].contains("mine") && doctor.contains("redis: runs in"), "{doctor}");
 }

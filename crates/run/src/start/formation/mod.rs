@@ -1,7 +1,7 @@
 //! Waits for a user's nodes to form a cluster.
 //!
 //! Nodes that respond may still be loading, or looking for each other. So labctl repeats an unmeasured write until one has
-//! succeeded and every readable follower has stored one. It continues after [`FORMATION_LIMIT`] in any case, because the
+//! succeeded and every readable follower has stored one. It continues after 15 s in any case, because the
 //! checks and the report explain a node that does not replicate.
 
 #[cfg(test)]
