@@ -26,7 +26,7 @@ fn vpl_scales_the_grade_of_a_node_with_two_faults() {
     let ended = shell(&lab, "\"$ROOT\"/examples/grading/vpl_evaluate.sh; rm vpl_environment.sh; ./vpl_execution");
     assert!(ended.stdout.ends_with("\nGrade :=>> 7.7\n"), "{ended:?}");
     assert!(lab.read("vpl_execution").contains("--deadline 420s"));
-    for feedback in ["at W = 2, with f2, f3 paused", "--only one-leader"] {
+    for feedback in ["at W = 2, as one of 2 concurrent writes, with f2, f3 paused", "--only one-leader"] {
         assert!(ended.stdout.contains(feedback), "{}", ended.stdout);
     }
 }
