@@ -37,10 +37,11 @@ fn output(lab: &Lab, script: &str, code: i32) -> String {
 
 #[test]
 fn runs_of_different_code_are_never_combined_silently() {
-    const WARNING: &str = "Repeat W = 1, which measured an earlier version of `node.sh`.";
+    const WARNING: &str = "W = 1 measured an earlier version of `node.sh`. Repeat the experiment with `labctl run all`";
     let lab = project();
     output(&lab, "labctl run 1,2 --no-report", 0);
-    output(&lab, "echo notes >report-notes.md && touch node.sh && labctl run 1,2 --resume --no-report", 0);
+    output(&lab, "echo notes >report-notes.md && touch node.sh plot.py && labctl run 1,2 --resume --no-report", 0);
+    assert!(!output(&lab, "labctl run 2 --no-report && labctl staleness", 0).contains("plot.py"));
 
     lab.edit("lab4/node.sh", |script| format!("# fixed\n{script}"));
     for options in ["--no-report", "--dry-run"] {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::read_json;
 use super::own_files::TESTS_FILE;
+use super::versions::without_added_files;
 use super::{Checksums, Conditions, DataError, DataFolder, IntegrationTests, Manifest, read, save_integration_tests};
 use crate::model::{Fingerprint, Quorum};
 use crate::output;
@@ -53,8 +54,13 @@ impl ExperimentTests {
     }
 
     pub fn apply_to_run(&self, run: &Manifest) -> bool {
-        let versions = self.fingerprint.as_ref().zip(run.fingerprint());
-        self.apply_to(&Conditions::of(run)) && versions.is_none_or(|(tested, run)| tested.changed_files(run).is_empty())
+        self.apply_to(&Conditions::of(run)) && self.tested_code_of(run)
+    }
+
+    fn tested_code_of(&self, run: &Manifest) -> bool {
+        let (Some(tested), Some(measured)) = (&self.fingerprint, run.fingerprint()) else { return true };
+        let earlier = if run.started < self.after_run.started { measured } else { tested };
+        without_added_files(tested.changed_files(measured), earlier).is_empty()
     }
 
     /// Saves the results of tests that followed the run at `quorum`.

@@ -50,7 +50,7 @@ pub use manifest::{
 pub use placement::Placement;
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 #[doc(hidden)]
-pub use versions::OutdatedRuns;
+pub use versions::{OutdatedRuns, without_added_files};
 pub use write::{StagedRun, save_integration_tests};
 
 pub use crate::config::FaultEvent;

@@ -4,7 +4,14 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::Manifest;
-use crate::model::{Quorum, file_list};
+use crate::model::{Fingerprint, Quorum, file_list};
+
+/// Keeps the `changed` files that the `earlier` run had. That run worked without any other, such as a plotting script.
+pub fn without_added_files(mut changed: BTreeSet<String>, earlier: &Fingerprint) -> BTreeSet<String> {
+    let files = earlier.files();
+    changed.retain(|name| files.contains(name));
+    changed
+}
 
 /// The runs whose code differs from that of the newest run. It is displayed as a warning.
 #[derive(Debug, Default)]
@@ -20,7 +27,7 @@ impl OutdatedRuns {
         let (_, newest) = runs.iter().max_by_key(|(run, _)| &run.started)?;
         let mut outdated = Self::default();
         for (run, fingerprint) in &runs {
-            outdated.add(run.quorum, fingerprint.changed_files(newest));
+            outdated.add(run.quorum, without_added_files(fingerprint.changed_files(newest), fingerprint));
         }
         if outdated.is_empty() { None } else { Some(outdated) }
     }

@@ -10,7 +10,9 @@ use std::thread;
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::data::{Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round};
+use labctl_core::data::{
+    Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round, without_added_files,
+};
 use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, SystemName, ignore_poison};
 use labctl_metrics::Prediction;
 use tokio_util::sync::CancellationToken;
@@ -96,8 +98,8 @@ impl Round {
 
     /// The files that have changed since `earlier` was saved. Empty if either version is unknown.
     pub(super) fn changes_since(&self, earlier: Option<&Fingerprint>) -> BTreeSet<String> {
-        let versions = earlier.zip(self.sources.as_ref());
-        versions.map(|(earlier, sources)| earlier.outdated_files(&sources.fingerprint)).unwrap_or_default()
+        let (Some(earlier), Some(sources)) = (earlier, &self.sources) else { return BTreeSet::new() };
+        without_added_files(earlier.outdated_files(&sources.fingerprint), earlier)
     }
 
     /// Fails if this machine cannot hold the largest cluster of the round.

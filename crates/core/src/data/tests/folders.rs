@@ -89,6 +89,10 @@ fn integration_tests_apply_only_to_the_code_that_they_tested() {
     ExperimentTests::save(&data, quorum(3), &IntegrationTests(Vec::new()), None).unwrap();
     let tests = ExperimentTests::read(&data).unwrap().unwrap();
     assert_eq!([of_code("a"), of_code("b"), run()].map(|run| tests.apply_to_run(&run.manifest)), [true, false, true]);
+    let mut with_script = of_code("a").manifest;
+    let files = [("node.py", "a"), ("plot.py", "b")].map(|(name, sum)| (name.to_owned(), sum.to_owned()));
+    with_script.set_project(Some(Project { fingerprint: Some(Fingerprint::new(files.into())), ..Project::default() }));
+    assert!(tests.apply_to_run(&with_script));
     // Adding the results to the manifest keeps the fingerprint, and is no edit.
     assert_eq!(Manifest::load(&data.run(quorum(3))).unwrap().project(), of_code("a").manifest.project());
     assert_eq!(run().save(&data.run(quorum(3))).unwrap(), None);
