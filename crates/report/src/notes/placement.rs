@@ -8,7 +8,7 @@ use std::mem::replace;
 use labctl_text::escape_xml;
 
 use super::convert::Passage;
-use super::output::Text;
+use super::output::{Text, literal};
 use crate::layout::document::{Block, Document, Section};
 use crate::layout::escape::markdown_literal;
 
@@ -35,21 +35,24 @@ impl PlacedNotes {
         let names: Vec<String> = sections.iter().map(|section| name(&section.heading)).collect();
         let (texts, titles) = distribute(passages, &names);
         let mut own_sections = Vec::new();
-        for (index, _) in texts.iter().enumerate().filter(|(_, text)| !text.html.is_empty()) {
-            let block = Block::paragraph(format!("{marker}{index}x"));
+        for (index, text) in texts.iter().enumerate() {
+            let blocks =
+                if text.html.is_empty() { Vec::new() } else { vec![Block::paragraph(format!("{marker}{index}x"))] };
             match index.checked_sub(names.len()) {
-                None => sections[index].blocks.push(block),
-                Some(own) => own_sections.push(Section {
-                    id: format!("notes-{}", own_sections.len() + 1),
-                    heading: titles[own].to_owned(),
-                    blocks: vec![block],
-                }),
+                None => sections[index].blocks.extend(blocks),
+                Some(own) => {
+                    own_sections.push(Section {
+                        id: format!("notes-{}", own + 1),
+                        heading: titles[own].to_owned(),
+                        blocks,
+                    });
+                }
             }
         }
         let closing = CLOSING_SECTIONS.iter().find_map(|title| position(&names, title)).unwrap_or(names.len());
         sections.splice(closing..closing, own_sections);
         for (number, section) in (1..).zip(sections) {
-            section.heading = format!("{number}. {}", without_number(&section.heading));
+            section.heading = format!("{number}. {}", without_number(&section.heading, ""));
         }
         Self { marker: marker.to_owned(), texts }
     }
@@ -88,16 +91,23 @@ fn distribute<'a>(passages: &'a [Passage], names: &[String]) -> (Vec<Text>, Vec<
     let mut texts = vec![Text::default(); names.len()];
     let mut titles = Vec::new();
     let mut label = LABEL.to_owned();
-    // The level and the index of each section whose heading encloses the current passage.
-    let mut open: Vec<(usize, usize)> = Vec::new();
+    // The heading and the index of the section that encloses the current passage.
+    let mut open: Option<(&Passage, usize)> = None;
     for (place, passage) in passages.iter().enumerate() {
-        let level = passage.level.unwrap_or(usize::MAX);
-        open.retain(|(outer, _)| *outer < level);
-        let named = position(names, &passage.title);
-        // Below "Conclusions", a heading such as "Consistency" is a subheading like any other.
-        if let Some(&(outer, index)) = open.last().filter(|(_, index)| named.is_none() || *index < names.len()) {
-            append(&mut texts[index], &subheading(passage, level - outer), &mut label);
+        if let Some((parent, index)) = open
+            && let (Some(outer), Some(level)) = (parent.level, passage.level)
+            && outer < level
+        {
+            append(&mut texts[index], &subheading(passage, level - outer, &parent.title), &mut label);
             append(&mut texts[index], &passage.body, &mut label);
+            continue;
+        }
+        let named = position(names, &passage.title);
+        let is_title = place == 1 && named.is_none() && has_title(passages, names);
+        if (is_title || passage.level.is_none()) && passage.body.html.is_empty() {
+            if is_title {
+                label += &format!(": {}", passage.title);
+            }
             continue;
         }
         let index = named.unwrap_or(texts.len());
@@ -106,11 +116,7 @@ fn distribute<'a>(passages: &'a [Passage], names: &[String]) -> (Vec<Text>, Vec<
             texts.push(Text::default());
         }
         append(&mut texts[index], &passage.body, &mut label);
-        if place != 1 || named.is_some() || !has_title(passages, names) {
-            open.push((level, index));
-        } else if passage.body.html.is_empty() {
-            label += &format!(": {}", passage.title);
-        }
+        open = if is_title { None } else { Some((passage, index)) };
     }
     (texts, titles)
 }
@@ -121,15 +127,24 @@ fn has_title(passages: &[Passage], names: &[String]) -> bool {
     let names_section = others.iter().any(|other| other.level == Some(2) && position(names, &other.title).is_some());
     first.level == Some(1)
         && others.iter().all(|other| other.level != Some(1))
+        && others.iter().any(|other| !other.body.html.is_empty())
         && (first.body.html.is_empty() || names_section)
 }
 
-/// `depth` is 1 for a heading directly below a section's.
-fn subheading(passage: &Passage, depth: usize) -> Text {
+/// `depth` is 1 for a heading directly below that of its `section`. The report renumbers the section, so the heading loses
+/// its own number.
+fn subheading(passage: &Passage, depth: usize, section: &str) -> Text {
+    let Text { html, markdown } = &passage.heading;
+    let title = without_number(&passage.title, section);
+    let number = &passage.title[..passage.title.len() - title.len()];
+    let (html, markdown) = match (html.strip_prefix(number), markdown.strip_prefix(number)) {
+        (Some(html), Some(markdown)) => (html.to_owned(), markdown.to_owned()),
+        _ => (escape_xml(title), literal(title)),
+    };
     let level = (2 + depth).min(6);
     Text {
-        html: format!("<h{level}>{}</h{level}>\n", passage.heading.html),
-        markdown: format!("{} {}", "#".repeat(level), passage.heading.markdown.replace('\n', " ")),
+        html: format!("<h{level}>{html}</h{level}>\n"),
+        markdown: format!("{} {}", "#".repeat(level), markdown.replace('\n', " ")),
     }
 }
 
@@ -155,13 +170,18 @@ fn position(names: &[String], heading: &str) -> Option<usize> {
 
 /// A heading without its number, letter case, punctuation and plural ending.
 fn name(heading: &str) -> String {
-    let letters = without_number(heading).chars().filter(|c| c.is_alphanumeric()).skip_while(char::is_ascii_digit);
+    let letters = without_number(heading, "").chars().filter(|c| c.is_alphanumeric()).skip_while(char::is_ascii_digit);
     letters.collect::<String>().to_lowercase().trim_end_matches('s').to_owned()
 }
 
-/// Removes a number such as `6.`, `2.1.` or `3)`. Without the punctuation, it may be part of the text.
-fn without_number(heading: &str) -> &str {
+/// Removes a number such as `6.`, `3)` or `2.1`, but not a quantity as in `5 followers` or `1.5 seconds`. A number that
+/// extends that of the enclosing `section` is no quantity.
+fn without_number<'h>(heading: &'h str, section: &str) -> &'h str {
     let rest = heading.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, '.' | ')'));
-    let is_number = heading[..heading.len() - rest.len()].ends_with(['.', ')']) && rest.starts_with(' ');
-    if is_number { rest.trim_start() } else { heading }
+    let number = &heading[..heading.len() - rest.len()];
+    let text = rest.trim_start();
+    let is_dotted = number.split_once('.').is_some_and(|(first, _)| {
+        !text.starts_with(char::is_lowercase) || section.split(['.', ')', ' ']).next() == Some(first)
+    });
+    if rest.starts_with(' ') && (number.ends_with(['.', ')']) || is_dotted) { text } else { heading }
 }

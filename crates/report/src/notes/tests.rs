@@ -91,7 +91,7 @@ fn other_sections_precede_the_conclusions_in_their_order() {
     );
     assert_eq!(
         outline("## Code\n### Consistency\na\n### Tests\nb\n```sh\n# Conclusions\n```"),
-        "## 2. Consistency | a | ## 3. Code | ### Tests | b | ```sh | # Conclusions | ``` | ## 4. Conclusions"
+        "## 2. Consistency | ## 3. Code | ### Consistency | a | ### Tests | b | ```sh | # Conclusions | ``` | ## 4. Conclusions"
     );
 }
 
@@ -109,6 +109,28 @@ fn the_title_of_the_file_does_not_enclose_its_sections() {
         outline("# Code\na\n## Leader\nb"),
         "## 2. Consistency | ## 3. Code | a | ### Leader | b | ## 4. Conclusions"
     );
+}
+
+#[test]
+fn a_subheading_loses_its_number_but_not_a_quantity() {
+    assert_eq!(
+        outline(
+            "## 1. Design\n### 1.1 The `leader`\n### 1.2 app.py\n#### **4.2.1** A\n### 2) B\n### 2.5 seconds\n### 5 Keys"
+        ),
+        "## 2. Consistency | ## 3. Design | ### The `leader` | ### app.py | #### A | ### B | ### 2.5 seconds | ### 5 Keys \
+         | ## 4. Conclusions"
+    );
+    assert_contains(&Lab::new().render("# 2.1 A\na\n## 2.1.1 The `leader`").html, &["3. A</h2>", "<h3>The <code>"]);
+}
+
+#[test]
+fn a_heading_without_text_is_kept() {
+    assert_eq!(
+        outline("#### Made by Ana\n#### Group 7\n## Code\na"),
+        "## 2. Consistency | ## 3. Made by Ana | ## 4. Group 7 | ## 5. Code | a | ## 6. Conclusions"
+    );
+    assert_eq!(outline("# Lab 4"), "## 2. Consistency | ## 3. Lab 4 | ## 4. Conclusions");
+    assert_eq!(outline("# Lab 4\n## Code"), "## 2. Consistency | ## 3. Lab 4 | ### Code | ## 4. Conclusions");
 }
 
 #[test]
