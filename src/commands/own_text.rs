@@ -2,8 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use labctl_core::suggestion::Suggestion;
-
 use super::experiments::similar_file;
 use super::output::note;
 use crate::commands::cli::Paths;
@@ -33,14 +31,6 @@ pub(super) fn hint(paths: &Paths) -> Option<String> {
         Some(similar) => format!("To include {similar} in the report, rename it to {}.", Notes::FILE),
         None => format!("To add your own text, listings and images, write {}.", file.display()),
     })
-}
-
-/// The notes are read before the report is written, so they show the previous version of a figure that labctl draws.
-pub(super) fn warn_if_outdated(paths: &Paths, presentation: &Presentation) {
-    if presentation.notes.is_some() && read(paths, presentation).is_ok_and(|now| now != presentation.notes) {
-        let command = paths.suggest(Suggestion::new("report"));
-        note!("an image in {} has just changed; run `{command}` to update it", file(paths).display());
-    }
 }
 
 /// The page of the report in `folder` that the user has edited, if any.

@@ -115,7 +115,6 @@ pub(super) fn write(
     let is_default = saved.folder.path() == paths.data;
     if is_default {
         presentation.notes = own_text::read(paths, &presentation)?;
-        presentation.notes.iter().flat_map(|notes| &notes.warnings).for_each(|warning| note!("warning: {warning}"));
     }
     let rounds = saved::rounds(&saved, AnalysedRun::of)?;
     let SavedRuns { name, runs, unsound: contradicted, left_out, one_key, .. } = saved;
@@ -137,9 +136,9 @@ pub(super) fn write(
     let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
     add_others(&mut all, &paths.data, &name)?;
     let rendered = report::render_with(all, extras, &presentation)?;
+    rendered.notes_warnings.iter().for_each(|warning| note!("warning: {warning}"));
     let edited_page = if is_default { own_text::edited_page(folder) } else { None };
     let files = rendered.write(folder)?;
-    own_text::warn_if_outdated(paths, &presentation);
     if let Some(previous) = cover.replace_templates(&name, presentation.templates_dir.as_deref()) {
         note!("this report no longer uses `--templates {}`; pass the flag each time", shell_word(&previous));
     }

@@ -15,6 +15,7 @@ use crate::layout::figures::Figures;
 use crate::layout::outline;
 use crate::layout::templates::{HTML, MARKDOWN};
 use crate::model::{Report, ReportedRuns};
+use crate::notes::Notes;
 use crate::options::Presentation;
 use crate::prose::method;
 use crate::prose::warnings::{failures, total_failures, warnings};
@@ -53,6 +54,9 @@ pub struct Rendered {
     pub answer: Answer,
     /// The summary laid out for a terminal of 100 columns.
     pub terminal: String,
+    /// The problems in the author's notes. Each starts with the file and the line.
+    #[doc(hidden)]
+    pub notes_warnings: Vec<String>,
     terminal_summary: TerminalSummary,
     figures: Figures,
 }
@@ -143,7 +147,8 @@ pub fn render_with(
     let mut document = front_matter(&report, notes, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
     let appendices = document.split_off_details();
-    let own_text = presentation.notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
+    let own_notes = notes_with_figures(presentation, &figures)?;
+    let own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
     let templates = &presentation.templates;
     let html = page::render(templates, HTML, &document, Some(link("Details", "details.html")), own_text.style())?;
     let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
@@ -167,6 +172,7 @@ pub fn render_with(
         metrics: metrics_csv(&report),
         recipe: recipe.as_ref().map(|text| format!("{text}\n")),
         terminal: terminal_summary.text(usize::MAX),
+        notes_warnings: own_notes.map(|notes| notes.warnings).unwrap_or_default(),
         terminal_summary,
         answer: Answer {
             sentence: prose.headline,
@@ -179,6 +185,14 @@ pub fn render_with(
         summary,
         figures,
     })
+}
+
+fn notes_with_figures(presentation: &Presentation, figures: &Figures) -> Result<Option<Notes>, ReportError> {
+    let Some(notes) = &presentation.notes else { return Ok(None) };
+    let optional: Vec<&str> = TOPICS.iter().filter_map(|topic| topic.file).collect();
+    notes
+        .with_figures(figures, &optional, |folder| presentation.relative_to_report(folder) == Some(PathBuf::new()))
+        .map(Some)
 }
 
 fn link(text: &str, file: &str) -> Link {

@@ -44,7 +44,7 @@ pub(super) struct Converter<'a> {
     path: &'a Path,
     source: &'a str,
     line_ends: Vec<usize>,
-    project: Project,
+    project: &'a mut Project,
     warnings: Vec<String>,
     output: Output<'a>,
     is_in_link: bool,
@@ -53,7 +53,7 @@ pub(super) struct Converter<'a> {
 }
 
 impl<'a> Converter<'a> {
-    pub(super) fn new(path: &'a Path, source: &'a str, project: Project) -> Self {
+    pub(super) fn new(path: &'a Path, source: &'a str, project: &'a mut Project) -> Self {
         Self {
             path,
             source,

@@ -12,8 +12,9 @@ mod tags;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use labctl_core::input::{MIB, decode_text};
 use labctl_core::model::sha256;
@@ -23,7 +24,9 @@ use self::convert::{Converter, Passage};
 pub use self::error::NotesError;
 pub(crate) use self::placement::PlacedNotes;
 use self::project::Project;
+use crate::ReportError;
 use crate::layout::document::Document;
+use crate::layout::figures::Figures;
 
 const MAX_BYTES: u64 = MIB;
 const MAX_WARNINGS: usize = 20;
@@ -31,6 +34,9 @@ const MAX_WARNINGS: usize = 20;
 /// The contents of a project's `report-notes.md`, with its images.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notes {
+    path: PathBuf,
+    source: String,
+    project: Project,
     passages: Vec<Passage>,
     /// A word that cannot occur in the text or, by accident, in a report.
     marker: String,
@@ -49,12 +55,49 @@ impl Notes {
         }
         let (project, source) =
             read_text(directory, from_report).map_err(|source| NotesError::Read { path: path.clone(), source })?;
-        let (passages, mut warnings) = Converter::new(&path, &source, project).run()?;
+        Self::convert(path, source, project).map(Some)
+    }
+
+    fn convert(path: PathBuf, source: String, mut project: Project) -> Result<Self, NotesError> {
+        let (passages, mut warnings) = Converter::new(&path, &source, &mut project).run()?;
         if warnings.len() > MAX_WARNINGS {
             let others = warnings.split_off(MAX_WARNINGS - 1).len();
             warnings.push(format!("{}: {others} more warnings", path.display()));
         }
-        Ok(Some(Self { passages, marker: sha256(source.as_bytes()), warnings }))
+        Ok(Self { passages, marker: sha256(source.as_bytes()), warnings, path, source, project })
+    }
+
+    /// Shows the report's own `figures` in place of their files, which are missing or from an earlier run. `optional` are the
+    /// names of the figures that some reports have. A figure's path is in `report/`, or in the report's actual directory.
+    pub(crate) fn with_figures(
+        &self,
+        figures: &Figures,
+        optional: &[&str],
+        is_report_directory: impl Fn(&Path) -> bool,
+    ) -> Result<Self, ReportError> {
+        let mut paths = Vec::new();
+        for path in &self.project.images {
+            let directory = path.parent().unwrap_or(path);
+            if Path::new(".").join(directory) == Path::new("./report")
+                || is_report_directory(&self.project.root.join(directory))
+            {
+                paths.push(path);
+            }
+        }
+        if paths.is_empty() {
+            return Ok(self.clone());
+        }
+        let drawn = figures.draw()?;
+        let mut shown = BTreeMap::new();
+        for path in paths {
+            let png = drawn.iter().find(|(name, _)| path.ends_with(name)).map(|(_, png)| png.clone());
+            if png.is_some() || optional.iter().any(|name| path.ends_with(name)) {
+                shown.insert(path.clone(), png);
+            }
+        }
+        Self::convert(self.path.clone(), self.source.clone(), self.project.with_figures(shown)).map_err(|error| {
+            ReportError::Io { path: self.path.clone(), action: "include the notes", source: io::Error::other(error) }
+        })
     }
 
     /// Adds the author's sections to `document`, and reserves a place for each text.

@@ -1,5 +1,6 @@
 //! Resolves the targets of links and images as GitHub does, and reads files only within the project's directory.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
@@ -65,17 +66,32 @@ pub(super) struct ImageFile {
     pub(super) url: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Project {
     /// The canonical path of the project's directory.
-    root: PathBuf,
+    pub(super) root: PathBuf,
     from_report: PathBuf,
     image_bytes: u64,
+    /// The paths of the images that were requested.
+    pub(super) images: BTreeSet<PathBuf>,
+    /// The report's own figures, which replace the files at these paths. `None` if the report lacks the figure.
+    figures: BTreeMap<PathBuf, Option<Vec<u8>>>,
 }
 
 impl Project {
     pub(super) fn new(directory: &Path, from_report: &Path) -> io::Result<Self> {
         let root = Path::new(".").join(directory).canonicalize()?;
-        Ok(Self { root, from_report: from_report.to_owned(), image_bytes: 0 })
+        Ok(Self {
+            root,
+            from_report: from_report.to_owned(),
+            image_bytes: 0,
+            images: BTreeSet::new(),
+            figures: BTreeMap::new(),
+        })
+    }
+
+    pub(super) fn with_figures(&self, figures: BTreeMap<PathBuf, Option<Vec<u8>>>) -> Self {
+        Self { image_bytes: 0, figures, ..self.clone() }
     }
 
     /// The URL of a project file, relative to the report.
@@ -99,7 +115,18 @@ impl Project {
     /// # Errors
     /// [`ErrorKind::InvalidData`] means that a size limit is exceeded.
     pub(super) fn image(&mut self, path: &Path) -> io::Result<ImageFile> {
-        let (path, bytes) = self.read(path, MAX_IMAGE_BYTES)?;
+        self.images.insert(path.to_owned());
+        let (path, bytes, url) = match self.figures.get(path) {
+            Some(Some(png)) => {
+                (path.to_owned(), png.clone(), escape::url(Path::new(path.file_name().unwrap_or_default())))
+            }
+            Some(None) => return Err(io::Error::other("this report has no such figure")),
+            None => {
+                let (path, bytes) = self.read(path, MAX_IMAGE_BYTES)?;
+                let url = self.url(&path);
+                (path, bytes, url)
+            }
+        };
         self.image_bytes += bytes.len() as u64;
         if self.image_bytes > MAX_TOTAL_BYTES {
             let message = format!("the images together exceed the limit of {} MiB", MAX_TOTAL_BYTES / MIB);
@@ -107,7 +134,7 @@ impl Project {
         }
         let format = format(&path, &bytes).ok_or_else(|| io::Error::other("it is not a PNG, JPEG, GIF or SVG file"))?;
         let data_url = format!("data:image/{format};base64,{}", BASE64_STANDARD.encode(bytes));
-        Ok(ImageFile { data_url, url: self.url(&path) })
+        Ok(ImageFile { data_url, url })
     }
 }
 
