@@ -25,7 +25,7 @@ const LOCK: &str = ".report.lock";
 
 /// Creates and locks the report directory, so that two processes never write the same report.
 pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
-    Lock::take(&paths.report, LOCK)
+    Lock::take_temporary(&paths.report, LOCK)
 }
 
 /// Renders the selected experiments' reports from the saved data.

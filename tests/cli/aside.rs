@@ -17,7 +17,7 @@ fn run_twice() -> Lab {
     for (folder, mut before) in ["data/aside.1", "report/aside.1"].into_iter().zip(before) {
         let mut kept = files(&lab.path(folder));
         for files in [&mut kept, &mut before] {
-            files.retain(|(name, _)| !matches!(name.to_str(), Some("aside.json" | ".checksums")));
+            files.retain(|(name, _)| !matches!(name.to_str(), Some("aside.json" | ".checksums" | ".gitignore")));
         }
         assert!(kept == before, "{folder} is the earlier one, byte for byte");
     }
@@ -148,7 +148,7 @@ fn missing_write_permission_is_reported_before_the_run() {
     lab.ok(&["run", "1", "--backend", "sim"]);
     let mode = |name: &str, mode| fs::set_permissions(lab.path(name), fs::Permissions::from_mode(mode)).unwrap();
     mode(".", 0o777);
-    for name in ["data", "report", "data/W1", "data/.lock", "report/.report.lock"] {
+    for name in ["data", "report", "data/W1"] {
         mode(name, 0o555);
     }
     for (name, expected) in [
@@ -161,6 +161,5 @@ fn missing_write_permission_is_reported_before_the_run() {
         assert!(ended.stderr.contains(expected), "{ended:?}");
         assert_eq!(ended.stdout, "");
         mode(name, 0o777);
-        ["data/.lock", "report/.report.lock"].into_iter().for_each(|lock| mode(lock, 0o666));
     }
 }

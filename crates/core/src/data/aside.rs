@@ -16,6 +16,9 @@ use crate::output::sync_folder;
 /// The archive's metadata file. A directory without this file was not created by labctl.
 const METADATA_FILE: &str = "aside.json";
 
+/// Keeps the archive out of any Git repository that contains it.
+const GIT_IGNORE_FILE: &str = ".gitignore";
+
 const ACTION: &str = "archive";
 
 /// The maximum depth of an archive's parent within the data directory, as in `EXPERIMENT/rounds/2`.
@@ -81,6 +84,7 @@ impl ArchiveRequest<'_> {
         fs::create_dir(&to).map_err(io)?;
         fs::write(to.join(METADATA_FILE), text)
             .and_then(|()| fs::write(to.join(Checksums::FILE), checksums.text()))
+            .and_then(|()| fs::write(to.join(GIT_IGNORE_FILE), "*\n"))
             .inspect_err(|_| drop(fs::remove_dir_all(&to)))
             .map_err(io)?;
         Ok(to)
@@ -177,6 +181,7 @@ impl Archive {
             let name = entry.map_err(io)?.file_name();
             let is_own = name == METADATA_FILE
                 || name == Checksums::FILE
+                || name == GIT_IGNORE_FILE
                 || is_file_manager_metadata(&name.to_string_lossy())
                 || metadata.written_by_labctl.iter().any(|own| own.starts_with(&name));
             foreign_files.extend((!is_own).then(|| name.to_string_lossy().into_owned()));

@@ -109,7 +109,7 @@ impl DataFolder {
     /// Creates and locks the directory, so that two labctl processes never write the same runs.
     pub fn lock(root: &Path) -> Result<Lock, DataError> {
         const NAME: &str = ".lock";
-        let lock = Lock::take(root, NAME)?;
+        let lock = Lock::take_temporary(root, NAME)?;
         // `--data data` and `--data data/redis` write the same runs.
         let above = root.canonicalize().ok().and_then(|root| Some(root.parent()?.to_owned()));
         for folder in above.into_iter().chain(folders_in(root)) {

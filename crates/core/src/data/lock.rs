@@ -74,8 +74,10 @@ impl Lock {
     pub fn take_temporary(root: &Path, name: &str) -> Result<Self, DataError> {
         loop {
             let mut lock = Self::take(root, name)?;
-            // The previous owner may have removed the file after this process opened it.
-            if lock.file.metadata().map_err(DataError::io(root, "lock the folder"))?.nlink() > 0 {
+            // The previous owner may have removed the file after this process opened it. Some shared folders count no
+            // links at all.
+            let locked = lock.file.metadata().map_err(DataError::io(root, "lock the folder"))?;
+            if locked.nlink() > 0 || fs::metadata(root.join(name)).is_ok_and(|named| named.ino() == locked.ino()) {
                 lock.temporary = Some(root.join(name));
                 return Ok(lock);
             }
