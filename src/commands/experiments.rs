@@ -114,13 +114,13 @@ pub(super) fn note_unused_mapping(lab: &Path) {
 }
 
 /// The current definition of an experiment, whose limits are applied to its saved runs. An invalid configuration file
-/// causes only a warning, so that it cannot prevent a report.
-pub(super) fn current_definition(paths: &Paths, name: &ExperimentName) -> Option<Experiment> {
+/// causes only a warning, so that it cannot prevent a report. The warning names the settings that are then `ignored`.
+pub(super) fn current_definition(paths: &Paths, name: &ExperimentName, ignored: &str) -> Option<Experiment> {
     match Config::read(&paths.config, &KINDS) {
         Ok(config) => lookup(&config, name).ok().flatten(),
         Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => None,
         Err(error) => {
-            note!("limits are not checked: {error}");
+            note!("warning: the {ignored} in {} are ignored, because of an error: {error}", paths.config.display());
             None
         }
     }
@@ -181,15 +181,46 @@ pub(super) fn unknown<'n>(
     }
 }
 
+/// Warns about the user's experiments whose names look like a misspelling of one of the `used` names. A misspelled table
+/// defines a new experiment, so it is no error.
+pub(super) fn name_warnings<'n>(
+    config: &Config,
+    paths: &Paths,
+    used: impl Iterator<Item = &'n ExperimentName> + Clone,
+) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for name in config.experiments.keys().filter(|name| **name != config.default && catalog::find(name).is_none()) {
+        if let Some(meant) = used.clone().find(|other| is_misspelling(name.as_str(), other.as_str())) {
+            warnings.push(format!(
+                "{}: the settings under `experiment.{name}` do not apply to experiment `{meant}`; check the spelling",
+                paths.config.display()
+            ));
+        }
+    }
+    warnings
+}
+
+/// Names of a series, such as `quorum2` or `quorum-b`, differ on purpose, and so do short names.
+fn is_misspelling(name: &str, other: &str) -> bool {
+    let [name, other] = [name, other].map(|name| {
+        name.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() > 1).collect::<Vec<_>>().join("-")
+    });
+    name.len().max(other.len()) > 4 && strsim::damerau_levenshtein(&name, &other) == 1
+}
+
 /// `labctl validate`: checks the configuration and describes each experiment.
 pub(super) fn validate(paths: &Paths) -> anyhow::Result<Exit> {
     let config = Config::read(&paths.config, &KINDS)?;
-    let status = match config.warnings.len() {
+    let built_in: Vec<ExperimentName> = catalog::entries().map(|entry| entry.name).collect();
+    let names =
+        name_warnings(&config, paths, [&config.default].into_iter().chain(config.experiments.keys()).chain(&built_in));
+    let status = match config.warnings.len() + names.len() {
         0 => "no problems".to_owned(),
         warnings => count(warnings as u64, "warning"),
     };
     say!("{}: {}, {status}", paths.config.display(), count(config.experiments.len() as u64, "experiment"));
     output::warn(paths, &config.warnings);
+    names.iter().for_each(|warning| note!("warning: {warning}"));
     describe_all(&config);
     Ok(Exit::Success)
 }
@@ -275,6 +306,18 @@ mod tests {
     use std::fs;
 
     use super::*;
+
+    #[test]
+    fn only_a_slip_is_a_misspelling() {
+        for name in ["quorom", "qourum", "quorums", "quorm", "quo-rum"] {
+            assert!(is_misspelling(name, "quorum"), "{name}");
+        }
+        for (name, other) in
+            [("quorum", "quorum"), ("quorum2", "quorum"), ("delay-a", "delay-b"), ("w10", "w20"), ("fast", "last")]
+        {
+            assert!(!is_misspelling(name, other), "{name}");
+        }
+    }
 
     #[test]
     fn a_file_whose_name_is_mistyped_is_found() {

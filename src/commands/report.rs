@@ -30,7 +30,7 @@ pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
 
 /// Renders the selected experiments' reports from the saved data.
 pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
-    let presentation = presentation(&args.presentation)?;
+    let presentation = presentation(paths, &args.presentation)?;
     let all = saved::load(&paths.data, args.experiment.as_ref(), |run| AnalysedRun::of(&run))?;
     all.iter().for_each(SavedRuns::warn_about_excluded);
     let _lock = lock(paths)?;
@@ -69,7 +69,7 @@ pub(super) fn summary(rendered: &Rendered, paths: &Paths, data: &Path, report: &
 }
 
 /// Loads the templates. Call this before a run, so that a syntax error does not waste it.
-pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentation> {
+pub(super) fn presentation(paths: &Paths, options: &ReportOptions) -> anyhow::Result<Presentation> {
     let mut presentation = Presentation::default();
     presentation.title.clone_from(&options.title);
     let lines = &options.author_lines;
@@ -81,8 +81,22 @@ pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentati
         for name in presentation.templates.unused_files(dir) {
             note!("{} is ignored: no built-in template has this name, and none includes it", dir.join(name).display());
         }
+    } else {
+        note_unused_templates(&paths.config.with_file_name("templates"));
     }
     Ok(presentation)
+}
+
+/// `cargo run` compiles a checkout's templates in, but an installed labctl keeps those that it was built with.
+fn note_unused_templates(dir: &Path) {
+    let built_in = format!("{:?}", Templates::default());
+    if dir.join("outline.md").is_file() && !Templates::load(dir).is_ok_and(|found| format!("{found:?}") == built_in) {
+        let dir = dir.to_string_lossy();
+        note!(
+            "the templates in {dir} differ from those of this labctl; to use them, pass `--templates {}`",
+            shell_word(&dir)
+        );
+    }
 }
 
 /// Returns the exit code for unmet limits, or `None` if some W meets them all or there are no limits.
@@ -131,7 +145,7 @@ pub(super) fn write(
         .collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
-    let current = experiments::current_definition(paths, &name);
+    let current = experiments::current_definition(paths, &name, "title, author and limits");
     let extras = Extras { notes: &notes, none_lost_from: promise, today: current.as_ref() };
     let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
     add_others(&mut all, &paths.data, &name)?;

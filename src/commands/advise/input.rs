@@ -84,7 +84,7 @@ fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
     saved.check_sound()?;
     // A majority-based system runs a larger cluster for each W, so the last run has the most followers.
     let mut experiment = saved.checked.last().context("no saved runs were found")?.manifest.config.clone();
-    if let Some(current) = experiments::current_definition(paths, &saved.name) {
+    if let Some(current) = experiments::current_definition(paths, &saved.name, "limits") {
         (experiment.expect, experiment.network.zones) = (current.expect, current.network.zones);
     }
     let later_rounds = saved::rounds(&saved, MeasuredRun::new)?;

@@ -51,8 +51,9 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         plan::warn_of_impossible_quorums(plan);
     }
     unused_compose::note_edit(&paths.config, &plans);
-    let presentation = report::presentation(&args.presentation)?;
-    if !args.no_report && plans.iter().any(|plan| plan.name == config.default) {
+    let presentation = report::presentation(paths, &args.presentation)?;
+    let lab = plans.iter().find(|plan| plan.name == config.default);
+    if !args.no_report && lab.is_some() {
         // This refuses oversized notes early. The report reads them again, because they may be edited during the run.
         own_text::read(paths, &presentation)?;
     }

@@ -1,11 +1,14 @@
-//! Points out an edit of the repository's `docker-compose.yml`, which `labctl run` does not read.
+//! Points out Compose files that `labctl run` does not read: an edit of the repository's own, or a user's project.
 
 use std::fs;
 use std::path::Path;
 
 use labctl_core::model::{SystemName, sha256};
+use labctl_core::suggestion::Suggestion;
+use labctl_run::discovery;
 use labctl_run::execute::Plan;
 
+use crate::commands::cli::Paths;
 use crate::commands::output::note;
 
 /// Only the repository's own file contains this variable.
@@ -23,6 +26,25 @@ pub(super) fn note_edit(config: &Path, plans: &[Plan]) {
             "{} was edited, but `labctl run` does not use it; make the change in {}",
             file.display(),
             config.display()
+        );
+    }
+}
+
+/// Says that the configuration's default experiment, `lab`, measures labnode although the user has nodes of their own.
+pub(super) fn note_own_project(paths: &Paths, lab: Option<&Plan>) {
+    let uses_labnode = lab.is_some_and(|plan| plan.experiment.system.kind.as_str() == SystemName::LABNODE);
+    let is_checkout =
+        fs::read_to_string(paths.config.with_file_name("docker-compose.yml")).is_ok_and(|text| text.contains(MARKER));
+    if !uses_labnode || is_checkout || !paths.config.exists() {
+        return;
+    }
+    let folder = paths.config.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+    if let Some(file) = discovery::locate(folder).labs.first() {
+        note!(
+            "{} selects labctl's built-in node, not the nodes of {}; to measure those, replace it with `{}`",
+            paths.config.display(),
+            file.display(),
+            paths.suggest(Suggestion::new("init").flag("--force").path("--compose", file))
         );
     }
 }
