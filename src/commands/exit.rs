@@ -1,7 +1,7 @@
 //! Converts errors to exit codes and messages.
 
 use std::error::Error;
-use std::io;
+use std::{fmt, io};
 
 use labctl_run::machine::{LimitError, MemoryError};
 use rustix::io::Errno;
@@ -13,6 +13,16 @@ use crate::data::DataError;
 use crate::load::RecordError;
 use crate::sim::SimError;
 use crate::systems::SessionError;
+
+/// The context of an error whose message is followed by these lines.
+#[derive(Debug)]
+pub(super) struct NextSteps(pub(super) Vec<String>);
+
+impl fmt::Display for NextSteps {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "labctl: {}", self.0.join("\nlabctl: "))
+    }
+}
 
 /// The exit code for an error. A local resource failure anywhere in the chain of causes takes precedence; otherwise the
 /// first recognized cause determines the code.
@@ -79,19 +89,21 @@ fn is_machine_kind(error: &io::Error) -> bool {
     by_kind || error.raw_os_error().is_some_and(|number| by_number.iter().any(|errno| errno.raw_os_error() == number))
 }
 
-/// Formats an error and its causes on one line, skipping a cause that the preceding message already includes. In labctl's
-/// image, a second line may explain the container's limits.
+/// Formats an error and its causes on one line, skipping a cause that the preceding message already includes. Further
+/// lines may explain the limits of labctl's container, or name the next command.
 pub fn message(error: &anyhow::Error) -> String {
     let limit = error.downcast_ref::<ImageLimit>().map(ToString::to_string);
+    let steps = error.downcast_ref::<NextSteps>().map(ToString::to_string);
+    let last_lines: Vec<String> = limit.into_iter().chain(steps).collect();
     let mut text = String::new();
-    for cause in error.chain().map(ToString::to_string).filter(|cause| Some(cause) != limit.as_ref()) {
+    for cause in error.chain().map(ToString::to_string).filter(|cause| !last_lines.contains(cause)) {
         if text.is_empty() {
             text = cause;
         } else if !text.ends_with(&cause) {
             text = format!("{text}: {cause}");
         }
     }
-    text.extend(limit.map(|limit| format!("\n{limit}")));
+    text.extend(last_lines.iter().map(|line| format!("\n{line}")));
     redacted(text)
 }
 

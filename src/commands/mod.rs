@@ -22,6 +22,7 @@ mod output;
 mod own_text;
 mod probe;
 mod report;
+mod rerun;
 mod run;
 mod saved;
 mod signals;

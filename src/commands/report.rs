@@ -11,6 +11,7 @@ use super::cover::ChosenCover;
 use super::experiments;
 use super::output::{note, say, say_json};
 use super::own_text;
+use super::rerun::Rerun;
 use super::saved::{self, SavedRuns};
 use super::wrapping::columns;
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
@@ -37,6 +38,7 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
     let (mut written, mut summaries, mut exits) = (Vec::new(), Vec::new(), Vec::new());
     let integrity = all.iter().try_for_each(SavedRuns::check_sound);
     let complete = all.iter().try_for_each(SavedRuns::check_complete);
+    let has_lab = all.iter().any(|saved| saved.folder.path() == paths.data);
     for saved in all {
         let is_default = saved.folder.path() == paths.data;
         let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
@@ -52,6 +54,9 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
     }
     integrity?;
     complete?;
+    if has_lab && let Some(advice) = Rerun::find(&DataFolder::at(&paths.data), paths).and_then(|lab| lab.advice()) {
+        note!("{advice}");
+    }
     Ok(exits.into_iter().min().unwrap_or(Exit::Success))
 }
 

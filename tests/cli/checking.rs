@@ -30,7 +30,7 @@ fn missing_quorum_is_reported_after_the_others_are_checked() {
     assert_eq!(ended.code, Some(4), "{ended:?}");
     assert!(ended.stdout.contains("W=1  "), "{}", ended.stdout);
     assert!(
-        ended.stderr.contains("there is no run at W = 3; `labctl run 3 -e small` creates them"),
+        ended.stderr.contains("there is no run at W = 3; `labctl run all --resume` creates them"),
         "{}",
         ended.stderr
     );

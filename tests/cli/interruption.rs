@@ -48,6 +48,7 @@ fn interrupt_exits_with_130_and_keeps_earlier_data() {
     let ended: Ended = child.wait_with_output().unwrap().into();
     assert_eq!(ended.code, Some(130), "{}", ended.stderr);
     assert!(ended.stderr.contains("interrupted; stopping the nodes"), "{}", ended.stderr);
+    assert!(ended.stderr.ends_with("to complete the report, run `labctl run all`\n"), "{}", ended.stderr);
     wait_for_exit(&nodes);
     assert_eq!(lab.read("data/versioned/W1/writes.csv"), before);
     let left: Vec<_> = fs::read_dir(lab.path("data")).unwrap().map(|entry| entry.unwrap().file_name()).collect();
@@ -88,7 +89,7 @@ fn interrupt_stops_the_nodes_of_all_parallel_runs() {
     let ended: Ended = child.wait_with_output().unwrap().into();
     assert_eq!(ended.code, Some(130), "{}", ended.stderr);
     assert!(
-        ended.stderr.ends_with("interrupted; stopping the nodes\nlabctl: experiment small: W = 1: interrupted\n"),
+        ended.stderr.contains("stopping the nodes\nlabctl: experiment small: W = 1: interrupted\nlabctl: data lacks"),
         "{}",
         ended.stderr
     );

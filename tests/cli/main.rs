@@ -33,6 +33,7 @@ mod released;
 mod reporting;
 mod resource_limits;
 mod running;
+mod second_day;
 mod simulation;
 mod spreadsheets;
 mod staleness;

@@ -46,10 +46,11 @@ fn runs_of_different_code_are_never_combined_silently() {
     lab.edit("lab4/node.sh", |script| format!("# fixed\n{script}"));
     for options in ["--no-report", "--dry-run"] {
         let refusal = output(&lab, &format!("labctl run 1,2 --resume {options}"), 2);
-        assert!(refusal.contains("version of `node.sh`; run without --resume to repeat W = 1, 2"), "{refusal}");
+        assert!(refusal.contains("W = 1, 2 measured another version of `node.sh`; use `labctl run all`"), "{refusal}");
     }
     let terminal = output(&lab, "labctl run 2", 0).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(terminal.contains(WARNING), "{terminal}");
+    assert!(terminal.ends_with("to complete the report, run `labctl run all`"), "{terminal}");
     assert!(lab.read("lab4/report/report.md").contains(WARNING));
     assert!(output(&lab, "labctl staleness", 0).contains("`node.sh`"));
 

@@ -20,7 +20,7 @@ fn full_disk_leaves_earlier_results_intact() {
 
     let ended = with_file_size_limit(&lab, 1, "run 1 --backend sim --seed 7");
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
-    assert!(ended.stderr.lines().last().unwrap().contains("cannot write: File too large"), "{}", ended.stderr);
+    assert!(ended.stderr.lines().nth_back(1).unwrap().contains("cannot write: File too large"), "{}", ended.stderr);
     assert_eq!(files(&lab.path("data/W1")), data);
     assert!(
         !fs::read_dir(lab.path("data")).unwrap().any(|entry| entry.unwrap().path().to_string_lossy().contains("/.W1-"))
@@ -43,7 +43,7 @@ fn resume_refuses_runs_of_another_configuration_binary_or_backend() {
         let ended = lab.run(args);
         assert_eq!(ended.code, Some(2), "{}", ended.stderr);
         assert!(ended.stderr.contains(expected), "{expected}: {}", ended.stderr);
-        assert!(ended.stderr.contains("run without --resume"), "{}", ended.stderr);
+        assert!(ended.stderr.contains("without --resume"), "{}", ended.stderr);
         assert!(!lab.path("data/W3").exists());
     };
     refused(

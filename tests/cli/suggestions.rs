@@ -40,7 +40,10 @@ fn the_command_for_missing_runs_completes_every_round() {
 #[test]
 fn the_command_for_a_missing_file_repeats_only_that_run() {
     let lab = lab(SMALL);
-    expect_exit(&lab, &format!("labctl run 1,2 -e versioned --backend sim --writes 10 --no-report {PATHS}"), 0);
+    expect_exit(&lab, &format!("labctl run all -e versioned --backend sim --writes 10 --no-report {PATHS}"), 0);
+    expect_exit(&lab, &format!("labctl run 2 -e versioned --backend sim --writes 10 --no-report {PATHS}"), 0);
+    // Only the manifest of `run all` has a copy of the tests.
+    expect_exit(&lab, &format!("labctl run 1 -e versioned --backend sim --writes 10 --no-report {PATHS}"), 0);
     let complete = files(&lab.path("my data"));
     for (file, check) in [
         ("W2/f1.json", format!("labctl check-consistency -e versioned {PATHS}")),

@@ -50,7 +50,7 @@ pub struct Run {
     /// Where the nodes run [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// Seed for the delays and the workload; `random` draws one, which is saved with the data [default: the
+    /// Seed for the delays and the workload; `random` draws one, which --resume and lists of W then reuse [default: the
     /// experiment's]
     #[arg(long, value_name = "SEED|random", value_parser = seed)]
     pub seed: Option<u64>,

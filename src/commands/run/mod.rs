@@ -1,6 +1,8 @@
 //! `labctl run`: turns the arguments into plans, runs them with [`Schedule::run`], and writes the reports.
 
 mod discovered;
+mod drawn_seed;
+mod ending;
 mod list;
 mod plan;
 mod progress;
@@ -15,7 +17,9 @@ use labctl_core::suggestion::Suggestion;
 use labctl_run::execute::{Plan, Schedule};
 use labctl_run::machine;
 use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
 
+use self::ending::Ending;
 use self::terminal::{RoundResult, Terminal};
 use super::cover::ChosenCover;
 use super::output::{self, note, say, say_json};
@@ -60,6 +64,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     if args.dry_run {
         print_schedule(&schedule, &config, paths, args)?;
         discovered::note_built_in_node(&candidates);
+        unused_compose::note_own_project(paths, lab);
         return Ok(Exit::Success);
     }
 
@@ -70,7 +75,12 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     let _data_lock = DataFolder::lock(&paths.data)?;
     check_folders(&plans, &config, paths, args)?;
     let _report_lock = if args.no_report { None } else { Some(report::lock(paths)?) };
-    if let Some(seed) = args.seed {
+    for plan in &plans {
+        remember_cover(&plan.name, paths, &presentation)?;
+    }
+    if let Some(seed) = args.seed
+        && plans.iter().any(|plan| plan.experiment.seed == seed)
+    {
         note!("seed {seed}");
     }
     let cancel = match cancel {
@@ -78,22 +88,46 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         None => signals::cancel_on_signal(activity.clone())?,
     };
 
-    let mut terminal = Terminal::new(paths, args, &activity);
-    let mut result = schedule.run(&mut terminal, &cancel).await;
+    let ending = lab.map(|plan| Ending::before_run(plan, paths));
+    let result = run_and_report(&schedule, &config, paths, args, &presentation, &activity, &cancel).await;
+    let remembered = plans.iter().try_for_each(drawn_seed::remember);
+    let result = result.and_then(|exit| remembered.map(|()| exit));
+    if result.is_ok() {
+        if args.format == Format::Text && plans.len() > 1 {
+            let folders = plans.iter().filter_map(|plan| plan.data.as_ref());
+            let compare = folders.fold(Suggestion::new("compare"), |command, data| command.arg(data.path().display()));
+            say!("\nCompare the experiments: {compare}");
+        }
+        discovered::note_built_in_node(&candidates);
+        unused_compose::note_own_project(paths, lab);
+    }
+    match ending {
+        Some(ending) => ending.finish(result),
+        None => result,
+    }
+}
+
+async fn run_and_report(
+    schedule: &Schedule,
+    config: &Config,
+    paths: &Paths,
+    args: &Run,
+    presentation: &Presentation,
+    activity: &Activity,
+    cancel: &CancellationToken,
+) -> anyhow::Result<Exit> {
+    let mut terminal = Terminal::new(paths, args, activity);
+    let mut result = schedule.run(&mut terminal, cancel).await;
     let mut rounds = terminal.into_finished_rounds();
 
     // Each report compares its experiment with the others, so the reports follow all runs.
     activity.set("finishing the report");
     for (round, done) in schedule.rounds().zip(&mut rounds) {
-        let name = &round.plan.name;
-        let written = if args.no_report {
-            remember_cover(name, paths, &presentation)
-        } else if round.number == round.plan.rounds {
-            write_report(name, &config, paths, args.format, &presentation, done).await
-        } else {
-            Ok(())
-        };
-        result = result.and(written.with_context(|| format!("experiment {name}")));
+        if !args.no_report && round.number == round.plan.rounds {
+            let name = &round.plan.name;
+            let written = write_report(name, config, paths, args.format, presentation, done).await;
+            result = result.and(written.with_context(|| format!("experiment {name}")));
+        }
     }
     result?;
     // An interruption during the reports takes effect only now that they are complete.
@@ -102,12 +136,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     }
     if args.format == Format::Json {
         say_json(&rounds)?;
-    } else if plans.len() > 1 {
-        let folders = plans.iter().filter_map(|plan| plan.data.as_ref());
-        let compare = folders.fold(Suggestion::new("compare"), |command, folder| command.arg(folder.path().display()));
-        say!("\nCompare the experiments: {compare}");
     }
-    discovered::note_built_in_node(&candidates);
     if rounds.iter().any(RoundResult::has_missed_expectations) {
         return Ok(Exit::Expectation);
     }
@@ -150,7 +179,7 @@ fn check_folder(folder: &Path, what: &str) -> anyhow::Result<()> {
         .with_context(|| format!("{}: cannot write {what} here", folder.display()))
 }
 
-/// Saves `--title` and `--author` for a later `labctl report`.
+/// Saves `--title` and `--author`, so that they outlast an interruption or `--no-report`.
 fn remember_cover(name: &ExperimentName, paths: &Paths, presentation: &Presentation) -> anyhow::Result<()> {
     if presentation.title.is_some() || presentation.author.is_some() {
         ChosenCover::new(paths, name, presentation)?.remember()?;

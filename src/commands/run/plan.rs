@@ -6,6 +6,7 @@ use anyhow::anyhow;
 use labctl_run::discovery;
 use labctl_run::execute::{Plan, Round};
 
+use super::drawn_seed;
 use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
 use crate::commands::container;
 use crate::commands::experiments::{self, network_in_words};
@@ -50,6 +51,7 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
         plan.rounds = args.rounds;
         plan.data = Some(DataFolder::for_experiment(&paths.data, &plan.name, &config.default));
         plan.resume = args.resume;
+        drawn_seed::reuse(&mut plan, args);
         plan.swarm = Some(config.swarm.clone());
         if plan.experiment.system.name.as_str() == discovery::NAME {
             plan.project_name = project_name(&paths.config, plan.experiment.system.settings.folder());

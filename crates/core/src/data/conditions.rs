@@ -66,6 +66,11 @@ impl Conditions {
         Self { seed: other.seed, ..self.clone() } == *other
     }
 
+    #[doc(hidden)]
+    pub fn differ_only_in_seed(&self, other: &Self) -> bool {
+        self != other && self.are_of_one_experiment(other)
+    }
+
     /// Describes the differences, e.g. `seed 42 instead of 8, workload.writes = 10 instead of 100`.
     pub fn difference(&self, other: &Self) -> String {
         let mut differences = Vec::new();

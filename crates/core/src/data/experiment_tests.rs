@@ -86,8 +86,7 @@ impl ExperimentTests {
         if Self::path(folder).exists() {
             return Ok(());
         }
-        let mut manifests: Vec<Manifest> =
-            folder.runs()?.iter().filter_map(|(_, run)| read::manifest(run).ok()).collect();
+        let mut manifests = folder.manifests();
         manifests.sort_by(|a, b| a.started.cmp(&b.started));
         for manifest in manifests.iter().rev() {
             if let Some(tests) = &manifest.integration_tests {

@@ -80,6 +80,12 @@ impl DataFolder {
         Ok(runs)
     }
 
+    /// The manifests of the readable runs, sorted by quorum.
+    #[doc(hidden)]
+    pub fn manifests(&self) -> Vec<Manifest> {
+        self.runs().unwrap_or_default().iter().filter_map(|(_, run)| read::manifest(run).ok()).collect()
+    }
+
     /// Lists the experiments that have runs in `root` or its subdirectories. A copied directory is counted once.
     pub fn experiments(root: &Path) -> Result<Vec<(ExperimentName, Self)>, DataError> {
         let mut folders = vec![root.to_owned()];

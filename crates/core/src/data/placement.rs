@@ -26,6 +26,8 @@ pub struct Placement {
     incompatible: Vec<(PathBuf, String)>,
     /// Whether the integration tests belong to those runs, and are archived with them.
     has_other_tests: bool,
+    /// The seed of the existing runs, if nothing else distinguishes them from the new runs.
+    other_seed: Option<u64>,
 }
 
 impl Placement {
@@ -44,6 +46,7 @@ impl Placement {
             kept: Vec::new(),
             incompatible: Vec::new(),
             has_other_tests: false,
+            other_seed: other_seed(folder, name, conditions),
         };
         for path in quorums.iter().map(|quorum| folder.run(*quorum)) {
             if foreign_in_run(&path)?.is_none() || resume {
@@ -116,10 +119,16 @@ impl Placement {
             let paths: Vec<PathBuf> = matching.map(|(path, _)| path.clone()).collect();
             notes.push(format!(
                 "the conditions of {} differ from those of the new runs ({difference}); these results will be \
-                 archived in {} when the first new run finishes. To keep the existing results in place, stop now and \
-                 pass another folder to --data",
+                 archived in {} when the first new run finishes",
                 list(&paths),
                 next_archive_path(&self.folder).display(),
+            ));
+        }
+        if !self.incompatible.is_empty() {
+            let seed = self.other_seed.map(|seed| format!("`--seed {seed}`, or ")).unwrap_or_default();
+            notes.push(format!(
+                "to keep the existing results and their report, stop now and pass {seed}other folders to both --data and \
+                 --report"
             ));
         }
         notes
@@ -147,6 +156,11 @@ impl Placement {
         self.incompatible.clear();
         Ok(Some((list(&paths), to)))
     }
+}
+
+fn other_seed(folder: &DataFolder, name: &ExperimentName, conditions: &Conditions) -> Option<u64> {
+    let run = folder.manifests().into_iter().next()?;
+    (run.experiment == *name && Conditions::of(&run).differ_only_in_seed(conditions)).then_some(run.seed)
 }
 
 /// How the saved run at `path` differs from the new runs, which are in round 1 if `round` is a later one. An unreadable

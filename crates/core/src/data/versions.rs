@@ -58,8 +58,8 @@ impl fmt::Display for OutdatedRuns {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "The runs were not made with the same code, so their results may not be comparable. Repeat {}, which \
-             measured an earlier version of {}.",
+            "The runs were not made with the same code, so their results may not be comparable. {} measured an earlier \
+             version of {}. Repeat the experiment with `labctl run all` and the same options.",
             self.quorums(),
             self.files()
         )

@@ -240,10 +240,10 @@ impl Round {
         }
         ensure!(
             outdated.is_empty(),
-            "{}: the saved runs were made with another version of {}; run without --resume to repeat {}",
+            "{}: {} measured another version of {}; use `labctl run all` without --resume to repeat the experiment",
             data.path().display(),
-            outdated.files(),
-            outdated.quorums()
+            outdated.quorums(),
+            outdated.files()
         );
         Ok(())
     }
@@ -264,9 +264,15 @@ impl Round {
         if difference.is_empty() && earlier.config_sha256 != config_sha256(&planned)? {
             "another value of `quorums`, `expect`, `reads` or a credential".clone_into(&mut difference);
         }
+        let keep = if self.number == 1 && Conditions::of(earlier).differ_only_in_seed(conditions) {
+            format!("pass `--seed {}` to keep it, or ", earlier.seed)
+        } else {
+            String::new()
+        };
         ensure!(
             difference.is_empty(),
-            "{}: this run was made with {difference}; run without --resume to repeat all runs",
+            "{}: this run was made with {difference}; {keep}use `labctl run all` without --resume to repeat the \
+             experiment",
             path.display()
         );
         Ok(())

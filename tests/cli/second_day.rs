@@ -1,0 +1,150 @@
+//! Sequences of commands with which a student returns to a lab, and hands it in.
+
+use std::fs;
+
+use labctl::catalog::LAB;
+
+use crate::lab::{Lab, files};
+
+/// The starter file with a small simulated workload, the student's seed and their name.
+fn lab() -> Lab {
+    let config = LAB.replace("backend = \"auto\"", "backend = \"sim\"").replace("followers = 5", "followers = 2");
+    Lab::new(
+        &config.replace("writes = 100", "writes = 10").replace("seed = 42", "seed = 7").replace("# author", "author"),
+    )
+}
+
+/// Runs a command without a report, and returns its messages.
+#[track_caller]
+fn messages(lab: &Lab, command: &str) -> String {
+    let ended = lab.shell(&format!("{command} --no-report"));
+    assert_eq!(ended.code, Some(0), "{command}: {ended:?}");
+    ended.stderr
+}
+
+/// The command that ends the messages.
+#[track_caller]
+fn last_command(messages: &str) -> &str {
+    messages.strip_suffix("`\n").ok_or(messages).unwrap().rsplit('`').next().unwrap()
+}
+
+fn seed(lab: &Lab) -> u64 {
+    labctl::data::Manifest::load(&lab.path("data/W2")).unwrap().seed
+}
+
+#[test]
+fn a_drawn_seed_is_reused_by_commands_that_add_to_its_runs() {
+    let lab = lab();
+    messages(&lab, "labctl run all --seed random");
+    let drawn = seed(&lab);
+    for command in ["run 1,2", "run 2", "run all --resume", "run all --resume --seed=random"] {
+        messages(&lab, &format!("labctl {command}"));
+        assert!(seed(&lab) == drawn && !lab.path("data/aside.1").exists(), "{command}");
+    }
+    let replaced = messages(&lab, "labctl run all");
+    assert!(seed(&lab) == 7 && replaced.contains(&format!("stop now and pass `--seed {drawn}`")), "{replaced}");
+    assert_eq!(last_command(&replaced), format!("labctl run all --seed {drawn}"));
+}
+
+#[test]
+fn a_chosen_seed_is_named_but_not_reused() {
+    let lab = lab();
+    messages(&lab, "labctl run all --seed 8");
+    assert!(lab.run(&["run", "--resume"]).stderr.contains("pass `--seed 8` to keep it"));
+    assert!(messages(&lab, "labctl run 2").contains("stop now and pass `--seed 8`"));
+    assert_eq!(seed(&lab), 7);
+}
+
+#[test]
+fn the_last_command_completes_the_lab() {
+    for (script, expected) in [
+        ("labctl run 1", "labctl run all --resume"),
+        ("labctl run 1,2 --seed 8", "labctl run all --seed 8 --resume"),
+        ("labctl run all --no-report; labctl run 2 --order version", "labctl run all --order version --resume"),
+        (
+            "labctl run 1 --no-report; printf '[experiment.quorum.reads]\\nat_ms = [5]' >>experiments.toml; labctl run 2",
+            "labctl run all",
+        ),
+    ] {
+        let lab = lab();
+        assert_eq!(last_command(&messages(&lab, script)), expected, "{script}");
+        let completed = messages(&lab, expected);
+        assert!(!completed.contains("labctl run") && lab.path("data/integration-tests.json").exists(), "{completed}");
+        assert!(!messages(&lab, &expected.replace("all", "2")).contains("labctl run"), "{script}");
+    }
+}
+
+#[test]
+fn other_experiments_get_no_advice() {
+    assert!(!messages(&lab(), "labctl run 1 -e versioned --backend sim --writes 10").contains("labctl run"));
+}
+
+#[test]
+fn ignored_edits_are_pointed_out() {
+    let lab = lab();
+    lab.edit("experiments.toml", |text| text + "[experiment.quorom.workload]\nwrites = 500\n");
+    fs::create_dir(lab.path("templates")).unwrap();
+    fs::write(lab.path("templates/outline.md"), include_str!("../../templates/outline.md")).unwrap();
+    let misspelled = "`experiment.quorom` do not apply to experiment `quorum`";
+    assert!(lab.run(&["validate"]).stderr.contains(misspelled));
+    let unedited = messages(&lab, "labctl run --dry-run --keys 2");
+    assert!(unedited.contains(misspelled) && !unedited.contains("templates"), "{unedited}");
+    assert!(!unedited.contains("labctl init"), "{unedited}");
+
+    lab.edit("templates/outline.md", |text| text + "My text");
+    fs::write(lab.path("compose.yml"), include_str!("../../examples/python-node/docker-compose.yml")).unwrap();
+    let edited = messages(&lab, "labctl run --dry-run");
+    assert!(edited.contains("pass `--templates templates`") && edited.contains("`labctl init --force"), "{edited}");
+}
+
+#[test]
+fn an_error_in_the_file_is_reported_as_costing_the_author() {
+    let lab = lab();
+    messages(&lab, "labctl run 1,2");
+    lab.edit("experiments.toml", |text| text.replace("seed = 7", "sede = 7"));
+    let warned = lab.run(&["report"]).stderr;
+    assert!(warned.contains("the title, author and limits in experiments.toml are ignored"), "{warned}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_notes_show_the_figures_of_their_own_report() {
+    let lab = lab();
+    let notes = "![a](./report/quorum_vs_latency_full.png)\n\n![b](report/overtaking.png)\n\n![c](quorum_vs_latency_full.png)\n";
+    fs::write(lab.path("report-notes.md"), notes).unwrap();
+    fs::write(lab.path("quorum_vs_latency_full.png"), "GIF89a").unwrap();
+    for (folder, options) in [("report", "--keys 1"), ("report", "--order version"), ("ci/report", "--seed 9")] {
+        let ended = lab.shell(&format!("labctl run all {options} --report {folder}"));
+        let first = files(&lab.path(folder));
+        let page = lab.read(&format!("{folder}/report.md"));
+        assert!(page.contains("![a](quorum_vs_latency_full.png)") && page.contains("![c](../"), "{page}");
+        let has_race = lab.path(folder).join("overtaking.png").exists();
+        assert_eq!(page.contains("![b](overtaking.png)"), has_race, "{options}");
+        assert_eq!(ended.stderr.contains("report-notes.md:3: "), !has_race, "{ended:?}");
+        lab.ok(&["report", "--report", folder]);
+        assert!(files(&lab.path(folder)) == first, "{options}: a second rendering differs");
+    }
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_commit_has_the_lab_without_archives_or_locks() {
+    let shipped = include_str!("../../.gitignore");
+    for ignored in [shipped.replace("\n/data/\n/report/*\n", "\n"), String::new()] {
+        let lab = lab();
+        fs::write(lab.path(".gitignore"), ignored).unwrap();
+        let script = "labctl run all --seed 1 && labctl run all && git init -q && git add -A && git ls-files >files \
+                      && git checkout-index -a --prefix clone/";
+        assert_eq!(lab.shell(script).code, Some(0));
+        let listed = lab.read("files");
+        assert!(
+            lab.path("report/aside.1").exists() && !listed.contains("aside") && !listed.contains("lock"),
+            "{listed}"
+        );
+        let page = lab.read("clone/report/report.md");
+        assert!(page.contains("Your Name") && page.contains("](../data/W"));
+        for link in page.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next()) {
+            assert!(link.contains("://") || lab.path("clone/report").join(link).exists(), "{link}");
+        }
+    }
+}
