@@ -1,5 +1,6 @@
-# Runs the lab and publishes its report. Pull requests, tags and manual runs also get all checks. A push to main does not,
-# because the checks would use up the free minutes of a student's private copy.
+# Runs the lab and publishes its report. Pull requests into main, tags and manual runs also get all checks. A push to main
+# does not, because the checks would use up the free minutes of a student's private copy. Neither does the feedback request that
+# a classroom keeps open, which targets another branch.
 name: lab
 
 on:
@@ -7,6 +8,7 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+    branches: [main]
   workflow_dispatch:
 
 permissions:
@@ -29,7 +31,13 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - name: Run the lab
-        run: cargo run -- run all
+        run: |
+          # A failed run must not publish the results that a student has committed.
+          rm -rf data/W* data/integration-tests.json report/report.* report/details.*
+          cargo run -- run all
+      - name: Check consistency
+        shell: bash
+        run: cargo run -- check-consistency | tee report/check-consistency.txt
       - name: Show the tables
         if: always()
         run: |
@@ -39,6 +47,9 @@ jobs:
           else
             echo 'The run wrote no report.' >> "$GITHUB_STEP_SUMMARY"
           fi
+          if [ -f report/check-consistency.txt ]; then
+            printf '\n## check-consistency\n\n~~~text\n%s\n~~~\n' "$(cat report/check-consistency.txt)" >> "$GITHUB_STEP_SUMMARY"
+          fi
       - name: Publish report and data
         if: always()
         uses: actions/upload-artifact@v6
@@ -46,8 +57,9 @@ jobs:
           name: lab
           path: |
             report/
-            !report/reference/
             data/
+            !report/reference/
+            !**/aside.*/**
           if-no-files-found: warn
 
   test:
@@ -63,7 +75,7 @@ jobs:
           distribution: temurin
           java-version: "17" # Cassandra 5.0 does not start on later versions
       - uses: mamba-org/setup-micromamba@v3
-      - run: bash .ci/run
+      - run: bash .ci/run all
 
   image:
     if: github.event_name != 'push' || github.ref_type == 'tag'
