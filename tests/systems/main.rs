@@ -6,6 +6,7 @@ mod adapter;
 mod adapter_nodes;
 mod adapter_page;
 mod adapter_restarts;
+mod assignment_node;
 mod cassandra;
 mod compose;
 mod conformance;

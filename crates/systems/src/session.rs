@@ -124,6 +124,12 @@ pub trait Session: Send + Sync {
         false
     }
 
+    /// Whether [`Self::read`] uses the followers' dumps, because they do not serve the read request.
+    #[doc(hidden)]
+    fn reads_from_dumps(&self) -> bool {
+        false
+    }
+
     /// Whether nodes may contain data from an earlier run, because labctl does not start them or they manage their own
     /// files.
     fn may_hold_earlier_data(&self) -> bool {

@@ -32,20 +32,29 @@ async fn stores_a_write(cluster: &TestCluster<'_>) -> Checked {
         let cause = "the write reached the followers, but the leader treats their responses as errors or ignores them";
         return Err(if is_on_a_follower.await { finding.hint(cause) } else { finding });
     }
-    let Err(finding) = read_back(cluster, &write).await else { return Ok(()) };
+    let Err(finding) = leader_stores(cluster, &write).await else { return Ok(()) };
     if !finding.is_failure() || is_on_a_follower.await { Ok(()) } else { Err(finding) }
 }
 
+/// For the checks that are not about the leader's read request, and therefore accept its dump too.
+async fn leader_stores(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked {
+    if cluster.holds(NodeId::Leader, write).await? { Ok(()) } else { read_back(cluster, write).await }
+}
+
+/// Tests the leader's read request. Its dump counts only if the mapping has no such request.
 async fn read_back(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked {
-    if cluster.holds(NodeId::Leader, write).await? {
-        return Ok(());
-    }
-    let got = match cluster.session.read(NodeId::Leader, &write.key).await {
-        Ok(Some(found)) if found.value != write.value => format!("the value {}", abbreviate(&found.value)),
-        _ => "key not found".to_owned(),
-    };
     let sent = format!("{}, then a read from the leader", cluster.describe(write));
-    Err(Finding::proven(sent, got, "the leader must return the value that it acknowledged"))
+    let rule = "the leader must return the value that it acknowledged";
+    match cluster.session.read(NodeId::Leader, &write.key).await {
+        Ok(Some(found)) if found.value == write.value => Ok(()),
+        Ok(Some(found)) => Err(Finding::proven(sent, format!("the value {}", abbreviate(&found.value)), rule)),
+        Err(error) if cluster.has_read_request(&write.key).await => Err(Finding::suspected(sent, error.to_string(), rule)),
+        Err(_) if cluster.holds(NodeId::Leader, write).await? => Ok(()),
+        Ok(None) | Err(_) => Err(Finding::proven(sent, "key not found", rule).hint(
+            "the leader runs as several worker processes, each with its own store; or its read is missing, uses another \
+             key or store than the write, or responds in another format",
+        )),
+    }
 }
 
 async fn round_trip(cluster: &TestCluster<'_>, write: PlannedWrite) -> Checked {
@@ -59,9 +68,10 @@ pub(crate) async fn read_after_write(cluster: &TestCluster<'_>) -> Checked {
     round_trip(cluster, PlannedWrite { key, ..cluster.new_write() }).await?;
     for _ in 0..2 {
         round_trip(cluster, PlannedWrite { key, ..cluster.new_write() }).await.map_err(|finding| {
-            finding
-                .in_state("after an earlier write to that key had succeeded")
-                .hint("the leader keeps the first value of a key, or its versions do not always increase")
+            finding.in_state("after an earlier write to that key had succeeded").hint(
+                "the leader keeps the first value of a key, its versions do not always increase, or it runs as several \
+                 worker processes, each with its own store",
+            )
         })?;
     }
     Ok(())
@@ -72,16 +82,13 @@ pub(crate) async fn unknown_key(cluster: &TestCluster<'_>) -> Checked {
     if cluster.session.read(NodeId::Leader, &known).await.is_err() && !cluster.has_read_request(&known).await {
         return Err(Finding::DoesNotApply("the mapping defines no read request".into()));
     }
-    for node in [NodeId::Leader, NodeId::Follower(0)] {
-        let got = match cluster.session.read(node, &unknown).await {
-            Ok(None) => continue,
-            Ok(Some(found)) => format!("the value {}", abbreviate(&found.value)),
-            Err(error) => error.to_string(),
-        };
-        let sent = format!("a read of the unwritten key {unknown} from {node}");
-        return Err(Finding::suspected(sent, got, "a key that was never written must be reported as not found"));
-    }
-    Ok(())
+    let got = match cluster.session.read(NodeId::Leader, &unknown).await {
+        Ok(None) => return Ok(()),
+        Ok(Some(found)) => format!("the value {}", abbreviate(&found.value)),
+        Err(error) => error.to_string(),
+    };
+    let sent = format!("a read of the unwritten key {unknown} from the leader");
+    Err(Finding::suspected(sent, got, "a key that was never written must be reported as not found"))
 }
 
 pub(crate) async fn hang_up(cluster: &TestCluster<'_>) -> Checked {
@@ -89,7 +96,8 @@ pub(crate) async fn hang_up(cluster: &TestCluster<'_>) -> Checked {
         // Dropping the request closes its connection.
         let _ = cluster.clock.timeout(Duration::from_millis(wait_ms), cluster.write_new_key()).await;
     }
-    round_trip(cluster, cluster.new_write()).await.map_err(|finding| {
+    let stored = async { leader_stores(cluster, &cluster.write_new_key().await?).await };
+    stored.await.map_err(|finding| {
         finding
             .in_state("after three clients disconnected mid-write")
             .with_rule("a disconnect must not affect other clients")
@@ -110,11 +118,16 @@ pub(crate) async fn one_leader(cluster: &TestCluster<'_>) -> Checked {
         .hint("the write handler does not check the node's role"))
 }
 
+/// The causes of a failure with ordinary data do not explain one with unusual data.
+fn unusual(finding: Finding, rule: &str) -> Finding {
+    finding.with_rule(rule).edit(|broken| broken.usually = None)
+}
+
 pub(crate) async fn keys(cluster: &TestCluster<'_>) -> Checked {
     for suffix in ["\u{e9}\u{65e5}\u{1f600}", "/a/b", "%2F 100%", "?a=b&c#d", "'\"\\", "."] {
         let plain = cluster.new_write();
         let write = PlannedWrite { key: format!("{}{suffix}", plain.key).into(), ..plain };
-        round_trip(cluster, write).await.map_err(|finding| finding.with_rule("any string should work as a key"))?;
+        round_trip(cluster, write).await.map_err(|finding| unusual(finding, "any string should work as a key"))?;
     }
     Ok(())
 }
@@ -126,7 +139,7 @@ pub(crate) async fn values(cluster: &TestCluster<'_>) -> Checked {
     let long = "x".repeat(if is_in_url { 2 * 1024 } else { 64 * 1024 });
     for value in ["\u{e9}\u{65e5}\u{672c}\u{1f600}", "a/b%2Fc?d=e&f", "'\"\\", "two\nlines", " ", "", &long] {
         let write = PlannedWrite { value: value.to_owned(), ..cluster.new_write() };
-        round_trip(cluster, write).await.map_err(|finding| finding.with_rule("any string should work as a value"))?;
+        round_trip(cluster, write).await.map_err(|finding| unusual(finding, "any string should work as a value"))?;
     }
     Ok(())
 }

@@ -20,7 +20,7 @@ const LONE_MARGIN: Duration = Duration::from_secs(1);
 const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
 pub(crate) const NEWEST_WRITE_RULE: &str = "a follower should keep the newest write even if writes arrive out of order";
 pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
-    it counts itself, or the followers do not serve the mapping's read request";
+    it counts itself, or the followers return their data neither by a read nor by a dump";
 pub(super) const OVERLAP: &str = "a write that is sent alone is stored, so overlapping writes interfere: the followers \
     keep one version for all keys and discard late writes, or the leader's writes share a variable, a task or a queue";
 

@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::conventions::NAME;
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
+use super::requests::LAB_WRITE;
 use super::services::Nodes;
 use super::variables::Variables;
 use crate::mapping::{
@@ -29,6 +30,8 @@ pub(super) struct Discovery<'a> {
     pub(super) hints: &'a Hints,
     pub(super) notify: fn(&str),
     pub(super) cancel: &'a CancellationToken,
+    /// Whether the mapping is for the conformance checks.
+    pub(super) is_grading: bool,
 }
 
 /// A description whose requests and delay unit are guesses.
@@ -86,7 +89,7 @@ impl Discovery<'_> {
         quorum: QuorumSetting,
         delays: Delays,
     ) -> Result<Description, Incomplete> {
-        let write = RequestText { line: "PUT /kv/{key}".to_owned(), json: Some(json!({ "value": "{value}" })) };
+        let write = RequestText { line: LAB_WRITE.to_owned(), json: Some(json!({ "value": "{value}" })) };
         let write = self.hints.write.clone().unwrap_or(write);
         Ok(Description {
             name: NAME.parse::<ExperimentName>().map_err(|why| Incomplete::needs(why, "--name NAME"))?,

@@ -42,14 +42,15 @@ pub async fn discover(
     notify: fn(&str),
     cancel: &CancellationToken,
 ) -> Result<Discovered, DiscoveryError> {
-    let (found, leftover) = discover_for(Scope::Everything, compose_file, hints, notify, cancel).await?;
+    let discovery = Discovery { file: compose_file, hints, notify, cancel, is_grading: false };
+    let (found, leftover) = run(&discovery, Scope::Everything).await?;
     match leftover.cluster.stop().await {
         Ok(()) => Ok(found),
         Err(error) => Err(DiscoveryError::Start { source: error.into(), experiment: Box::new(found.experiment) }),
     }
 }
 
-/// Like [`discover`], but leaves the last cluster running after a success.
+/// Like [`discover`], but for the conformance checks. It leaves the last cluster running after a success.
 #[doc(hidden)]
 pub async fn discover_for(
     scope: Scope,
@@ -58,11 +59,14 @@ pub async fn discover_for(
     notify: fn(&str),
     cancel: &CancellationToken,
 ) -> Result<(Discovered, Leftover), DiscoveryError> {
-    let discovery = Discovery { file: compose_file, hints, notify, cancel };
+    run(&Discovery { file: compose_file, hints, notify, cancel, is_grading: true }, scope).await
+}
+
+async fn run(discovery: &Discovery<'_>, scope: Scope) -> Result<(Discovered, Leftover), DiscoveryError> {
     let services = discovery.services().await.map_err(|error| discovery.unresolved(error))?;
     let draft = discovery.draft(&services)?;
     let (_, _, experiment) = discovery.configure(&draft.description)?;
-    notify(&format!("starting the services of {} to discover their API", compose_file.display()));
+    (discovery.notify)(&format!("starting the services of {} to discover their API", discovery.file.display()));
     discovery.complete(scope, draft, &experiment).await.map_err(|error| match error.downcast::<Incomplete>() {
         Ok(incomplete) => incomplete.into(),
         Err(source) => DiscoveryError::Start { source, experiment: Box::new(experiment.clone()) },

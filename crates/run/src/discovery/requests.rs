@@ -21,6 +21,8 @@ use labctl_systems::http::NoResponse;
 const SEARCH_LIMIT: Duration = Duration::from_secs(90);
 /// The time for a write to reach the followers if the leader responds early.
 const REPLICATION_WAIT: Duration = Duration::from_secs(2);
+pub(super) const LAB_WRITE: &str = "PUT /kv/{key}";
+const LAB_READ: &str = "GET /kv/{key}";
 const FLAGS: &str = "--write 'METHOD /PATH JSON' --read 'GET /PATH/{key}' --value FILTER";
 
 /// The requests of an API.
@@ -97,6 +99,7 @@ pub(super) struct Search<'a> {
     pub(super) http: &'a Http,
     pub(super) hints: &'a Hints,
     pub(super) writes: &'a Writes,
+    pub(super) is_grading: bool,
 }
 
 impl Search<'_> {
@@ -119,7 +122,13 @@ impl Search<'_> {
         let update = self.http.write(&request, &PlannedWrite { key: write.key, ..self.writes.next() }).await;
         let responses: Vec<Response> = first.into_iter().chain(update).filter(Response::is_success).collect();
         let are_confirmed = responses.len() == 2 && !follower.is_empty();
-        let (read, dump) = choose(leader, follower);
+        // A leader with the assignment's write must have its read too, so the checks test that read even if it is broken.
+        let must_have_read = self.is_grading && request.line == LAB_WRITE && leader.unparsed.is_none();
+        let (mut read, dump) = choose(leader, follower);
+        if must_have_read && read.is_none() {
+            let request = RequestText { line: LAB_READ.to_owned(), json: None };
+            read = Some(Read { request, value: ".value".to_owned(), absent: None });
+        }
         Ok(Requests { write: request, read, dump: self.hints.dump.clone().unwrap_or(dump), responses, are_confirmed })
     }
 
@@ -220,15 +229,14 @@ impl Search<'_> {
     }
 }
 
-/// Prefers requests that the leader and the followers both serve. If no follower returned the value, the conformance
-/// checks find out why.
+/// Prefers requests that the leader and the followers both serve, but keeps a read that only the leader serves. If no
+/// follower returned the value, the conformance checks find out why.
 fn choose(leader: Retrieved, follower: Retrieved) -> (Option<Read>, Dump) {
-    let read = leader.reads.iter().find(|read| follower.is_empty() || follower.has_read(&read.request)).cloned();
+    let read = leader.reads.iter().find(|read| follower.has_read(&read.request)).or(leader.reads.first()).cloned();
     let dump = leader.dumps.iter().find(|dump| follower.is_empty() || follower.dumps.contains(dump)).cloned();
     if let Some((request, entries)) = dump {
         return (read, Dump::Request(request, entries));
     }
-    let read = read.or(leader.reads.into_iter().next());
     match (read, follower.dumps.into_iter().next(), leader.dumps.into_iter().next()) {
         (Some(read), Some((request, entries)), _) => (Some(read), Dump::OfFollowers(request, entries)),
         (Some(read), None, _) => (Some(read), Dump::Reads),

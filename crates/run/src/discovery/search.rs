@@ -144,8 +144,8 @@ impl Discovery<'_> {
         writes: &Writes,
         draft: &Draft,
     ) -> Result<Requests, Incomplete> {
-        let mut error = match find_requests(&Search { http, hints: self.hints, writes }, trial, &draft.formation).await
-        {
+        let search = Search { http, hints: self.hints, writes, is_grading: self.is_grading };
+        let mut error = match find_requests(&search, trial, &draft.formation).await {
             Ok(requests) => return Ok(requests),
             Err(error) => error,
         };

@@ -16,7 +16,8 @@ fn found_with(compose: &str, env_file: &str, hints: &Hints) -> String {
     let file = folder.path().join("compose.yml");
     fs::write(&file, compose).unwrap();
     fs::write(folder.path().join(".env"), env_file).unwrap();
-    let discovery = Discovery { file: &file, hints, notify: |_| (), cancel: &CancellationToken::new() };
+    let discovery =
+        Discovery { file: &file, hints, notify: |_| (), cancel: &CancellationToken::new(), is_grading: false };
     match discovery.draft(&Service::parse_all(compose).unwrap()) {
         Ok(draft) => {
             discovery.configure(&draft.description).unwrap();

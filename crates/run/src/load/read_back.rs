@@ -48,8 +48,10 @@ pub(super) async fn read_back(
     let limit = limit(experiment);
     for _ in 0..limit.as_millis().div_ceil(POLL.as_millis()) {
         for node in NodeId::all(experiment.followers) {
-            if session.read(node, &write.key).await.is_ok_and(|found| found.is_some_and(|f| is_planned(plan, &f.value)))
-            {
+            let found = session.read(node, &write.key).await.ok().flatten();
+            // A value from a dump does not show that the read request works.
+            let is_read = node.is_leader() || !session.reads_from_dumps();
+            if is_read && found.is_some_and(|found| is_planned(plan, &found.value)) {
                 return Ok(Some(write.key));
             }
         }

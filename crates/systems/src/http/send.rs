@@ -22,7 +22,7 @@ use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, WriteOutcome, ign
 /// The limits for reads and preparation requests.
 pub const SMALL: Limits = Limits { time: Duration::from_secs(5), bytes: MAX_RESPONSE_BYTES };
 const READY: Limits = Limits { time: Duration::from_secs(2), bytes: MAX_RESPONSE_BYTES };
-const DUMP: Limits = Limits { time: Duration::from_secs(60), bytes: 32 << 20 };
+pub(super) const DUMP: Limits = Limits { time: Duration::from_secs(60), bytes: 32 << 20 };
 /// The maximum size of any response other than a dump.
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// How long the client keeps waiting after the leader's write timeout has expired.
@@ -46,6 +46,8 @@ pub(super) struct HttpSession {
     pub(super) listings: Listings,
     /// The keys written so far, for dumping a node with individual reads.
     pub(super) keys: Mutex<BTreeSet<String>>,
+    /// Whether the followers serve the read request. Unknown until one of them has a key that is read.
+    pub(super) followers_serve_reads: OnceLock<bool>,
     /// Set when a filter exceeds its time or memory limit, which ends the session.
     pub(super) broken: OnceLock<SessionError>,
 }
@@ -86,6 +88,7 @@ impl HttpSession {
             quiet: Quiet::new(settings.settle_quiet_s, experiment),
             listings: Listings::new(settings.start.hosting(experiment)),
             keys: Mutex::default(),
+            followers_serve_reads: OnceLock::new(),
             broken: OnceLock::new(),
         })
     }
@@ -208,7 +211,13 @@ impl HttpSession {
         self.exchange(node, request, SMALL, filters, |response, outputs| rules.judge(response, outputs), describe).await
     }
 
-    pub(super) async fn send_dump(&self, rules: &DumpRules, exchange: &Exchange, node: NodeId) -> Done<Entries> {
+    pub(super) async fn send_dump(
+        &self,
+        rules: &DumpRules,
+        exchange: &Exchange,
+        node: NodeId,
+        limits: Limits,
+    ) -> Done<Entries> {
         let is_log = self.settings.state == State::Log;
         let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
             let mut judged = judge::dump(exchange, &rules.entries, is_log, response, outputs);
@@ -220,7 +229,7 @@ impl HttpSession {
         };
         let filters = (vec![("dump.entries", self.lenient_entries.as_ref().unwrap_or(&rules.entries))], Take::All);
         let describe = |entries: &Entries| format!("{} entries", entries.store.len());
-        self.exchange(node, exchange.fill(&self.values()), DUMP, filters, judge, describe).await
+        self.exchange(node, exchange.fill(&self.values()), limits, filters, judge, describe).await
     }
 
     /// Adds a remedy to an error, and refuses a message such as `{"status": "ok"}`, which is also a plain dictionary.

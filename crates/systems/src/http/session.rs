@@ -7,19 +7,21 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
+use super::client::Limits;
 use super::judge::Entries;
 use super::request::Exchange;
-use super::send::HttpSession;
-use super::settings::{DumpOf, DumpRules, ReadRules};
+use super::send::{DUMP, HttpSession, SMALL};
+use super::settings::{DumpOf, DumpRules, ReadRules, State};
 use crate::delays::Quiet;
 use crate::explained::Explained;
 use crate::session::{
     Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
     store_dump,
 };
-use labctl_core::model::{Endpoints, NodeId, StoreDump, WriteOutcome, ignore_poison};
+use labctl_core::model::{Endpoints, NodeId, StoreDump, Version, WriteOutcome, ignore_poison};
 
 const CONCURRENT_READS: usize = 8;
+const DUMP_AS_READ: Limits = Limits { time: SMALL.time, ..DUMP };
 
 impl HttpSession {
     /// Dumps a node by reading every key that was written.
@@ -52,10 +54,39 @@ impl HttpSession {
 
     async fn entries(&self, node: NodeId) -> Result<Entries, SessionError> {
         match (self.dump_rules(node), &self.settings.read) {
-            (Some((rules, Some(exchange))), _) => self.send_dump(rules, exchange, node).await.into_result(),
+            (Some((rules, Some(exchange))), _) => self.send_dump(rules, exchange, node, DUMP).await.into_result(),
             (Some((_, None)), Some(read)) => self.read_all(read, node).await,
             _ => Err(SessionError::new(node, "dump", "the system's settings define no dump request for this node")),
         }
+    }
+
+    /// Reads a key. The assignment gives the read request only to the leader, so the followers' dumps replace it once a
+    /// dump has shown a key that the read does not return.
+    async fn read_key(&self, rules: &ReadRules, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        let may_need_dump =
+            !node.is_leader() && self.settings.state == State::Keys && self.followers_serve_reads.get() != Some(&true);
+        let (true, Some((dump, Some(exchange)))) = (may_need_dump, self.dump_rules(node)) else {
+            return self.send_read(rules, node, key).await.into_result();
+        };
+        // The dump comes first, because a write could arrive between a read and a later dump.
+        let dumped = self.send_dump(dump, exchange, node, DUMP_AS_READ).await.into_result().map(|mut entries| {
+            let version = entries.versions.remove(key).map(Version::new);
+            entries.store.remove(key).map(|value| Found { value, version })
+        });
+        if self.reads_from_dumps() {
+            return dumped;
+        }
+        let done = self.send_read(rules, node, key).await;
+        let has_responded = done.explained.status.is_some();
+        let (serves_reads, found) = match (dumped, done.into_result()) {
+            (Err(_), Ok(Some(read))) => (true, read),
+            (Ok(Some(dumped)), Ok(Some(read))) if read.value == dumped.value => (true, read),
+            (Ok(Some(dumped)), Ok(None) | Err(_)) if has_responded => (false, dumped),
+            (Ok(dumped @ Some(_)), _) | (Ok(dumped), Err(_)) => return Ok(dumped),
+            (_, read) => return read,
+        };
+        self.followers_serve_reads.get_or_init(|| serves_reads);
+        Ok(Some(found))
     }
 
     /// Sends W to the nodes, if the system sets it by request.
@@ -76,10 +107,12 @@ impl HttpSession {
                     explained.result.and_then(|description| if is_ok { Ok(description) } else { Err(description) });
                 Some(Explained { result, ..explained })
             }
-            ProbeStep::Read(node, key) => Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained),
-            ProbeStep::Dump(node) => {
+            ProbeStep::Read(node, key) if node.is_leader() || !self.reads_from_dumps() => {
+                Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained)
+            }
+            ProbeStep::Read(node, _) | ProbeStep::Dump(node) => {
                 let (rules, exchange) = self.dump_rules(node)?;
-                Some(self.send_dump(rules, exchange?, node).await.explained)
+                Some(self.send_dump(rules, exchange?, node, DUMP).await.explained)
             }
         }
     }
@@ -108,7 +141,7 @@ impl Session for HttpSession {
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
         let read = async move {
             match &self.settings.read {
-                Some(rules) => self.send_read(rules, node, key).await.into_result(),
+                Some(rules) => self.read_key(rules, node, key).await,
                 None => Err(SessionError::new(node, "read", "the system's settings have no `read` table")),
             }
         };
@@ -129,6 +162,10 @@ impl Session for HttpSession {
 
     fn dumps_by_reads(&self) -> bool {
         self.settings.dump.as_ref().is_some_and(|rules| rules.exchange.is_none() || rules.of == DumpOf::Followers)
+    }
+
+    fn reads_from_dumps(&self) -> bool {
+        self.followers_serve_reads.get() == Some(&false)
     }
 
     fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
