@@ -1,16 +1,18 @@
 //! The list of checks.
 
+use std::sync::Mutex;
+
 use futures_util::future::BoxFuture;
 use labctl_core::config::CheckName;
 use labctl_core::model::Quorum;
 use labctl_run::discovery::Scope;
 
 use crate::finding::Checked;
-use crate::rules::{client, concurrency, quorum, replication, stored};
-use crate::test_cluster::{End, TestCluster};
+use crate::rules::{client, concurrency, quorum, replication, workload};
+use crate::test_cluster::{End, Subject, TestCluster};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
-pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>;
+pub(crate) type Rule = for<'a> fn(&'a Subject<'a>) -> BoxFuture<'a, Checked>;
 
 /// A write quorum, relative to the number of followers N.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -122,8 +124,9 @@ impl Check {
 
     /// Runs the check once, at the cluster's W.
     pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
+        let subject = Subject { cluster, stored_in_time: &Mutex::default() };
         for rule in self.rules {
-            if let Err(finding) = rule(cluster).await {
+            if let Err(finding) = rule(&subject).await {
                 return finding.into();
             }
         }
@@ -189,6 +192,7 @@ pub const CHECKS: &[Check] = &[
         impact: Impact::Disturbed,
         requires_writes: true,
         rules: &[
+            |cluster| Box::pin(workload::writes_succeed(cluster)),
             |cluster| Box::pin(quorum::not_late(cluster, End::First)),
             |cluster| Box::pin(quorum::not_late(cluster, End::Last)),
         ],
@@ -300,7 +304,7 @@ pub const CHECKS: &[Check] = &[
         rules: &[
             |cluster| Box::pin(quorum::not_early(cluster, End::Last)),
             |cluster| Box::pin(quorum::not_early(cluster, End::First)),
-            |cluster| Box::pin(stored::stored_before_response(cluster)),
+            |cluster| Box::pin(workload::stored_before_response(cluster)),
         ],
         ..PRECONDITION
     },

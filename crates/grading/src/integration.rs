@@ -2,6 +2,7 @@
 //! conformance checks, but each runs at only one W, so that they need few clusters.
 
 use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use futures_util::FutureExt as _;
@@ -24,7 +25,7 @@ use crate::live_cluster::LiveCluster;
 use crate::rules::{client, quorum, readable, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
-use crate::test_cluster::{End, NodeControl, TestCluster, list};
+use crate::test_cluster::{End, NodeControl, Subject, TestCluster, list};
 use crate::verdict::CheckVerdict;
 
 /// The longest delay in the tests of labnode, which responds in well under a millisecond.
@@ -294,7 +295,10 @@ impl<'a> IntegrationRun<'a> {
     async fn simulate(&self, rule: Rule, settings: &Experiment, quorum: Quorum) -> anyhow::Result<Checked> {
         let (name, settings) = (self.name.clone(), settings.clone());
         let simulation = spawn_blocking(move || {
-            let test = async |nodes: &SimulatedNodes| rule(&simulated_cluster(nodes, &settings, quorum)).await;
+            let test = async |nodes: &SimulatedNodes| {
+                let cluster = &simulated_cluster(nodes, &settings, quorum);
+                rule(&Subject { cluster, stored_in_time: &Mutex::default() }).await
+            };
             SimulatedNodes::ask(&name, &settings, quorum, |_, _, transport| transport, test)
         });
         Ok(simulation.await??)

@@ -1,5 +1,6 @@
 //! Starts real nodes at one W and runs checks on them.
 
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use crate::checks::Rule;
 use crate::finding::{Checked, Finding};
 use crate::startup::{is_port_conflict, truncate_lines};
-use crate::test_cluster::{NodeControl, TestCluster};
+use crate::test_cluster::{NodeControl, Subject, TestCluster};
 
 const CHECK_TIMEOUT: Duration = Duration::from_mins(2);
 
@@ -32,6 +33,7 @@ pub(crate) struct LiveCluster {
     acks_unseen: bool,
     /// Carried from one check to the next, so that no key is written twice.
     written: u64,
+    stored_in_time: Mutex<Option<Checked>>,
     /// Whether the nodes served discovery or a workload first. That may have damaged them, so only a pass counts.
     pub(crate) is_used: bool,
 }
@@ -76,7 +78,16 @@ impl LiveCluster {
         let nodes = system.nodes(&experiment, quorum);
         let stop_signal = nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal;
         let injector = FaultInjector { cluster, session, cancel: cancel.clone(), stop_signal, restart };
-        Ok(Self { experiment, quorum, injector, clock, acks_unseen, written: 0, is_used })
+        Ok(Self {
+            experiment,
+            quorum,
+            injector,
+            clock,
+            acks_unseen,
+            written: 0,
+            stored_in_time: Mutex::default(),
+            is_used,
+        })
     }
 
     pub(crate) fn matches(&self, experiment: &Experiment) -> bool {
@@ -95,7 +106,8 @@ impl LiveCluster {
             written: AtomicU64::new(self.written),
             has_shown: AtomicBool::new(false),
         };
-        let result = timeout(CHECK_TIMEOUT, rule(&cluster)).await.unwrap_or_else(|_elapsed| {
+        let subject = Subject { cluster: &cluster, stored_in_time: &self.stored_in_time };
+        let result = timeout(CHECK_TIMEOUT, rule(&subject)).await.unwrap_or_else(|_elapsed| {
             let got = format!("the check did not finish in {} s", CHECK_TIMEOUT.as_secs());
             Err(Finding::suspected(format!("requests at W = {}", self.quorum), got, "nodes must respond to requests"))
         });

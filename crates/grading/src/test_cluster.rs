@@ -1,10 +1,12 @@
 //! A running cluster as the checks see it, and the steps that they share.
 
+use std::ops::Deref;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, try_join_all};
-use labctl_core::config::Experiment;
+use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
 use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
 use labctl_text::truncated;
@@ -12,11 +14,19 @@ use rand::RngExt as _;
 
 use crate::finding::{Checked, Finding};
 
+pub(crate) const MUST_SUCCEED: &str = "a write must succeed while all nodes are running";
 /// Time allowed for a write to reach the followers, in addition to the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
 const ARRIVAL_POLL: Duration = Duration::from_millis(50);
 /// Limits reads whose result only selects a hint.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
+/// A write that must succeed is sent until it has failed this often, or has timed out `MAX_TIMEOUTS` times.
+const MAX_TRIES: usize = 6;
+const MAX_TIMEOUTS: usize = 3;
+/// A node may ignore the configured timeouts, and have one as short as this.
+const SHORTEST_OWN_TIMEOUT: Duration = Duration::from_secs(1);
+/// Failures are isolated until they outnumber the successes by this many.
+pub(crate) const DECISIVE_LEAD: usize = 3;
 
 /// An end of the list of followers. A leader that treats one follower specially picks the first or the last.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -60,6 +70,21 @@ pub struct TestCluster<'a> {
     pub has_shown: AtomicBool,
 }
 
+/// A cluster, and a result that one check leaves for another on the same nodes.
+pub(crate) struct Subject<'a> {
+    pub(crate) cluster: &'a TestCluster<'a>,
+    /// Whether W followers had stored each write of the workload. `not-late` sends those writes, and `not-early` takes this.
+    pub(crate) stored_in_time: &'a Mutex<Option<Checked>>,
+}
+
+impl<'a> Deref for Subject<'a> {
+    type Target = TestCluster<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        self.cluster
+    }
+}
+
 impl TestCluster<'_> {
     pub(crate) fn now(&self) -> Duration {
         Duration::from_micros(self.clock.now_us())
@@ -100,8 +125,29 @@ impl TestCluster<'_> {
         PlannedWrite { id: WriteId::new(number), key: format!("c{key:x}").into(), value: format!("v{value:x}") }
     }
 
-    /// Sends a write that must succeed, and returns its latency.
+    /// Sends a write that must succeed, and returns its latency. A failed write is repeated, because only `not-late` is
+    /// about writes that sometimes fail.
     pub(crate) async fn write(&self, write: &PlannedWrite) -> Checked<Duration> {
+        let mut timeouts = 0;
+        for _ in 1..MAX_TRIES {
+            let start = self.now();
+            let result = self.write_once(write).await;
+            timeouts += usize::from(self.may_have_timed_out(self.now() - start));
+            if result.is_ok() || timeouts == MAX_TIMEOUTS {
+                return result;
+            }
+        }
+        self.write_once(write).await
+    }
+
+    /// Whether a write that failed after `latency` can have met a timeout, which load may cause.
+    pub(crate) fn may_have_timed_out(&self, latency: Duration) -> bool {
+        let Network { replication_timeout_s, global_request_timeout_s, .. } = &self.experiment.network;
+        let timeout = replication_timeout_s.duration().min(global_request_timeout_s.duration());
+        latency >= timeout.min(SHORTEST_OWN_TIMEOUT) * 9 / 10
+    }
+
+    pub(crate) async fn write_once(&self, write: &PlannedWrite) -> Checked<Duration> {
         let start = self.now();
         let response = self.session.write(write).await;
         if response.outcome == WriteOutcome::Ok {
@@ -109,7 +155,7 @@ impl TestCluster<'_> {
         }
         let got = response.error.unwrap_or_else(|| "an error".to_owned());
         // Feedback groups failures by their rule, so the rule must not mention W.
-        Err(Finding::suspected(self.describe(write), got, "a write must succeed while all nodes are running"))
+        Err(Finding::suspected(self.describe(write), got, MUST_SUCCEED))
     }
 
     /// Generates and sends a write that must succeed.
@@ -145,7 +191,7 @@ impl TestCluster<'_> {
     pub(crate) async fn try_write(&self) -> Option<(PlannedWrite, String)> {
         let write = self.new_write();
         let Some(explained) = self.session.explain(ProbeStep::Write(&write)).await else {
-            return self.write(&write).await.is_ok().then(|| (write, "success".to_owned()));
+            return self.write_once(&write).await.is_ok().then(|| (write, "success".to_owned()));
         };
         // An adapter's rejection is a valid response too, so the result must name the outcome `ok`.
         explained.result.ok().filter(|outcome| outcome.starts_with("ok"))?;

@@ -9,7 +9,7 @@ use labctl_core::model::NodeId;
 use super::delay::{PARALLEL_RULE, SEQUENTIAL, can_set_minimum, delays_follow_the_range, uniform_range_ms};
 use super::readable::followers_are_readable;
 use super::replication::replicated_write;
-use super::waiting::{with_trials, without_waiting};
+use super::waiting::without_waiting;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{End, TestCluster, list};
 
@@ -19,8 +19,8 @@ const BURST_WRITES: u32 = 12;
 const BURST_INTERVAL: Duration = Duration::from_millis(8);
 /// The time that shorter writes take together depends on the CPU, rather than on the leader's design.
 const MIN_TIMED_WRITE: Duration = Duration::from_millis(100);
-/// A write that fails sooner has not timed out.
-const MIN_TIMEOUT: Duration = Duration::from_millis(900);
+/// With fewer successes, the failures of a burst are not the occasional ones that `not-late` reports.
+const MIN_SUCCESSES: usize = 4;
 
 /// Below W = N, the delays follow the configured range. At W = N, a paused first follower does not delay replication to
 /// the others. At both, writes overlap.
@@ -34,7 +34,7 @@ pub(crate) async fn at_once(cluster: &TestCluster<'_>) -> Checked {
         false => delays_follow_the_range(cluster).await,
     };
     if !result.as_ref().is_err_and(Finding::is_failure) {
-        with_trials(|| writes_overlap(cluster)).await?;
+        Burst::send(cluster).await?.require_overlap(cluster)?;
     }
     result
 }
@@ -73,6 +73,7 @@ struct Burst {
     shortest: Option<Duration>,
     /// The times of the successful responses, in ascending order.
     successes: Vec<Duration>,
+    timeouts: u32,
     first_failure: Option<(Duration, Finding)>,
 }
 
@@ -93,12 +94,15 @@ impl Burst {
         let start = cluster.now();
         let mut responses = join_all((0..BURST_WRITES).map(|index| async move {
             cluster.clock.sleep(BURST_INTERVAL * index).await;
-            let result = cluster.write_new_key().await;
+            let result = cluster.write_once(&cluster.new_write()).await;
             (cluster.now() - start, result.err())
         }))
         .await;
         responses.sort_by_key(|(time, _)| *time);
+        let timeouts =
+            responses.iter().filter(|(time, failure)| failure.is_some() && cluster.may_have_timed_out(*time));
         Ok(Self {
+            timeouts: timeouts.count() as u32,
             alone,
             shortest: (shortest >= MIN_TIMED_WRITE).then_some(shortest),
             successes: responses.iter().filter(|(_, failure)| failure.is_none()).map(|(time, _)| *time).collect(),
@@ -118,27 +122,53 @@ impl Burst {
             && median >= most_of_a_write.max(self.successes[0].saturating_sub(most_of_a_write))
     }
 
+    /// Whether most writes timed out, at a W at which their latency is predictable.
+    fn is_jammed(&self) -> bool {
+        self.shortest.is_some() && self.timeouts * 2 > BURST_WRITES
+    }
+
     /// Whether the writes took three turns or more. A leader that replicates in batches needs two.
     fn is_limited(&self) -> bool {
         let (Some(shortest), [first, .., last]) = (self.shortest, &self.successes[..]) else { return false };
         *last >= *first * 2 + shortest
     }
 
-    /// The first failure, unless it is a timeout in a queue, which a small pool or a busy machine can cause.
+    /// The first failure if nearly all writes failed, unless they timed out in a queue, which a small pool or a busy
+    /// machine can cause.
     fn unexplained_failure(&self) -> Option<Finding> {
         let (time, finding) = self.first_failure.as_ref()?;
         let processing = self.alone.saturating_sub(self.shortest.unwrap_or_default());
         let queue = self.successes.last().copied().unwrap_or_default().max(processing * BURST_WRITES);
-        (*time < MIN_TIMEOUT || *time > queue * 2).then(|| finding.clone())
+        let is_refusal = self.successes.len() + (self.timeouts as usize) < BURST_WRITES as usize;
+        let is_unexplained = self.successes.len() < MIN_SUCCESSES && (is_refusal || *time > queue * 2);
+        if is_unexplained { Some(finding.clone()) } else { None }
+    }
+
+    /// The result of both checks, unless the writes overlap.
+    fn require_overlap(&self, cluster: &TestCluster<'_>) -> Checked {
+        if self.is_jammed() {
+            return Err(self.too_slow(cluster).hint(
+                "the leader has a blocking sleep, such as time.sleep in an async function, holds a lock while it \
+                 replicates, has too few threads or workers, or deadlocks",
+            ));
+        }
+        if self.is_serial() {
+            return Err(self.too_slow(cluster).hint(
+                "the leader handles one write at a time: it holds a lock while it replicates, has a single-threaded \
+                 server or a blocking sleep, or has only one worker per follower, which waits for each delay in turn",
+            ));
+        }
+        self.unexplained_failure().map_or(Ok(()), |finding| Err(failed_in_burst(finding)))
     }
 
     fn too_slow(&self, cluster: &TestCluster<'_>) -> Finding {
-        let got = format!(
-            "{} succeeded within {} ms, although one write alone takes {} ms",
-            self.successes.len(),
-            self.successes.last().copied().unwrap_or_default().as_millis(),
-            self.alone.as_millis()
-        );
+        let outcome = match self.successes.last() {
+            Some(last) if !self.is_jammed() => {
+                format!("{} succeeded within {} ms", self.successes.len(), last.as_millis())
+            }
+            _ => format!("{} timed out", self.timeouts),
+        };
+        let got = format!("{outcome}, although one write alone takes {} ms", self.alone.as_millis());
         let sent = format!("{BURST_WRITES} concurrent writes to different keys at W = {}", cluster.quorum);
         Finding::suspected(sent, got, CONCURRENT_RULE)
     }
@@ -151,29 +181,15 @@ fn failed_in_burst(finding: Finding) -> Finding {
     )
 }
 
-async fn writes_overlap(cluster: &TestCluster<'_>) -> Checked {
-    let burst = Burst::send(cluster).await?;
-    if burst.is_serial() {
-        return Err(burst.too_slow(cluster).hint(
-            "the leader handles one write at a time: it holds a lock while it replicates, has a single-threaded server \
-             or a blocking sleep, or has only one worker per follower, which waits for each delay in turn",
-        ));
-    }
-    burst.unexplained_failure().map_or(Ok(()), |finding| Err(failed_in_burst(finding)))
-}
-
 /// Concurrent writes take about as long as one.
 pub(crate) async fn side_by_side(cluster: &TestCluster<'_>) -> Checked {
-    with_trials(|| writes_do_not_queue(cluster)).await
-}
-
-async fn writes_do_not_queue(cluster: &TestCluster<'_>) -> Checked {
     let too_short = || Finding::DoesNotApply("the delay is too short to show whether writes overlap".into());
     if !is_timed(cluster) {
         return Err(too_short());
     }
     let burst = Burst::send(cluster).await?;
-    if burst.is_limited() || burst.first_failure.is_some() {
+    burst.require_overlap(cluster)?;
+    if burst.is_limited() {
         return Err(burst.too_slow(cluster).hint(
             "writes wait for each other: a lock, or a pool of threads, workers or connections, limits how many \
              requests or delays are in progress",
@@ -192,6 +208,7 @@ mod tests {
             alone: Duration::from_millis(490),
             shortest: Some(Duration::from_millis(450)),
             successes: (0..12).map(|index| Duration::from_millis(time_ms(index))).collect(),
+            timeouts: 0,
             first_failure: None,
         }
     }
@@ -212,12 +229,19 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_is_excused_only_as_a_timeout_in_a_queue() {
-        let is_charged = |burst: Burst, failed_ms| {
+    fn a_burst_fails_if_most_writes_time_out_or_nearly_all_are_refused() {
+        for (case, successes, timeouts, failed_ms, expected) in [
+            ("isolated refusals", 9, 0, 500, (false, false)),
+            ("an isolated timeout", 11, 1, 5_000, (false, false)),
+            ("the end of a queue", 6, 6, 2_000, (false, false)),
+            ("rejected while busy", 1, 0, 10, (false, true)),
+            ("most time out", 5, 7, 2_000, (true, false)),
+            ("a blocking sleep", 1, 11, 7_000, (true, true)),
+        ] {
             let first_failure = Some((Duration::from_millis(failed_ms), Finding::suspected("sent", "got", "rule")));
-            Burst { first_failure, ..burst }.unexplained_failure().is_some()
-        };
-        assert!(is_charged(burst(|_| 500), 10) && is_charged(burst(|_| 500), 5_000));
-        assert!(!is_charged(burst(|k| 500 + 120 * k), 2_000));
+            let mut burst = Burst { timeouts, first_failure, ..burst(|k| 500 + 120 * k) };
+            burst.successes.truncate(successes);
+            assert_eq!((burst.is_jammed(), burst.unexplained_failure().is_some()), expected, "{case}");
+        }
     }
 }

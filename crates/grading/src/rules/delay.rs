@@ -10,7 +10,7 @@ use labctl_run::systems::{PlannedWrite, system_of};
 
 use super::arrivals::{Arrival, Bounds, EarlyCause, MAX_WRITES, Sample, Verdict, judge};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::TestCluster;
+use crate::test_cluster::{DECISIVE_LEAD, TestCluster};
 
 pub(crate) const DELAY_RULE: &str =
     "before each replication request, the leader must wait for an independent random delay from the configured range";
@@ -76,8 +76,13 @@ pub(super) async fn delays_follow_the_range(cluster: &TestCluster<'_>) -> Checke
     };
     let setting = format!("with the delay set to {}", cluster.experiment.network.common_delays_in_words());
     let mut samples = Vec::new();
+    let mut failures = 0;
     loop {
-        samples.push(sample(cluster, bounds).await.map_err(|finding| finding.in_state(&setting))?);
+        match sample(cluster, bounds).await {
+            Ok(sample) => samples.push(sample),
+            Err(finding) if failures + 1 == samples.len() + DECISIVE_LEAD => return Err(finding.in_state(&setting)),
+            Err(_) => failures += 1,
+        }
         if let Some(verdict) = judge(&samples, bounds) {
             return describe(verdict, format!("{MAX_WRITES} writes in turn at W = {}, {setting}", cluster.quorum));
         }
@@ -87,7 +92,7 @@ pub(super) async fn delays_follow_the_range(cluster: &TestCluster<'_>) -> Checke
 async fn sample(cluster: &TestCluster<'_>, bounds: Bounds) -> Checked<Sample> {
     let (write, has_response) = (cluster.new_write(), AtomicBool::new(false));
     let written = async {
-        let latency = cluster.write(&write).await;
+        let latency = cluster.write_once(&write).await;
         has_response.store(true, Ordering::Relaxed);
         latency
     };
@@ -157,7 +162,8 @@ fn describe(verdict: Verdict, sent: String) -> Checked {
         }
         Verdict::Late { first_ms } => (
             format!("no follower had any of them within {first_ms:.0} ms"),
-            "the delay is applied twice, is added to the minimum, or has the wrong unit, or the leader does other slow work first",
+            "the leader has a blocking sleep, such as time.sleep in an async function, or does other slow work first; or the \
+             delay is applied twice, is added to the minimum, or has the wrong unit",
         ),
         Verdict::Wide { writes, widest_ms, is_sequential } => {
             let got =

@@ -7,5 +7,6 @@ pub(crate) mod delay;
 pub(crate) mod quorum;
 pub(crate) mod readable;
 pub(crate) mod replication;
-pub(crate) mod stored;
+mod stored;
 mod waiting;
+pub(crate) mod workload;

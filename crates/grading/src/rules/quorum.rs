@@ -5,9 +5,9 @@ use std::time::Duration;
 use futures_util::future::{join_all, select_ok};
 use labctl_core::model::{NodeAction, NodeId};
 
-use super::waiting::{with_trials, without_waiting};
+use super::waiting::without_waiting;
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{End, TestCluster, list};
+use crate::test_cluster::{DECISIVE_LEAD, End, TestCluster, list};
 
 pub(crate) const NOT_LATE: &str =
     "the leader must respond as soon as W followers have acknowledged, without waiting for the others";
@@ -27,18 +27,15 @@ const RECOVERY_POLL: Duration = Duration::from_millis(200);
 pub(crate) async fn not_late(cluster: &TestCluster<'_>, end: End) -> Checked {
     let paused = cluster.followers_at(end, cluster.spare_followers());
     // Groups of followers are paused at one end only, because pausing each end alone already shows a special follower.
-    if end == End::Last && paused.len() != 1 {
+    if paused.is_empty() || end == End::Last && paused.len() != 1 {
         return Ok(());
-    }
-    if paused.is_empty() {
-        return cluster.control_write().await.map(drop);
     }
     without_waiting(cluster, |allowed| cluster.while_paused(&paused, succeeds_within(cluster, &paused, allowed))).await
 }
 
 async fn succeeds_within(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duration) -> Checked {
     let write = cluster.new_write();
-    let (finding, cause) = match cluster.clock.timeout(allowed, cluster.write(&write)).await {
+    let (finding, cause) = match cluster.clock.timeout(allowed, cluster.write_once(&write)).await {
         Ok(Ok(_)) => return Ok(()),
         Ok(Err(finding)) => (
             finding.with_rule(NOT_LATE),
@@ -116,7 +113,7 @@ fn cause_of_success<'a>(response: &str, usual: &'a str) -> &'a str {
 
 async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
     let deadline = cluster.now() + RECOVERY_TIMEOUT;
-    while let Err(finding) = cluster.write_new_key().await {
+    while let Err(finding) = cluster.write_once(&cluster.new_write()).await {
         if cluster.now() > deadline {
             let finding = finding.in_state(&format!("{} s {event}", RECOVERY_TIMEOUT.as_secs()));
             return Err(finding.with_rule("writes must succeed again once the followers are back").hint(
@@ -133,7 +130,8 @@ async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
 async fn allow_rejoining(cluster: &TestCluster<'_>, nodes: &[NodeId]) {
     let deadline = cluster.now() + BRIEF_RECOVERY;
     while cluster.now() < deadline {
-        if let Ok(write) = cluster.write_new_key().await {
+        let write = cluster.new_write();
+        if cluster.write_once(&write).await.is_ok() {
             let missing = cluster.await_arrival(nodes, &write, cluster.now() + cluster.longest_delay()).await;
             if missing.is_ok_and(|missing| missing.is_empty()) {
                 return;
@@ -143,11 +141,20 @@ async fn allow_rejoining(cluster: &TestCluster<'_>, nodes: &[NodeId]) {
     }
 }
 
+/// Writes until the successes or the failures clearly predominate. Repeating each write until it succeeds would hide a
+/// leader that fails only if a follower's error precedes the quorum.
 async fn stays_available(cluster: &TestCluster<'_>, cause: &str) -> Checked {
-    for _ in 0..3 {
-        let written = cluster.write_new_key().await;
-        written
-            .map_err(|finding| finding.with_rule("writes must succeed while W followers can respond").hint(cause))?;
+    let mut successes = 0;
+    let mut failures = 0;
+    while successes < failures + DECISIVE_LEAD {
+        let Err(finding) = cluster.write_once(&cluster.new_write()).await else {
+            successes += 1;
+            continue;
+        };
+        failures += 1;
+        if failures == successes + DECISIVE_LEAD {
+            return Err(finding.with_rule("writes must succeed while W followers can respond").hint(cause));
+        }
     }
     Ok(())
 }
@@ -216,7 +223,11 @@ pub(crate) async fn impossible_quorum(cluster: &TestCluster<'_>) -> Checked {
 }
 
 pub(crate) async fn quick_refusal(cluster: &TestCluster<'_>) -> Checked {
-    with_trials(|| refuses_quickly(cluster)).await
+    // Load may have delayed the first response.
+    match refuses_quickly(cluster).await {
+        Err(Finding::Suspected(_)) => refuses_quickly(cluster).await,
+        result => result,
+    }
 }
 
 async fn refuses_quickly(cluster: &TestCluster<'_>) -> Checked {

@@ -1,57 +1,25 @@
-//! Checks that W followers hold each acknowledged write under the lab's workload: concurrent writers that overwrite keys.
+//! Finds and explains acknowledged writes that fewer than W followers hold.
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-
-use futures_util::future::join_all;
 use labctl_run::systems::PlannedWrite;
 
+use super::workload::{LONE_WRITES, WRITERS};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{TestCluster, list};
 
 const RULE: &str = "W followers must have stored a write before the leader reports success";
-const WRITERS: usize = 10;
-/// The writes to each key at W = N. They are enough to take a version from one digit to two.
-const WRITES_PER_KEY: usize = 12;
-/// The writes of each writer at a lower W.
-const NEW_KEYS: usize = 2;
-/// The writes of a writer that runs alone.
-const LONE_WRITES: usize = 4;
-/// Ends the workload of a leader that takes the writes in turn.
-const TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// An acknowledged write that fewer than W followers held.
-struct Miss {
+pub(super) struct Miss {
     write: PlannedWrite,
     missing: String,
     is_overwrite: bool,
     /// Whether W followers did not hold the write later either.
-    is_lost: bool,
+    pub(super) is_lost: bool,
 }
 
-pub(crate) async fn stored_before_response(cluster: &TestCluster<'_>) -> Checked {
-    if cluster.acks_unseen {
-        return Ok(());
-    }
-    let (control, _) = cluster.control_write().await?;
-    let result = match find_miss(cluster, control, false).await {
-        Some(miss) => Err(alone(cluster, &miss)),
-        None => under_workload(cluster).await,
-    };
-    // The `replication` check reports followers that cannot be read.
-    if cluster.has_shown.load(Ordering::Relaxed) { result } else { Ok(()) }
-}
-
-async fn under_workload(cluster: &TestCluster<'_>) -> Checked {
-    let deadline = cluster.now() + TIME_LIMIT;
-    let writes = if cluster.needs_all_followers() { WRITES_PER_KEY } else { NEW_KEYS };
-    let mut misses = join_all((0..WRITERS).map(|_| writer(cluster, writes, deadline))).await;
-    if cluster.needs_all_followers() {
-        // On a busy machine, only a single writer overwrites its key in quick succession.
-        misses.push(writer(cluster, LONE_WRITES, cluster.now() + TIME_LIMIT).await);
-    }
-    let (overwrites, new_keys): (Vec<Miss>, Vec<Miss>) =
-        misses.into_iter().flatten().partition(|miss| miss.is_overwrite);
+/// Judges the misses of concurrent writers.
+pub(super) async fn judge(cluster: &TestCluster<'_>, misses: Vec<Miss>) -> Checked {
+    let (overwrites, new_keys): (Vec<Miss>, Vec<Miss>) = misses.into_iter().partition(|miss| miss.is_overwrite);
     if let Some(miss) = new_keys.iter().max_by_key(|miss| miss.is_lost) {
         return Err(diagnose(cluster, miss).await);
     }
@@ -69,27 +37,8 @@ async fn under_workload(cluster: &TestCluster<'_>) -> Checked {
     Err(Finding::suspected(sent, miss.got(), RULE).hint(cause))
 }
 
-/// Writes in turn. Only at W = N does it overwrite its key, because no earlier request can then be in flight.
-async fn writer(cluster: &TestCluster<'_>, writes: usize, deadline: Duration) -> Vec<Miss> {
-    let overwrites = cluster.needs_all_followers();
-    let key = cluster.new_write().key;
-    let mut misses = Vec::new();
-    for index in 0..writes {
-        let write = if overwrites { PlannedWrite { key, ..cluster.new_write() } } else { cluster.new_write() };
-        // A failed write promises nothing, and its requests may still be in flight.
-        if cluster.now() > deadline || cluster.write(&write).await.is_err() {
-            break;
-        }
-        misses.extend(find_miss(cluster, write, overwrites && index > 0).await);
-        if misses.last().is_some_and(|miss| miss.is_lost) {
-            break;
-        }
-    }
-    misses
-}
-
 /// A failed read is no evidence, and other checks report it.
-async fn find_miss(cluster: &TestCluster<'_>, write: PlannedWrite, is_overwrite: bool) -> Option<Miss> {
+pub(super) async fn find_miss(cluster: &TestCluster<'_>, write: PlannedWrite, is_overwrite: bool) -> Option<Miss> {
     let followers = cluster.followers();
     let spare = cluster.spare_followers();
     let missing = cluster.missing_from(&followers, &write).await.ok()?;
@@ -110,7 +59,7 @@ impl Miss {
     }
 }
 
-fn alone(cluster: &TestCluster<'_>, miss: &Miss) -> Finding {
+pub(super) fn alone(cluster: &TestCluster<'_>, miss: &Miss) -> Finding {
     Finding::proven(cluster.describe(&miss.write), miss.got(), RULE).hint(if miss.is_lost {
         "a follower acknowledges the write without storing it, or the leader counts an error response, a request that \
          it did not send, or one follower twice"

@@ -32,11 +32,3 @@ where
     }
     result
 }
-
-/// Repeats `trial` once if load may have made it fail.
-pub(super) async fn with_trials<F: Future<Output = Checked>>(trial: impl Fn() -> F) -> Checked {
-    match trial().await {
-        Err(Finding::Suspected(_)) => trial().await,
-        result => result,
-    }
-}

@@ -1,0 +1,160 @@
+//! The lab's workload: concurrent writers that overwrite keys. `not-late` judges its failed writes, and `not-early` its
+//! successful ones. If both checks run on the same nodes, the writes are sent only once.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use labctl_core::model::ignore_poison;
+use labctl_run::systems::PlannedWrite;
+
+use super::stored::{self, Miss, find_miss};
+use crate::finding::{Checked, Finding};
+use crate::test_cluster::{Subject, TestCluster};
+
+pub(super) const WRITERS: usize = 10;
+/// The writes to each key at W = N. They are enough to take a version from one digit to two.
+const WRITES_PER_KEY: usize = 12;
+/// The writes of each writer at a lower W.
+const NEW_KEYS: usize = 2;
+/// The writes of a writer that runs alone.
+pub(super) const LONE_WRITES: usize = 4;
+/// Ends the workload of a leader that takes the writes in turn.
+const TIME_LIMIT: Duration = Duration::from_secs(30);
+/// Neither load nor a queue explains a timeout that is this many times as long as the slowest successful write.
+const STUCK_FACTOR: u32 = 3;
+
+struct Response {
+    latency: Duration,
+    is_overwrite: bool,
+    failure: Option<Finding>,
+    miss: Option<Miss>,
+}
+
+/// No write fails, unless load or a queue may have made it time out.
+pub(crate) async fn writes_succeed(subject: &Subject<'_>) -> Checked {
+    let (responses, stored_in_time) = run(subject).await?;
+    *ignore_poison(subject.stored_in_time.lock()) = Some(stored_in_time);
+    let failures = unexplained_failures(&responses, |latency| subject.may_have_timed_out(latency));
+    let Some(&first) = failures.first() else { return Ok(()) };
+    let finding = first.clone().edit(|broken| {
+        broken.sent = format!("{} writes at W = {}, {WRITERS} at a time", responses.len(), subject.quorum);
+        broken.got = format!("{} of them failed, for example with: {}", failures.len(), broken.got);
+    });
+    Err(finding.hint(
+        "other writes succeed, so the leader may miscount acknowledgements that arrive together, by counting one per \
+         wake-up or by testing acks == W instead of acks >= W; or concurrent writes share a counter or a connection",
+    ))
+}
+
+/// W followers hold each write when it succeeds.
+pub(crate) async fn stored_before_response(subject: &Subject<'_>) -> Checked {
+    let known = ignore_poison(subject.stored_in_time.lock()).take();
+    match known {
+        Some(result) => result,
+        None => run(subject).await?.1,
+    }
+}
+
+/// Returns the responses to the concurrent writes, and whether W followers had stored each successful write.
+async fn run(cluster: &TestCluster<'_>) -> Checked<(Vec<Response>, Checked)> {
+    let (control, _) = cluster.control_write().await?;
+    let lone_miss = if cluster.acks_unseen { None } else { find_miss(cluster, control, false).await };
+    let reads = !cluster.acks_unseen && lone_miss.is_none();
+    let writes = if cluster.needs_all_followers() { WRITES_PER_KEY } else { NEW_KEYS };
+    let writers = join_all((0..WRITERS).map(|_| writer(cluster, writes, reads))).await;
+    let (last_writes, responses): (Vec<PlannedWrite>, Vec<Vec<Response>>) = writers.into_iter().unzip();
+    let mut responses: Vec<Response> = responses.into_iter().flatten().collect();
+
+    // The next step must not run into requests that are still queued.
+    let slowest = responses.iter().map(|response| response.latency).max().unwrap_or_default();
+    if let Some(last) = last_writes.iter().max_by_key(|write| write.id) {
+        let _ = cluster.await_arrival(&cluster.followers(), last, cluster.now() + slowest).await;
+    }
+
+    let mut misses: Vec<Miss> = responses.iter_mut().filter_map(|response| response.miss.take()).collect();
+    if reads && cluster.needs_all_followers() {
+        // On a busy machine, only a single writer overwrites its key in quick succession.
+        misses.extend(writer(cluster, LONE_WRITES, reads).await.1.into_iter().filter_map(|response| response.miss));
+    }
+    let stored_in_time = match lone_miss {
+        // The `replication` check reports followers that cannot be read.
+        _ if !cluster.has_shown.load(Ordering::Relaxed) => Ok(()),
+        Some(miss) => Err(stored::alone(cluster, &miss)),
+        None => stored::judge(cluster, misses).await,
+    };
+    Ok((responses, stored_in_time))
+}
+
+/// Writes in turn, and returns the last write and the responses. If `reads` is set, it reads the followers after each
+/// success. It overwrites a key only after a success at W = N, because no earlier request can then be in flight.
+async fn writer(cluster: &TestCluster<'_>, writes: usize, reads: bool) -> (PlannedWrite, Vec<Response>) {
+    let deadline = cluster.now() + TIME_LIMIT;
+    let mut responses = Vec::new();
+    let mut write = cluster.new_write();
+    let mut is_overwrite = false;
+    loop {
+        let start = cluster.now();
+        let failure = cluster.write_once(&write).await.err();
+        let latency = cluster.now() - start;
+        let has_failed = failure.is_some();
+        let miss = if reads && !has_failed { find_miss(cluster, write.clone(), is_overwrite).await } else { None };
+        let must_stop =
+            has_failed && cluster.may_have_timed_out(latency) || miss.as_ref().is_some_and(|miss| miss.is_lost);
+        responses.push(Response { latency, is_overwrite, failure, miss });
+        if must_stop || responses.len() == writes || cluster.now() > deadline {
+            return (write, responses);
+        }
+        is_overwrite = cluster.needs_all_followers() && !has_failed;
+        write = if is_overwrite { PlannedWrite { key: write.key, ..cluster.new_write() } } else { cluster.new_write() };
+    }
+}
+
+/// The refusals, and the timeouts of writes that were stuck while most others succeeded.
+fn unexplained_failures(responses: &[Response], may_have_timed_out: impl Fn(Duration) -> bool) -> Vec<&Finding> {
+    let successes: Vec<&Response> = responses.iter().filter(|response| response.failure.is_none()).collect();
+    let slowest = successes.iter().map(|response| response.latency).max().unwrap_or_default();
+    // The `read-after-write` check reports a leader that refuses every overwrite.
+    let accepts_overwrites = successes.iter().any(|response| response.is_overwrite);
+    let mut failures = Vec::new();
+    for response in responses.iter().filter(|response| accepts_overwrites || !response.is_overwrite) {
+        let is_stuck = successes.len() * 2 > responses.len() && response.latency > slowest * STUCK_FACTOR;
+        if is_stuck || !may_have_timed_out(response.latency) {
+            failures.extend(&response.failure);
+        }
+    }
+    failures
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of failures that count, given the latencies of the successful and the failed writes.
+    fn charged(successes_ms: &[u64], failures_ms: &[u64], failures_overwrite: bool) -> usize {
+        let mut responses = Vec::new();
+        for (index, ms) in successes_ms.iter().chain(failures_ms).enumerate() {
+            let has_failed = index >= successes_ms.len();
+            responses.push(Response {
+                latency: Duration::from_millis(*ms),
+                is_overwrite: has_failed && failures_overwrite,
+                failure: has_failed.then(|| Finding::suspected("sent", "got", "rule")),
+                miss: None,
+            });
+        }
+        unexplained_failures(&responses, |latency| latency >= Duration::from_millis(900)).len()
+    }
+
+    #[test]
+    fn a_failure_counts_unless_load_a_queue_or_another_check_explains_it() {
+        for (case, count, expected) in [
+            ("refusals", charged(&[100, 150, 200], &[180, 190], false), 2),
+            ("a missed wake-up", charged(&[100, 150, 200], &[5_000], false), 1),
+            ("a busy machine", charged(&[900, 1_500, 1_900], &[2_100], false), 0),
+            ("a blocking sleep", charged(&[500], &[5_000, 5_000], false), 0),
+            ("no overwrites", charged(&[100, 150], &[1, 1], true), 0),
+        ] {
+            assert_eq!(count, expected, "{case}");
+        }
+    }
+}
