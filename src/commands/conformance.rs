@@ -12,6 +12,7 @@ use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat};
+use crate::clusters::ClusterError;
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
 use crate::config::{BackendChoice, Config, Marking};
 use crate::conformance::{
@@ -52,6 +53,9 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     };
     if args.format == Format::Json {
         say_json(&grades)?;
+    }
+    if grader.cancel.is_cancelled() {
+        return Err(ClusterError::Interrupted.into());
     }
     Ok(if args.exit_zero { Exit::Success } else { exit_code(&grades, &config.marking) })
 }
@@ -95,6 +99,7 @@ fn seed_from_clock() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().subsec_micros().into()
 }
 
+/// After an interruption, returns the results so far without saving them.
 async fn check_each(
     assignments: &[Assignment<'_>],
     lab: Option<&Path>,
@@ -117,7 +122,7 @@ async fn check_each(
             (Some(_), mapping) => grader.submission(assignment, Some(Path::new(".")), mapping).await?,
             (None, mapping) => grader.submission(assignment, args.folder.as_deref(), mapping).await?,
         };
-        let mut grade = grader.grade_concurrently(&candidate, jobs(args)).await?;
+        let mut grade = grader.grade_until_interrupted(&candidate, jobs(args)).await?;
         if let Some(checkout) = &checkout {
             grade.set_version(checkout);
         }
@@ -126,6 +131,9 @@ async fn check_each(
             print_node(&grade, marking, !is_own && assignment.experiment.system.kind.as_str() == SystemName::LABNODE);
         }
         grades.push(grade);
+        if grader.cancel.is_cancelled() {
+            return Ok(grades);
+        }
     }
     // The files are locked only now, so that several students can be checked at the same time.
     let (files, earlier) = GradeFiles::open_when_free(outputs, marking, false, grader).await?;
@@ -151,8 +159,19 @@ async fn grade_class(
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
     let (mut files, earlier) = GradeFiles::open_when_free(outputs, marking, args.resume, grader).await?;
     let options = ClassOptions { resume: args.resume, jobs: jobs(args) };
-    let mut grades = class.update(roster, earlier, options, &mut |grades| files.save(grades)).await?;
-    files.close(&grades)?;
+    let mut saved = Vec::new();
+    let mut save = |grades: &[Grade]| {
+        saved = grades.to_vec();
+        files.save(grades)
+    };
+    let mut grades = match class.update(roster, earlier, options, &mut save).await {
+        Ok(grades) => {
+            files.close(&grades)?;
+            grades
+        }
+        Err(error) if matches!(error.downcast_ref(), Some(ClusterError::Interrupted)) => saved,
+        Err(error) => return Err(error),
+    };
     grades.retain(Grade::is_listed);
     if args.format == Format::Text {
         print_class(&grades, marking);

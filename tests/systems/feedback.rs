@@ -1,10 +1,14 @@
 //! What a student is told about a node that fails, and that a correct node is not blamed for its habits.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
 
 use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::require;
+use rustix::process::{Pid, Signal, kill_process};
 
+use crate::conformance::{CONFIG, submit};
 use crate::discovery::repository;
 use crate::http::NODE;
 use crate::python_node::build_base_image;
@@ -40,6 +44,24 @@ fn a_server_error_or_a_broken_connection_shows_the_nodes_log() {
         assert!(stdout.contains("TypeError: *** xxx"), "{stdout}");
         assert!(stdout.lines().all(|line| line.len() < 350), "{stdout}");
     }
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_failure_is_explained_at_once_and_survives_an_interruption_that_saves_nothing() {
+    let lab = Lab::new(CONFIG);
+    submit(&lab, "", "any-role");
+    lab.ok(&["conformance", "--only", "unknown-key", "--write", "json=out"]);
+    let saved = lab.read("out");
+    let mut command = lab.command(&["conformance", "--write", "json=out"]);
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let hint = "hint:   the write handler does not check the node's role";
+    let mut progress = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(progress.any(|line| line.unwrap().contains(hint)));
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    let Ended { code, stdout, .. } = child.wait_with_output().unwrap().into();
+    assert!(code == Some(130) && stdout.contains(hint) && stdout.contains("grading was interrupted"), "{stdout}");
+    assert_eq!(lab.read("out"), saved);
 }
 
 #[test]

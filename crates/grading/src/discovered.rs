@@ -7,7 +7,7 @@ use anyhow::{bail, ensure};
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
-use labctl_run::discovery::{DiscoveryError, Hints, Scope, discover_for, find_lab};
+use labctl_run::discovery::{DiscoveryError, Hints, SAVE_ADVICE, Scope, discover_for, find_lab};
 use labctl_run::start::StartTimeout;
 use tokio_util::sync::CancellationToken;
 
@@ -80,6 +80,9 @@ impl Assignment<'_> {
             }
         };
         notify(&format!("found in {file}:\n  {}", found.summary.join("\n  ")));
+        if lab.folder.is_none() {
+            notify(SAVE_ADVICE);
+        }
         let Experiment { system, followers, quorums, backend, .. } = found.experiment().clone();
         if followers != self.experiment.followers {
             let expected = self.experiment.followers;

@@ -170,12 +170,12 @@ impl SharedCluster {
         Ok(())
     }
 
-    /// The last lines of a node's log, for a message. `None` if labctl did not start the node.
+    /// The last lines of a node's log, for a message. `None` if the log is empty, or labctl did not start the node.
     #[doc(hidden)]
     pub async fn end_of_log(&self, node: NodeId) -> Option<String> {
         let name = node.to_string();
-        let log = self.with(|cluster| cluster.logs()).await.remove(&name)?;
-        Some(ClusterError::by_log(&name, "its log ends with", &log).to_string())
+        let log = self.with(|cluster| cluster.logs()).await.remove(&name).filter(|log| !log.trim_ascii().is_empty())?;
+        Some(ClusterError::of_node(&name, "its log ends with", &log).to_string())
     }
 
     /// Runs a blocking operation on the cluster. A panic is propagated, and dropping the cluster then stops the nodes.

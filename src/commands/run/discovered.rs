@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use labctl_run::discovery::{Hints, Located};
+use labctl_run::discovery::{Hints, Located, SAVE_ADVICE};
 use tokio_util::sync::CancellationToken;
 
 use crate::commands::cli::{Exit, ExperimentSelection, Paths, Run};
@@ -64,5 +64,6 @@ pub(super) async fn config(file: &Path, activity: &Activity, cancel: &Cancellati
          with `labctl init --delay-variables MIN,MAX`, or declare fixed delays with `labctl init --min-delay-ms MS \
          --max-delay-ms MS`"
     );
+    note!("{SAVE_ADVICE}");
     Ok(found.config)
 }

@@ -111,8 +111,7 @@ impl<'a> Lane<'a> {
                 continue;
             };
             if sheet.record(quorum, report) && !self.run.stop.is_cancelled() {
-                let advisory = if check.is_required { "" } else { " (advisory)" };
-                self.run.notify(&format!("{}: {}{advisory}", check.name, sheet.report(check).verdict.word()));
+                self.run.announce(sheet.report(check));
             }
         }
         Ok(undecided)

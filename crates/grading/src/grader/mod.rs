@@ -19,8 +19,9 @@ use self::state::GradingRun;
 use crate::candidate::{Assignment, Candidate};
 use crate::checks::{CHECKS, Check};
 use crate::discovered::Lab;
+use crate::finding::OUT_OF_TIME;
 use crate::grade::Grade;
-use crate::verdict::NodeReport;
+use crate::verdict::{CheckVerdict, NodeReport};
 
 const ONE_AT_A_TIME: Option<NonZeroU32> = Some(NonZeroU32::MIN);
 
@@ -98,15 +99,31 @@ impl Grader<'_> {
     /// Like [`Self::grade`], with up to `jobs` clusters at a time, or as many as the machine has room for.
     #[doc(hidden)]
     pub async fn grade_concurrently(&self, candidate: &Candidate, jobs: Option<NonZeroU32>) -> anyhow::Result<Grade> {
+        let grade = self.grade_until_interrupted(candidate, jobs).await;
+        if self.cancel.is_cancelled() { Err(ClusterError::Interrupted.into()) } else { grade }
+    }
+
+    /// Like [`Self::grade_concurrently`], but returns the verdicts that were decided before an interruption.
+    #[doc(hidden)]
+    pub async fn grade_until_interrupted(
+        &self,
+        candidate: &Candidate,
+        jobs: Option<NonZeroU32>,
+    ) -> anyhow::Result<Grade> {
         let stop = self.stop_at_deadline();
         let _ends_the_timer = stop.clone().drop_guard();
         let selected: Vec<&Check> = self.checks().collect();
         let checks = GradingRun::new(candidate, self.seed, self.notify, stop).all_checks(&selected, jobs).await;
-        if self.cancel.is_cancelled() {
+        if self.cancel.is_cancelled() && checks.is_err() {
             return Err(ClusterError::Interrupted.into());
         }
         let (mut checks, secrets) = (checks?, candidate.experiment.system.settings.secrets());
-        checks.iter_mut().for_each(|check| check.verdict.redact(&secrets));
+        for check in &mut checks {
+            check.verdict.redact(&secrets);
+            if self.cancel.is_cancelled() && check.verdict == CheckVerdict::not_judged(OUT_OF_TIME) {
+                check.verdict = CheckVerdict::not_judged("grading was interrupted");
+            }
+        }
         let report = NodeReport { node: candidate.label.clone(), repeat: candidate.command.clone(), checks };
         Ok(Grade { notes: candidate.notes.clone(), discovered: candidate.discovered.clone(), ..report.into() })
     }

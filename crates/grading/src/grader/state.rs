@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::sheet::Sheet;
 use crate::candidate::Candidate;
 use crate::finding::{Checked, Finding};
+use crate::verdict::CheckReport;
 
 pub(super) struct GradingRun<'a> {
     pub(super) seed: u64,
@@ -45,6 +46,17 @@ impl<'a> GradingRun<'a> {
 
     pub(super) fn experiment_at(&self, quorum: Quorum) -> Experiment {
         Experiment { quorums: vec![quorum], ..self.candidate.experiment.at(quorum) }
+    }
+
+    /// Reports a verdict, and explains a failure at once, because the remaining checks can take minutes.
+    pub(super) fn announce(&self, mut report: CheckReport) {
+        report.verdict.redact(&self.candidate.experiment.system.settings.secrets());
+        let advisory = if report.is_required { "" } else { " (advisory)" };
+        let mut lines = vec![format!("{}: {}{advisory}", report.check, report.verdict.word())];
+        if report.failure().is_some() {
+            lines.extend(report.lines(&self.candidate.command));
+        }
+        self.notify(&lines.join("\n  "));
     }
 
     pub(super) fn notify(&self, text: &str) {

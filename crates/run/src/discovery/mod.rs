@@ -32,6 +32,10 @@ pub use self::found::{Discovered, Leftover, Scope};
 pub use self::hints::Hints;
 pub use self::locate::{Located, compose_file_in, find_lab, lab_in, labs_below, locate, nodes_in, packed_submission};
 
+/// The advice that follows a discovery whose result is not saved.
+#[doc(hidden)]
+pub const SAVE_ADVICE: &str = "`labctl init` saves this result, so that later commands skip the discovery";
+
 /// Builds the images of a Compose file, starts its nodes at least twice, and returns their mapping.
 ///
 /// # Errors
