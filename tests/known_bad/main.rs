@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
 use labctl::clusters::{Cluster, ClusterSpec, ProcessCluster};
-use labctl::config::{CheckName, Experiment, ExperimentName};
+use labctl::config::{Experiment, ExperimentName};
 use labctl::conformance::{CHECKS, Check, CheckVerdict, NodeControl, TestCluster};
 use labctl::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl::load::{NoFaults, Progress, RunRecord, await_ready, record};
@@ -105,9 +105,7 @@ impl NodeControl for SimulatedControl<'_> {
 /// Each check that a leader fails, with the lowest W at which it does. Every attempt gets new simulated nodes.
 fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
     let fails = |check: &Check, quorum: Quorum| {
-        let mut experiment = Experiment { seed, ..Experiment::default() };
-        let is_measured = quorum.get() == 1 && [CheckName::AtOnce, CheckName::SideBySide].contains(&check.name);
-        experiment.network.delay = if is_measured { uniform_ms(450, 700) } else { uniform_ms(0, 200) }.unwrap();
+        let mut experiment = check.experiment_at(quorum, Experiment { seed, ..Experiment::default() }).unwrap();
         experiment.network.order = order;
         let verdict = SimulatedNodes::ask(&name(), &experiment, quorum, alter, async |nodes| {
             let bench = TestCluster {

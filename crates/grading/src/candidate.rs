@@ -199,7 +199,7 @@ impl Assignment<'_> {
 }
 
 /// Shortens a uniform delay range. Returns the range for the checks that need long delays, if it is longer.
-fn shorten_delay(network: &mut Network) -> anyhow::Result<Option<Distribution>> {
+pub(crate) fn shorten_delay(network: &mut Network) -> anyhow::Result<Option<Distribution>> {
     let Some((_, max_ms)) = uniform_range_ms(network) else { return Ok(None) };
     network.delay = uniform_ms(0, SHORT_DELAY_MS).map_err(anyhow::Error::msg)?;
     // A correct node must cope with this delay, so it stays within the assignment's range and well below the timeout.

@@ -3,11 +3,13 @@
 use std::sync::Mutex;
 
 use futures_util::future::BoxFuture;
-use labctl_core::config::CheckName;
-use labctl_core::model::Quorum;
+use labctl_core::config::{CheckName, Experiment};
+use labctl_core::model::{Distribution, Quorum};
 use labctl_run::discovery::Scope;
 
+use crate::candidate::shorten_delay;
 use crate::finding::Checked;
+use crate::rules::delay::{can_set_minimum, measured_delay};
 use crate::rules::{client, concurrency, quorum, replication, workload};
 use crate::test_cluster::{End, Subject, TestCluster};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
@@ -58,6 +60,21 @@ pub(crate) enum Delays {
     Short,
     /// A range with a minimum, at which the leader's timing is measured.
     Measured,
+}
+
+impl Delays {
+    /// Sets this range in an experiment that has the short one.
+    pub(crate) fn apply(self, experiment: &mut Experiment, long: Option<Distribution>) {
+        let delay = match self {
+            Self::Short => None,
+            Self::Long => long,
+            // Nodes whose delay labctl cannot set must have the assignment's.
+            Self::Measured => measured_delay(experiment).or(long),
+        };
+        if let Some(delay) = delay {
+            experiment.network.delay = delay;
+        }
+    }
 }
 
 /// The state in which a check that passes leaves the cluster.
@@ -120,6 +137,23 @@ impl Check {
             Coverage::Extremes => all.filter(|quorum| [1, followers].contains(&quorum.get())).collect(),
             Coverage::Main => self.at.of(followers).into_iter().collect(),
         }
+    }
+
+    pub(crate) fn delays_at(&self, quorum: Quorum, experiment: &Experiment) -> Delays {
+        match self.delays {
+            // Without a minimum delay, concurrent writes are timed at W = N.
+            Delays::Measured if !can_set_minimum(experiment) => Delays::Measured,
+            delays if quorum.get() == 1 => delays,
+            _ => Delays::Short,
+        }
+    }
+
+    /// An assignment's experiment, with the delays at which the grader runs this check.
+    #[doc(hidden)]
+    pub fn experiment_at(&self, quorum: Quorum, mut experiment: Experiment) -> anyhow::Result<Experiment> {
+        let long = shorten_delay(&mut experiment.network)?;
+        self.delays_at(quorum, &experiment).apply(&mut experiment, long);
+        Ok(experiment)
     }
 
     /// Runs the check once, at the cluster's W.

@@ -13,7 +13,6 @@ use crate::checks::{Check, CheckedQuorum, Coverage, Delays, Impact, Rule};
 use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::live_cluster::LiveCluster;
 use crate::rules::client::accepts_a_write;
-use crate::rules::delay::measured_delay;
 use crate::schedule::Overlap;
 use crate::startup::diagnose;
 use crate::verdict::{CheckReport, CheckVerdict};
@@ -242,15 +241,7 @@ impl<'a> Lane<'a> {
 
     fn experiment(&self, setup: Setup) -> Experiment {
         let mut experiment = Experiment { seed: setup.seed, ..self.run.experiment_at(setup.quorum) };
-        let delay = match setup.delays {
-            Delays::Short => None,
-            Delays::Long => self.run.candidate.long_delay.clone(),
-            // Nodes whose delay labctl cannot set must have the assignment's.
-            Delays::Measured => measured_delay(&experiment).or_else(|| self.run.candidate.long_delay.clone()),
-        };
-        if let Some(delay) = delay {
-            experiment.network.delay = delay;
-        }
+        setup.delays.apply(&mut experiment, self.run.candidate.long_delay.clone());
         experiment
     }
 

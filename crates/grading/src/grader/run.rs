@@ -15,7 +15,6 @@ use super::lane::{Lane, Step};
 use super::state::GradingRun;
 use crate::candidate::{Candidate, compose_file};
 use crate::checks::{Check, CheckedQuorum, Delays, PRECONDITION};
-use crate::rules::delay::can_set_minimum;
 use crate::schedule::{Demand, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
@@ -76,13 +75,7 @@ impl GradingRun<'_> {
         for check in checks {
             for quorum in supported.of(check) {
                 self.known().sheet.add(check.name, quorum);
-                let delays = match check.delays {
-                    // Without a minimum delay, concurrent writes are timed at W = N.
-                    Delays::Measured if !can_set_minimum(&self.candidate.experiment) => Delays::Measured,
-                    delays if quorum.get() == 1 => delays,
-                    _ => Delays::Short,
-                };
-                steps.push(Step::new(check, quorum, delays));
+                steps.push(Step::new(check, quorum, check.delays_at(quorum, &self.candidate.experiment)));
             }
         }
         steps.sort_by_key(|step| (step.delays == Delays::Measured, step.quorum, step.delays, step.check.impact));
