@@ -170,14 +170,14 @@ fn assert_a_correct_leader_passes(seeds: Range<u64>) {
 }
 
 #[test]
-#[ignore = "slow: grades a leader 60 times"]
+#[ignore = "slow: grades a leader 66 times"]
 fn a_correct_leader_passes_with_more_seeds() {
-    assert_a_correct_leader_passes(10..70);
+    assert_a_correct_leader_passes(4..70);
 }
 
 #[test]
 fn a_correct_leader_always_passes() {
-    assert_a_correct_leader_passes(0..10);
+    assert_a_correct_leader_passes(0..4);
     // The lab lets followers apply writes in arrival order, which fails only an advisory check.
     assert_eq!(failures(|_, _, http| http, ReplicationOrder::Arrival, 1), "one-key@1");
     assert_eq!(diagnosed(|_, _, http| http), []);

@@ -55,6 +55,8 @@ fn a_fault_is_charged_once_and_the_evidence_chooses_the_hint() {
             ("skips-last", "replication", "replication", "the same followers miss every write"),
             ("drops-followers", "spare-follower", "", "1 of 1 checks passed"),
             ("one-version", "replication", "replication", "one version for all keys"),
+            ("fails-sometimes", "replication,not-late,spare-follower,not-early", "not-late", "4 of them failed"),
+            ("blocking-sleep", "side-by-side", "", "has a blocking sleep"),
         ] {
             scope.spawn(move || {
                 // With the default delays, writes overlap even on a busy machine.

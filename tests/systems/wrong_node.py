@@ -55,6 +55,23 @@ if "one-version" in MODES:
 
     replaced["keep"] = keep_if_newest
     replaced["replicate"] = lambda write, replicate=honest.replicate: replicate(write | {"version": next(numbers)})
+if "fails-sometimes" in MODES:
+    turns = itertools.count()
+    replaced["replicate"] = lambda write, replicate=honest.replicate: replicate(write) * (next(turns) % 5 > 0)
+if "blocking-sleep" in MODES:
+    # Like an event loop, the leader sends no request while any write is sleeping.
+    loop, sleepers = threading.Condition(), []
+
+    def replicate_after_all_sleeps(write):
+        sleepers.append(write)
+        with loop:
+            time.sleep(sum(map(DELAY, FOLLOWERS)))
+            sleepers.remove(write)
+            loop.notify_all()
+            loop.wait_for(lambda: not sleepers)
+        return lab.replicate(FOLLOWERS, lambda _: 0, lambda follower: honest.send(follower, write), QUORUM)
+
+    replaced["replicate"] = replicate_after_all_sleeps
 if "any-role" in MODES:
     replaced["accepts"] = lambda: True
     if not lab.LEADER:

@@ -1,7 +1,5 @@
 //! The list of checks.
 
-use std::sync::Mutex;
-
 use futures_util::future::BoxFuture;
 use labctl_core::config::{CheckName, Experiment};
 use labctl_core::model::{Distribution, Quorum};
@@ -158,7 +156,7 @@ impl Check {
 
     /// Runs the check once, at the cluster's W.
     pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
-        let subject = Subject { cluster, stored_in_time: &Mutex::default() };
+        let subject = Subject { cluster, stored_in_time: None };
         for rule in self.rules {
             if let Err(finding) = rule(&subject).await {
                 return finding.into();

@@ -2,7 +2,6 @@
 //! conformance checks, but each runs at only one W, so that they need few clusters.
 
 use std::hash::{BuildHasher as _, RandomState};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use futures_util::FutureExt as _;
@@ -297,7 +296,7 @@ impl<'a> IntegrationRun<'a> {
         let simulation = spawn_blocking(move || {
             let test = async |nodes: &SimulatedNodes| {
                 let cluster = &simulated_cluster(nodes, &settings, quorum);
-                rule(&Subject { cluster, stored_in_time: &Mutex::default() }).await
+                rule(&Subject { cluster, stored_in_time: None }).await
             };
             SimulatedNodes::ask(&name, &settings, quorum, |_, _, transport| transport, test)
         });

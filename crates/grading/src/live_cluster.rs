@@ -106,7 +106,7 @@ impl LiveCluster {
             written: AtomicU64::new(self.written),
             has_shown: AtomicBool::new(false),
         };
-        let subject = Subject { cluster: &cluster, stored_in_time: &self.stored_in_time };
+        let subject = Subject { cluster: &cluster, stored_in_time: Some(&self.stored_in_time) };
         let result = timeout(CHECK_TIMEOUT, rule(&subject)).await.unwrap_or_else(|_elapsed| {
             let got = format!("the check did not finish in {} s", CHECK_TIMEOUT.as_secs());
             Err(Finding::suspected(format!("requests at W = {}", self.quorum), got, "nodes must respond to requests"))

@@ -20,9 +20,8 @@ const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
 const ARRIVAL_POLL: Duration = Duration::from_millis(50);
 /// Limits reads whose result only selects a hint.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
-/// A write that must succeed is sent until it has failed this often, or has timed out `MAX_TIMEOUTS` times.
+/// The number of times that a write that must succeed may be sent.
 const MAX_TRIES: usize = 6;
-const MAX_TIMEOUTS: usize = 3;
 /// A node may ignore the configured timeouts, and have one as short as this.
 const SHORTEST_OWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Failures are isolated until they outnumber the successes by this many.
@@ -73,8 +72,9 @@ pub struct TestCluster<'a> {
 /// A cluster, and a result that one check leaves for another on the same nodes.
 pub(crate) struct Subject<'a> {
     pub(crate) cluster: &'a TestCluster<'a>,
-    /// Whether W followers had stored each write of the workload. `not-late` sends those writes, and `not-early` takes this.
-    pub(crate) stored_in_time: &'a Mutex<Option<Checked>>,
+    /// Whether W followers had stored each write of the workload. `not-late` sends those writes, and `not-early`
+    /// takes the result. `None` if only one check uses the nodes.
+    pub(crate) stored_in_time: Option<&'a Mutex<Option<Checked>>>,
 }
 
 impl<'a> Deref for Subject<'a> {
@@ -128,14 +128,21 @@ impl TestCluster<'_> {
     /// Sends a write that must succeed, and returns its latency. A failed write is repeated, because only `not-late` is
     /// about writes that sometimes fail.
     pub(crate) async fn write(&self, write: &PlannedWrite) -> Checked<Duration> {
-        let mut timeouts = 0;
+        let followers = self.followers();
+        let mut has_hung = false;
         for _ in 1..MAX_TRIES {
             let start = self.now();
             let result = self.write_once(write).await;
-            timeouts += usize::from(self.may_have_timed_out(self.now() - start));
-            if result.is_ok() || timeouts == MAX_TIMEOUTS {
+            if result.is_ok() {
                 return result;
             }
+            // Further tries would only add to the backlog of a leader that is not replicating.
+            let hangs = self.may_have_timed_out(self.now() - start)
+                && self.missing_for_hint(&followers, write).await.is_none_or(|missing| missing == followers);
+            if hangs && has_hung {
+                return result;
+            }
+            has_hung |= hangs;
         }
         self.write_once(write).await
     }

@@ -109,6 +109,15 @@ pub(crate) const MISTAKES: &[Mistake] = &[
         alter: |config, clock, http| in_turns(config, clock, http, 1, |request| request.follower),
     },
     Mistake { name: "six-workers", alter: |config, clock, http| in_turns(config, clock, http, 6, |_| ()) },
+    Mistake {
+        name: "fails-every-fifth-write",
+        alter: |_, _, http| {
+            Interceptor::wrap(http, |request| match request.version() % 5 {
+                1 => misread_response(request).boxed(),
+                _ => async move { request.send().await }.boxed(),
+            })
+        },
+    },
 ];
 
 /// Counts a follower's acknowledgement for every write that is waiting for that follower.

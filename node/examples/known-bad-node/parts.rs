@@ -63,6 +63,7 @@ pub(crate) fn delayed(
 }
 
 /// The requests of one `group` share `workers` workers, each of which waits for a delay and then sends the request.
+/// As with an HTTP client's timeout, the wait for a worker does not count towards the replication timeout.
 pub(crate) fn in_turns<K: Eq + Hash + Send + 'static>(
     config: &mut NodeConfig,
     clock: Clock,
@@ -71,13 +72,15 @@ pub(crate) fn in_turns<K: Eq + Hash + Send + 'static>(
     group: fn(&Request) -> K,
 ) -> Arc<dyn Transport> {
     let (delays, pools) = (Delays::take(config), PerKey::<K, Option<Arc<Semaphore>>>::default());
+    let timeout = std::mem::replace(&mut config.replication_timeout, Duration::from_mins(1));
     Interceptor::wrap(http, move |request| {
         let pool =
             pools.with(group(&request), |pool| Arc::clone(pool.get_or_insert(Arc::new(Semaphore::new(workers)))));
         let delay = delays.of(&request);
         let response = async move {
             let _worker = pool.acquire().await;
-            request.send_after(clock, delay).await
+            let response = clock.timeout(timeout, request.send_after(clock, delay)).await;
+            response.unwrap_or_else(|_| Err(TransportError::NoAnswer("timeout".to_owned())))
         };
         response.boxed()
     })

@@ -133,15 +133,15 @@ impl Burst {
         *last >= *first * 2 + shortest
     }
 
-    /// The first failure if nearly all writes failed, unless they timed out in a queue, which a small pool or a busy
-    /// machine can cause.
+    /// The first failure, if nearly all writes were rejected before any delay could end, or hung for longer than a queue
+    /// explains. `not-late` reports writes that fail in other ways.
     fn unexplained_failure(&self) -> Option<Finding> {
         let (time, finding) = self.first_failure.as_ref()?;
         let processing = self.alone.saturating_sub(self.shortest.unwrap_or_default());
         let queue = self.successes.last().copied().unwrap_or_default().max(processing * BURST_WRITES);
-        let is_refusal = self.successes.len() + (self.timeouts as usize) < BURST_WRITES as usize;
-        let is_unexplained = self.successes.len() < MIN_SUCCESSES && (is_refusal || *time > queue * 2);
-        if is_unexplained { Some(finding.clone()) } else { None }
+        let is_rejected = self.shortest.is_some_and(|shortest| *time < shortest);
+        let hangs = self.timeouts * 2 > BURST_WRITES && *time > queue * 2;
+        if self.successes.len() < MIN_SUCCESSES && (is_rejected || hangs) { Some(finding.clone()) } else { None }
     }
 
     /// The result of both checks, unless the writes overlap.
@@ -229,10 +229,11 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_fails_if_most_writes_time_out_or_nearly_all_are_refused() {
+    fn a_burst_fails_if_most_writes_time_out_or_nearly_all_are_rejected_at_once() {
         for (case, successes, timeouts, failed_ms, expected) in [
             ("isolated refusals", 9, 0, 500, (false, false)),
             ("an isolated timeout", 11, 1, 5_000, (false, false)),
+            ("miscounted acknowledgements", 2, 0, 700, (false, false)),
             ("the end of a queue", 6, 6, 2_000, (false, false)),
             ("rejected while busy", 1, 0, 10, (false, true)),
             ("most time out", 5, 7, 2_000, (true, false)),

@@ -23,6 +23,8 @@ pub(super) const LONE_WRITES: usize = 4;
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 /// Neither load nor a queue explains a timeout that is this many times as long as the slowest successful write.
 const STUCK_FACTOR: u32 = 3;
+/// Fewer quick successes may be the writes that preceded a queue.
+const MIN_SUCCESSES: usize = 3;
 
 struct Response {
     latency: Duration,
@@ -33,8 +35,10 @@ struct Response {
 
 /// No write fails, unless load or a queue may have made it time out.
 pub(crate) async fn writes_succeed(subject: &Subject<'_>) -> Checked {
-    let (responses, stored_in_time) = run(subject).await?;
-    *ignore_poison(subject.stored_in_time.lock()) = Some(stored_in_time);
+    let (responses, stored_in_time) = run(subject, subject.stored_in_time.is_some()).await?;
+    if let Some(shared) = subject.stored_in_time {
+        *ignore_poison(shared.lock()) = Some(stored_in_time);
+    }
     let failures = unexplained_failures(&responses, |latency| subject.may_have_timed_out(latency));
     let Some(&first) = failures.first() else { return Ok(()) };
     let finding = first.clone().edit(|broken| {
@@ -49,18 +53,19 @@ pub(crate) async fn writes_succeed(subject: &Subject<'_>) -> Checked {
 
 /// W followers hold each write when it succeeds.
 pub(crate) async fn stored_before_response(subject: &Subject<'_>) -> Checked {
-    let known = ignore_poison(subject.stored_in_time.lock()).take();
+    let known = subject.stored_in_time.and_then(|shared| ignore_poison(shared.lock()).take());
     match known {
         Some(result) => result,
-        None => run(subject).await?.1,
+        None => run(subject, true).await?.1,
     }
 }
 
-/// Returns the responses to the concurrent writes, and whether W followers had stored each successful write.
-async fn run(cluster: &TestCluster<'_>) -> Checked<(Vec<Response>, Checked)> {
+/// Returns the responses to the concurrent writes, and, if `reads` is set, whether W followers had stored each success.
+async fn run(cluster: &TestCluster<'_>, reads: bool) -> Checked<(Vec<Response>, Checked)> {
     let (control, _) = cluster.control_write().await?;
-    let lone_miss = if cluster.acks_unseen { None } else { find_miss(cluster, control, false).await };
-    let reads = !cluster.acks_unseen && lone_miss.is_none();
+    let reads = reads && !cluster.acks_unseen;
+    let lone_miss = if reads { find_miss(cluster, control, false).await } else { None };
+    let reads = reads && lone_miss.is_none();
     let writes = if cluster.needs_all_followers() { WRITES_PER_KEY } else { NEW_KEYS };
     let writers = join_all((0..WRITERS).map(|_| writer(cluster, writes, reads))).await;
     let (last_writes, responses): (Vec<PlannedWrite>, Vec<Vec<Response>>) = writers.into_iter().unzip();
@@ -110,7 +115,7 @@ async fn writer(cluster: &TestCluster<'_>, writes: usize, reads: bool) -> (Plann
     }
 }
 
-/// The refusals, and the timeouts of writes that were stuck while most others succeeded.
+/// The refusals, and the timeouts of writes that were stuck while others succeeded quickly.
 fn unexplained_failures(responses: &[Response], may_have_timed_out: impl Fn(Duration) -> bool) -> Vec<&Finding> {
     let successes: Vec<&Response> = responses.iter().filter(|response| response.failure.is_none()).collect();
     let slowest = successes.iter().map(|response| response.latency).max().unwrap_or_default();
@@ -118,7 +123,7 @@ fn unexplained_failures(responses: &[Response], may_have_timed_out: impl Fn(Dura
     let accepts_overwrites = successes.iter().any(|response| response.is_overwrite);
     let mut failures = Vec::new();
     for response in responses.iter().filter(|response| accepts_overwrites || !response.is_overwrite) {
-        let is_stuck = successes.len() * 2 > responses.len() && response.latency > slowest * STUCK_FACTOR;
+        let is_stuck = successes.len() >= MIN_SUCCESSES && response.latency > slowest * STUCK_FACTOR;
         if is_stuck || !may_have_timed_out(response.latency) {
             failures.extend(&response.failure);
         }
@@ -149,7 +154,7 @@ mod tests {
     fn a_failure_counts_unless_load_a_queue_or_another_check_explains_it() {
         for (case, count, expected) in [
             ("refusals", charged(&[100, 150, 200], &[180, 190], false), 2),
-            ("a missed wake-up", charged(&[100, 150, 200], &[5_000], false), 1),
+            ("a missed wake-up", charged(&[100, 150, 200], &[5_000; 4], false), 4),
             ("a busy machine", charged(&[900, 1_500, 1_900], &[2_100], false), 0),
             ("a blocking sleep", charged(&[500], &[5_000, 5_000], false), 0),
             ("no overwrites", charged(&[100, 150], &[1, 1], true), 0),
