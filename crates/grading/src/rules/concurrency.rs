@@ -9,7 +9,7 @@ use labctl_core::model::NodeId;
 use super::delay::{PARALLEL_RULE, SEQUENTIAL, can_set_minimum, delays_follow_the_range, uniform_range_ms};
 use super::readable::followers_are_readable;
 use super::replication::replicated_write;
-use super::waiting::without_waiting;
+use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{End, TestCluster, list};
 
@@ -47,7 +47,7 @@ pub(crate) async fn replicates_without(cluster: &TestCluster<'_>, end: End) -> C
     let paused = cluster.followers_at(end, 1);
     let (_, mut others) = replicated_write(cluster).await?;
     others.retain(|node| !paused.contains(node));
-    without_waiting(cluster, |allowed| cluster.while_paused(&paused, reaches(cluster, &others, allowed))).await
+    without_waiting(cluster, TRIALS, |allowed| cluster.while_paused(&paused, reaches(cluster, &others, allowed))).await
 }
 
 /// The write is abandoned if it is still in flight once `followers` have it.
@@ -187,7 +187,12 @@ pub(crate) async fn side_by_side(cluster: &TestCluster<'_>) -> Checked {
     if !is_timed(cluster) {
         return Err(too_short());
     }
-    let burst = Burst::send(cluster).await?;
+    let mut burst = Burst::send(cluster).await?;
+    // A stall may have slowed the burst. If every write succeeded, no backlog outlasts another delay.
+    if burst.is_limited() && burst.first_failure.is_none() {
+        cluster.clock.sleep(cluster.longest_delay()).await;
+        burst = Burst::send(cluster).await?;
+    }
     burst.require_overlap(cluster)?;
     if burst.is_limited() {
         return Err(burst.too_slow(cluster).hint(

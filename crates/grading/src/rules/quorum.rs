@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::{join_all, select_ok};
 use labctl_core::model::{NodeAction, NodeId};
 
-use super::waiting::without_waiting;
+use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{DECISIVE_LEAD, End, TestCluster, list};
 
@@ -16,6 +16,8 @@ pub(crate) const NOT_EARLY: &str = "a write must not succeed until W followers h
 const FAILURE_WORDS: [&str; 7] = ["fail", "error", "false", "partial", "insufficient", "not ", "not_"];
 /// Writes that wait together show, at any load, whether the leader mixes up their acknowledgements.
 const OVERLAPPING_WRITES: usize = 3;
+/// Enough trials for a leader that fails half of its writes.
+const PATIENT_TRIALS: usize = 10;
 const QUICK_RESPONSE: Duration = Duration::from_secs(1);
 /// Time allowed for a leader with periodic health checks to notice that a follower is back.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -30,7 +32,10 @@ pub(crate) async fn not_late(cluster: &TestCluster<'_>, end: End) -> Checked {
     if paused.is_empty() || end == End::Last && paused.len() != 1 {
         return Ok(());
     }
-    without_waiting(cluster, |allowed| cluster.while_paused(&paused, succeeds_within(cluster, &paused, allowed))).await
+    without_waiting(cluster, TRIALS, |allowed| {
+        cluster.while_paused(&paused, succeeds_within(cluster, &paused, allowed))
+    })
+    .await
 }
 
 async fn succeeds_within(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duration) -> Checked {
@@ -141,18 +146,27 @@ async fn allow_rejoining(cluster: &TestCluster<'_>, nodes: &[NodeId]) {
     }
 }
 
-/// Writes until the successes or the failures clearly predominate. Repeating each write until it succeeds would hide a
-/// leader that fails only if a follower's error precedes the quorum.
-async fn stays_available(cluster: &TestCluster<'_>, cause: &str) -> Checked {
+/// Writes while the `absent` followers cannot respond, until the successes or the failures clearly predominate.
+///
+/// A leader that miscounts fails some writes that W followers have stored. `not-late` reports that, so such failures
+/// count here only if no write succeeds between them.
+async fn stays_available(cluster: &TestCluster<'_>, absent: &[NodeId], cause: &str) -> Checked {
+    let mut running = cluster.followers();
+    running.retain(|node| !absent.contains(node));
     let mut successes = 0;
     let mut failures = 0;
+    let mut in_a_row = 0;
     while successes < failures + DECISIVE_LEAD {
-        let Err(finding) = cluster.write_once(&cluster.new_write()).await else {
+        let write = cluster.new_write();
+        let Err(finding) = cluster.write_once(&write).await else {
             successes += 1;
+            in_a_row = 0;
             continue;
         };
-        failures += 1;
-        if failures == successes + DECISIVE_LEAD {
+        let is_stored = cluster.missing_for_hint(&running, &write).await.is_some_and(|missing| missing.is_empty());
+        failures += usize::from(!is_stored);
+        in_a_row += 1;
+        if failures == successes + DECISIVE_LEAD || in_a_row == PATIENT_TRIALS {
             return Err(finding.with_rule("writes must succeed while W followers can respond").hint(cause));
         }
     }
@@ -161,12 +175,16 @@ async fn stays_available(cluster: &TestCluster<'_>, cause: &str) -> Checked {
 
 pub(crate) async fn slow_follower(cluster: &TestCluster<'_>, end: End) -> Checked {
     let paused = cluster.followers_at(end, 1);
-    without_waiting(cluster, |allowed| cluster.while_paused(&paused, keeps_up(cluster, &paused, allowed))).await
+    without_waiting(cluster, PATIENT_TRIALS, |allowed| {
+        cluster.while_paused(&paused, keeps_up(cluster, &paused, allowed))
+    })
+    .await
 }
 
 async fn keeps_up(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duration) -> Checked {
     succeeds_within(cluster, paused, allowed).await?;
-    stays_available(cluster, "pending requests to the paused follower hold a lock or use up the leader's threads").await
+    let cause = "pending requests to the paused follower hold a lock or use up the leader's threads";
+    stays_available(cluster, paused, cause).await
 }
 
 async fn kill(cluster: &TestCluster<'_>, end: End, count: usize) -> Checked<Vec<NodeId>> {
@@ -189,7 +207,7 @@ pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Check
     let killed = kill(cluster, end, 1).await?;
     let cause = "an error from one follower fails the whole write or crashes the leader, or the leader needs this \
                  follower because it does not send to all others";
-    let available = stays_available(cluster, cause).await;
+    let available = stays_available(cluster, &killed, cause).await;
     available.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
     if end == End::First && cluster.apply(&killed, NodeAction::Start).await.is_ok() {
         allow_rejoining(cluster, &killed).await;

@@ -10,16 +10,20 @@ use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
 /// A leader that waits does so in every trial, so one timely response is enough to pass.
-const TRIALS: usize = 3;
+pub(super) const TRIALS: usize = 3;
 const SCHEDULING_MARGIN: Duration = Duration::from_millis(400);
 
 /// Repeats `trial`, which receives the time allowed, until it passes. Returns the last failure if it never does.
-pub(super) async fn without_waiting<F>(cluster: &TestCluster<'_>, trial: impl Fn(Duration) -> F) -> Checked
+pub(super) async fn without_waiting<F>(
+    cluster: &TestCluster<'_>,
+    trials: usize,
+    trial: impl Fn(Duration) -> F,
+) -> Checked
 where
     F: Future<Output = Checked>,
 {
     let (mut slowest_control, mut result) = (Duration::ZERO, Ok(()));
-    for _ in 0..TRIALS {
+    for _ in 0..trials {
         let (control, latency) = cluster.control_write().await?;
         slowest_control = slowest_control.max(latency);
         // Requests of the control write that reached a paused follower would occupy the workers of a small pool.
