@@ -128,7 +128,6 @@ impl TestCluster<'_> {
     /// Sends a write that must succeed, and returns its latency. A failed write is repeated, because only `not-late` is
     /// about writes that sometimes fail.
     pub(crate) async fn write(&self, write: &PlannedWrite) -> Checked<Duration> {
-        let followers = self.followers();
         let mut has_hung = false;
         for _ in 1..MAX_TRIES {
             let start = self.now();
@@ -137,8 +136,7 @@ impl TestCluster<'_> {
                 return result;
             }
             // Further tries would only add to the backlog of a leader that is not replicating.
-            let hangs = self.may_have_timed_out(self.now() - start)
-                && self.missing_for_hint(&followers, write).await.is_none_or(|missing| missing == followers);
+            let hangs = self.may_have_timed_out(self.now() - start) && !self.is_on_a_follower(write).await;
             if hangs && has_hung {
                 return result;
             }
@@ -246,6 +244,11 @@ impl TestCluster<'_> {
     /// Like [`Self::missing_from`], but `None` if the followers do not respond promptly.
     pub(crate) async fn missing_for_hint(&self, followers: &[NodeId], write: &PlannedWrite) -> Option<Vec<NodeId>> {
         self.clock.timeout(DIAGNOSIS_TIMEOUT, self.missing_from(followers, write)).await.ok()?.ok()
+    }
+
+    pub(crate) async fn is_on_a_follower(&self, write: &PlannedWrite) -> bool {
+        let followers = self.followers();
+        self.missing_for_hint(&followers, write).await.is_some_and(|missing| missing != followers)
     }
 
     /// The time by which every write sent so far should have reached all followers.

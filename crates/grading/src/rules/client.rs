@@ -25,9 +25,8 @@ pub(crate) async fn accepts_a_write(cluster: &TestCluster<'_>) -> Checked {
 }
 
 async fn stores_a_write(cluster: &TestCluster<'_>) -> Checked {
-    let (write, followers) = (cluster.new_write(), cluster.followers());
-    let is_on_a_follower =
-        async { cluster.missing_for_hint(&followers, &write).await.is_some_and(|missing| missing != followers) };
+    let write = cluster.new_write();
+    let is_on_a_follower = cluster.is_on_a_follower(&write);
     if let Err(finding) = cluster.write(&write).await {
         let cause = "the write reached the followers, but the leader treats their responses as errors or ignores them";
         return Err(if is_on_a_follower.await { finding.hint(cause) } else { finding });

@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::future::{Either, join_all, select};
+use futures_util::future::{Either, join, join_all, select};
 use labctl_core::model::NodeId;
 
 use super::delay::{PARALLEL_RULE, SEQUENTIAL, can_set_minimum, delays_follow_the_range, uniform_range_ms};
@@ -74,6 +74,8 @@ struct Burst {
     /// The times of the successful responses, in ascending order.
     successes: Vec<Duration>,
     timeouts: u32,
+    /// Whether the last write was seen on a follower early, while responses were still outstanding.
+    last_was_prompt: bool,
     first_failure: Option<(Duration, Finding)>,
 }
 
@@ -92,17 +94,23 @@ impl Burst {
             _ => alone / 2,
         };
         let start = cluster.now();
-        let mut responses = join_all((0..BURST_WRITES).map(|index| async move {
+        let writes: Vec<_> = (0..BURST_WRITES).map(|_| cluster.new_write()).collect();
+        let responses = join_all((0..).zip(&writes).map(|(index, write): (u32, _)| async move {
             cluster.clock.sleep(BURST_INTERVAL * index).await;
-            let result = cluster.write_once(&cluster.new_write()).await;
+            let result = cluster.write_once(write).await;
             (cluster.now() - start, result.err())
-        }))
-        .await;
+        }));
+        let mut responses = pin!(responses);
+        let (mut responses, last_was_prompt) = match cluster.clock.timeout(alone * 2, &mut responses).await {
+            Ok(responses) => (responses, false),
+            Err(_elapsed) => join(responses, cluster.is_on_a_follower(&writes[writes.len() - 1])).await,
+        };
         responses.sort_by_key(|(time, _)| *time);
         let timeouts =
             responses.iter().filter(|(time, failure)| failure.is_some() && cluster.may_have_timed_out(*time));
         Ok(Self {
             timeouts: timeouts.count() as u32,
+            last_was_prompt,
             alone,
             shortest: (shortest >= MIN_TIMED_WRITE).then_some(shortest),
             successes: responses.iter().filter(|(_, failure)| failure.is_none()).map(|(time, _)| *time).collect(),
@@ -122,9 +130,12 @@ impl Burst {
             && median >= most_of_a_write.max(self.successes[0].saturating_sub(most_of_a_write))
     }
 
-    /// Whether most writes timed out, at a W at which their latency is predictable.
+    /// Whether most writes timed out, at a W at which their latency is predictable. A leader that replicates them promptly
+    /// and completes some is concurrent, and `not-late` reports its timeouts.
     fn is_jammed(&self) -> bool {
-        self.shortest.is_some() && self.timeouts * 2 > BURST_WRITES
+        self.shortest.is_some()
+            && self.timeouts * 2 > BURST_WRITES
+            && (!self.last_was_prompt || self.successes.is_empty())
     }
 
     /// Whether the writes took three turns or more. A leader that replicates in batches needs two.
@@ -140,7 +151,7 @@ impl Burst {
         let processing = self.alone.saturating_sub(self.shortest.unwrap_or_default());
         let queue = self.successes.last().copied().unwrap_or_default().max(processing * BURST_WRITES);
         let is_rejected = self.shortest.is_some_and(|shortest| *time < shortest);
-        let hangs = self.timeouts * 2 > BURST_WRITES && *time > queue * 2;
+        let hangs = self.shortest.is_none() && self.timeouts * 2 > BURST_WRITES && *time > queue * 2;
         if self.successes.len() < MIN_SUCCESSES && (is_rejected || hangs) { Some(finding.clone()) } else { None }
     }
 
@@ -214,6 +225,7 @@ mod tests {
             shortest: Some(Duration::from_millis(450)),
             successes: (0..12).map(|index| Duration::from_millis(time_ms(index))).collect(),
             timeouts: 0,
+            last_was_prompt: false,
             first_failure: None,
         }
     }
@@ -242,12 +254,13 @@ mod tests {
             ("the end of a queue", 6, 6, 2_000, (false, false)),
             ("rejected while busy", 1, 0, 10, (false, true)),
             ("most time out", 5, 7, 2_000, (true, false)),
-            ("a blocking sleep", 1, 11, 7_000, (true, true)),
+            ("a blocking sleep", 1, 11, 7_000, (true, false)),
         ] {
             let first_failure = Some((Duration::from_millis(failed_ms), Finding::suspected("sent", "got", "rule")));
             let mut burst = Burst { timeouts, first_failure, ..burst(|k| 500 + 120 * k) };
             burst.successes.truncate(successes);
             assert_eq!((burst.is_jammed(), burst.unexplained_failure().is_some()), expected, "{case}");
+            assert!(!Burst { last_was_prompt: true, ..burst }.is_jammed(), "{case}");
         }
     }
 }
