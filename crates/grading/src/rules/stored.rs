@@ -2,11 +2,13 @@
 
 use labctl_run::systems::PlannedWrite;
 
-use super::workload::{LONE_WRITES, WRITERS};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{TestCluster, list};
 
 const RULE: &str = "W followers must have stored a write before the leader reports success";
+pub(super) const WRITERS: usize = 10;
+/// The writes of a writer that runs alone.
+pub(super) const LONE_WRITES: usize = 4;
 
 /// An acknowledged write that fewer than W followers held.
 pub(super) struct Miss {

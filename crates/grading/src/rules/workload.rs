@@ -8,17 +8,14 @@ use futures_util::future::join_all;
 use labctl_core::model::ignore_poison;
 use labctl_run::systems::PlannedWrite;
 
-use super::stored::{self, Miss, find_miss};
+use super::stored::{self, LONE_WRITES, Miss, WRITERS, find_miss};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{Subject, TestCluster};
 
-pub(super) const WRITERS: usize = 10;
 /// The writes to each key at W = N. They are enough to take a version from one digit to two.
 const WRITES_PER_KEY: usize = 12;
 /// The writes of each writer at a lower W.
 const NEW_KEYS: usize = 2;
-/// The writes of a writer that runs alone.
-pub(super) const LONE_WRITES: usize = 4;
 /// Ends the workload of a leader that takes the writes in turn.
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 /// Neither load nor a queue explains a timeout that is this many times as long as the slowest successful write.
