@@ -40,12 +40,14 @@ pub struct LeaderEvidence {
     /// be the cause.
     pub undelivered: Option<Bounds<f64>>,
     /// The fraction of follower-key pairs missing from the final dumps. `None` if the leader may not be the cause.
+    /// Superseded by the report's test of fit for divergence; no diagnosis reads it.
     pub missing: Option<f64>,
     /// The predicted latency.
     pub predicted: Option<PredictedFigures>,
     /// Whether an integration test saved with this run found that the leader waits for a paused follower at W = N - 1.
     pub failed_not_late: bool,
     /// Whether an integration test saved with this run found writes that never reached a follower.
+    /// Superseded by the report's verdict on consistency, which reads the tests itself; no diagnosis reads it.
     pub failed_replication: bool,
 }
 

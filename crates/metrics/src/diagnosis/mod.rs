@@ -77,6 +77,8 @@ pub fn diagnose(experiment: &Experiment, evidence: &[LeaderEvidence]) -> Vec<Dia
 
 /// The run whose mean latency is farthest from the prediction, if the difference is too large for sampling error and
 /// ordinary overhead.
+///
+/// Superseded by the report's test of fit, which compares the means at every W. labctl no longer calls this function.
 pub fn latency_mismatch(evidence: &[LeaderEvidence]) -> Option<Symptom> {
     let mut runs = compared(evidence);
     runs.retain(|run| shortfall(run).abs() > run.margin_ms.max(MISMATCH_MS) && latency_ratio(run) >= MISMATCH_RATIO);
