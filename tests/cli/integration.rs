@@ -47,7 +47,7 @@ fn run_all_tests_the_nodes_and_the_report_shows_the_results() {
         assert!(!resumed.stderr.contains("running the integration tests"), "{resumed:?}");
         let report = lab.read("report/report.md");
         for expected in [
-            "| A write fails if the quorum is impossible | No write succeeds at W = N + 1. | 4 | passed |",
+            "| A write fails if the quorum is impossible | No write succeeds at W = N + 1. | 4 | 0 to 50 | passed |",
             "| `WRITE_QUORUM` | 1 or 3 |",
             "| `MAX_DELAY_MS` | `20` |",
             "| `REPLICATION_TIMEOUT_S` | `30` |",

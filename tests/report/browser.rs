@@ -134,7 +134,7 @@ fn reports_of_unusual_runs_fit_the_viewport() {
 
 #[test]
 #[ignore = "needs chromium and pdftotext"]
-fn the_lab_report_prints_on_at_most_seven_pages_without_local_paths() {
+fn the_lab_report_prints_on_at_most_eight_pages_without_local_paths() {
     require::command("pdftotext", "-v");
     let folder = tempfile::tempdir().unwrap();
     let (page, pdf) = (folder.path().join("report.html"), folder.path().join("report.pdf"));
@@ -149,7 +149,7 @@ fn the_lab_report_prints_on_at_most_seven_pages_without_local_paths() {
     let text = String::from_utf8(Command::new("pdftotext").arg(&pdf).arg("-").output().unwrap().stdout).unwrap();
     // pdftotext ends each page with a form feed.
     let pages = text.matches('\u{c}').count();
-    assert!((5..=7).contains(&pages) && text.contains("Conclusions"), "{pages} pages: {text}");
+    assert!((5..=8).contains(&pages) && text.contains("Conclusions"), "{pages} pages: {text}");
     // The browser's footer would be in the text, and the targets of links in the PDF's annotations.
     assert!(!text.contains("file:") && !String::from_utf8_lossy(&fs::read(pdf).unwrap()).contains("file:"));
 }

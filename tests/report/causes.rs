@@ -1,10 +1,11 @@
 //! A report on a user's node names only the causes that predict its data.
 
-use labctl::config::Experiment;
+use labctl::config::{Experiment, Pacing};
 use labctl::data::{IntegrationTest, IntegrationTests, OneKey, RunData, TestOutcome, TestResult};
-use labctl::model::{NodeId, Quorum, ReplicationOrder, TimeSpan};
+use labctl::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan};
 use labctl::report::{self, Extras, ReportedRuns};
 
+use crate::referee::tables;
 use crate::referee::text::section;
 use crate::{edge, sample};
 
@@ -61,7 +62,8 @@ fn the_counts_decide_whatever_the_one_key_test_found() {
         assert_states(&text, &["Followers probably diverged because writes to a key arrived out of order"], &[]);
 
         let text = render(&own_node(ReplicationOrder::Version), one_key);
-        assert_states(&text, &["something prevents or repairs reordering."], &["by chance", "keep the newest write"]);
+        assert_states(section(&text, "Summary"), &[", although out-of-order arrival predicts"], &["by chance"]);
+        assert_eq!(text.contains("The usual reasons are version checks"), one_key != Some(OneKey::Diverged), "{text}");
 
         let mut discarding = own_node(ReplicationOrder::Version);
         leave_behind(&mut discarding, |_| 0);
@@ -75,7 +77,7 @@ fn a_match_of_writes_that_are_far_apart_shows_no_mechanism() {
     let mut experiment = edge::with_quorums(&[3, 5]);
     experiment.workload.concurrency = 2.try_into().unwrap();
     let text = render(&own_node_with(experiment, ReplicationOrder::Version), None);
-    assert_states(&text, &["because the last writes to each key were far apart"], &["something prevents"]);
+    assert_states(&text, &["because the last writes to each key were far apart"], &["usual reasons"]);
 }
 
 #[test]
@@ -89,26 +91,101 @@ fn cancellation_also_needs_the_latency_of_the_fastest_followers() {
     assert_states(&render(&runs, None), &["because only W of them store each write"], &["leader cancels"]);
 }
 
+fn add_test(runs: &mut [RunData], test: IntegrationTest, outcome: TestOutcome) {
+    let likely_cause = Some("the leader waits for everyone".to_owned());
+    let result = TestResult { test, quorum: Quorum::constant(4), outcome, detail: None, likely_cause };
+    runs[0].manifest.integration_tests = Some(IntegrationTests(vec![result]));
+}
+
+/// Delays every write so that the predicted mean at each W becomes `mean_ms(W)`, if that is longer.
+fn slow_down(runs: &mut [RunData], mean_ms: fn(u64) -> u64) {
+    for run in runs {
+        let quorum = u64::from(run.manifest.quorum.get());
+        let queued = TimeSpan::new((1_000 * mean_ms(quorum)).saturating_sub(166_667 * quorum));
+        run.writes.iter_mut().for_each(|write| write.latency_us += queued);
+    }
+}
+
 #[test]
 fn a_departure_replaces_the_theory_and_the_hint_of_a_failed_test() {
     let mut runs = own_node(ReplicationOrder::Arrival);
-    runs[0].manifest.integration_tests = Some(IntegrationTests(vec![TestResult {
-        test: IntegrationTest::NotLate,
-        quorum: Quorum::constant(4),
-        outcome: TestOutcome::Failed,
-        detail: None,
-        likely_cause: Some("the leader waits for everyone".to_owned()),
-    }]));
+    add_test(&mut runs, IntegrationTest::NotLate, TestOutcome::Failed);
     assert_states(&render(&runs, None), &["waits for everyone", "happen to be slow together"], &["departs"]);
 
-    for run in &mut runs {
-        let queued = TimeSpan::new(1_500_000 - 166_667 * u64::from(run.manifest.quorum.get()));
-        run.writes.iter_mut().for_each(|write| write.latency_us += queued);
-    }
+    slow_down(&mut runs, |_| 1_500);
     let text = render(&runs, None);
-    for title in ["Summary", "Write latency", "Conclusions"] {
+    for title in ["Summary", "Write latency"] {
         assert_states(section(&text, title), &["departs from the theory", "for other writes"], &[]);
     }
+    assert_states(section(&text, "Conclusions"), &["does not explain the means", "for other writes"], &[]);
     let absent = ["waits for everyone", "happen to be slow together", "a straight line", "fixed number of followers"];
     assert_states(&text, &["A correct node can do this", "--concurrency 1"], &absent);
+}
+
+#[test]
+fn a_cause_that_a_failed_test_confirms_replaces_the_others() {
+    let cases: [(fn(u64) -> u64, &str); 2] =
+        [(|_| 833, "The leader waits for every follower."), (|w| 500 * w, "consistent with sequential sending.")];
+    for (mean_ms, cause) in cases {
+        let mut runs = own_node(ReplicationOrder::Arrival);
+        add_test(&mut runs, IntegrationTest::NotLate, TestOutcome::Failed);
+        slow_down(&mut runs, mean_ms);
+        let text = render(&runs, None);
+        assert_states(section(&text, "Conclusions"), &[cause], &[]);
+        assert_states(&text, &[], &["a fixed W", "for other writes", "limit on throughput"]);
+    }
+}
+
+#[test]
+fn a_limit_on_throughput_keeps_the_ordinary_explanation() {
+    let bent: fn(u64) -> u64 = |_| 450;
+    for (mean_ms, quorums) in [(bent, "W = 1, writes queued"), (|_| 1_500, "W = 1, 3 and 5, writes queued")] {
+        let mut runs = own_node(ReplicationOrder::Version);
+        add_test(&mut runs, IntegrationTest::NotLate, TestOutcome::Passed);
+        slow_down(&mut runs, mean_ms);
+        let text = render(&runs, None);
+        tables::check(&text);
+        assert_states(&text, &[quorums, "an order statistic", "Little's law"], &["departs", "--concurrency 1"]);
+    }
+}
+
+#[test]
+fn the_race_is_not_named_if_writes_to_different_keys_were_lost() {
+    let mut runs = own_node(ReplicationOrder::Arrival);
+    add_test(&mut runs, IntegrationTest::FollowersMatch, TestOutcome::Failed);
+    let absent = ["overtaking.png", "This race condition", "removes the race", "do not match the prediction"];
+    assert_states(&render(&runs, None), &["probably diverged because they miss writes"], &absent);
+}
+
+#[test]
+fn the_terminal_says_how_to_declare_a_mechanism_and_the_report_then_names_it() {
+    let declarations: [(fn(&mut Experiment), &str); 2] = [
+        (|config| config.network.order = ReplicationOrder::Version, "followers keep the newest version"),
+        (|config| config.network.link = Some(LinkOrder::Ordered), "links deliver writes in order"),
+    ];
+    let runs = own_node(ReplicationOrder::Version);
+    let hints = ["`--order version`", "`link = \"ordered\"`"];
+    assert_states(&report::render(&runs, &[]).unwrap().terminal, &hints, &[]);
+    for (declare, mechanism) in declarations {
+        let mut runs = runs.clone();
+        runs.iter_mut().for_each(|run| declare(&mut run.manifest.config));
+        let rendered = report::render(&runs, &[]).unwrap();
+        assert_states(&rendered.markdown, &[&format!("consistency here because, as configured, {mechanism}")], &[]);
+        assert_states(&rendered.terminal, &[], &hints);
+    }
+}
+
+#[test]
+fn batches_explain_a_match_at_w_n_without_a_trace() {
+    let mut experiment = edge::with_quorums(&[1, 5]);
+    experiment.workload.pacing = Pacing::Batch;
+    let text = render(&own_node_with(experiment, ReplicationOrder::Arrival), Some(OneKey::Diverged));
+    assert_states(&text, &["W = N should guarantee consistency", "never overlaps two writes"], &["by chance"]);
+}
+
+#[test]
+fn the_report_says_that_runs_were_parallel() {
+    let mut runs = own_node(ReplicationOrder::Version);
+    runs.iter_mut().for_each(|run| run.manifest.jobs = 5.try_into().ok());
+    assert_states(&render(&runs, None), &["Up to 3 values of W ran at the same time"], &["same sequence of delays"]);
 }

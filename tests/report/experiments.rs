@@ -50,7 +50,7 @@ fn summaries_of_simulations_state_the_findings_of_the_readme() {
 #[test]
 fn redis_waits_for_the_nearest_replicas_and_needs_one_table() {
     let rendered = saved_report("redis");
-    assert_summary(&rendered, &["waits for the W-th nearest follower", "20.0 ms at W = 1 and 100 ms at W = 5"]);
+    assert_summary(&rendered, &["waits for the W-th fastest follower", "20.0 ms at W = 1 and 100 ms at W = 5"]);
     assert_eq!(value_tables(&rendered), ["5"]);
 }
 

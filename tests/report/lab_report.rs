@@ -46,8 +46,8 @@ fn the_report_has_the_required_content_and_the_details_have_the_appendices() {
         "one-write-figure",
         "Final values",
         "overtaking-figure",
-        "is no guarantee</h3>",
-        "A single quorum cannot show",
+        "is enough</h3>",
+        "remains open",
         "labctl run ",
     ] {
         visible = visible.split_once(expected).unwrap_or_else(|| panic!("`{expected}` is missing or out of order")).1;

@@ -18,3 +18,4 @@ pub mod output;
 pub mod platform;
 pub mod programs;
 pub mod suggestion;
+mod test_delays;

@@ -62,8 +62,9 @@ pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, Recovere
 pub use figures::{CostPerAck, ExperimentFigures};
 #[doc(hidden)]
 pub use findings::{
-    Convergence, ConvergenceState, DivergenceFit, FailureCause, FitVerdict, LastWrites, LatencyCause, LatencyFit,
-    LatencyTrend, MissingEvidence, Spacing, WriteFailures,
+    ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, FailureCause, FitVerdict, FullQuorumVerdict,
+    LastWrites, LatencyCause, LatencyFit, LatencyTrend, LatencyVerdict, MissingEvidence, Spacing, ThroughputLimit,
+    Verdicts, WriteFailures,
 };
 pub use latency::change::{Direction, LatencyChange};
 pub use latency::distribution::{Latency, ok_latencies};

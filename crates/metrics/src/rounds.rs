@@ -59,7 +59,7 @@ impl<'a> AllRounds<'a> {
     #[doc(hidden)]
     pub fn latency_fit(&self) -> Option<LatencyFit> {
         let runs: Vec<&RunFigures> = self.first.runs.iter().chain(self.later.iter().copied()).collect();
-        LatencyFit::new(&runs, &self.latencies)
+        LatencyFit::new(&runs, &self.latencies, self.latency_change())
     }
 
     /// The finding on convergence at each quorum, in order of W.

@@ -9,7 +9,7 @@ use tera::{Context, Tera, TeraResult};
 use crate::exports::first_round::{FirstRound, summary_csv};
 use crate::exports::metric_files::metrics_csv;
 use crate::exports::summary_json;
-use crate::facts::Facts;
+use crate::facts::{Facts, declaration_hint};
 use crate::layout::document::{Document, Link};
 use crate::layout::figures::Figures;
 use crate::layout::outline;
@@ -154,6 +154,7 @@ pub fn render_with(
     let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
 
     let mut terminal_findings = prose.findings;
+    terminal_findings.extend(declaration_hint(&report, &summary));
     terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
     let table = SummaryTable::new(&report, &summary);
     let terminal_summary = TerminalSummary {

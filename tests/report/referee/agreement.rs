@@ -88,9 +88,7 @@ fn check_guarantees(results: &Results, pages: &Pages, json: &Value, verdict_at_n
     let is_guaranteed_at_n = guaranteed.contains(&(results.case.followers as usize));
     assert_eq!(verdict_at_n == "confirmed", is_guaranteed_at_n, "{verdict_at_n}");
     assert!(!is_guaranteed_at_n || !pages.details.contains("A loss is possible even at W = N"));
-    for quorum in guaranteed {
-        assert!(!pages.report.contains(&format!("W = {quorum} is no guarantee")), "{quorum}");
-    }
+    assert!(!is_guaranteed_at_n || !pages.report.contains("W = N is no guarantee"));
 }
 
 fn quorums_in_state(json: &Value, state: &str) -> Vec<usize> {

@@ -48,6 +48,8 @@ pub(super) struct Case {
     /// Whether the report gets only what a user's node provides. The referee still reads the traces.
     pub(super) is_users_node: bool,
     pub(super) one_key: Option<OneKey>,
+    /// Whether the settings are written into the shipped `experiments.toml`.
+    pub(super) is_shipped: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -103,6 +105,7 @@ impl Case {
             fault: None,
             is_users_node: false,
             one_key: None,
+            is_shipped: false,
         }
     }
 
@@ -147,6 +150,59 @@ impl Case {
         case
     }
 
+    /// A student's edits of the shipped `experiments.toml`. Every third case runs on a user's node.
+    pub(super) fn edit_shipped_settings(number: u64) -> Self {
+        const SHORT: &str = "{ kind = 'uniform', min_ms = 0, max_ms = 10 }";
+        let rng = &mut ChaCha8Rng::seed_from_u64(number);
+        let followers = pick(rng, &[2, 3, 5, 5, 5, 7]);
+        let case = Self {
+            seed: rng.random_range(0..1_000_000),
+            followers,
+            quorums: (pick(rng, &[0, 1, 1, 1])..=followers.min(5)).collect(),
+            writes: pick(rng, &[50, 100, 100]),
+            keys: pick(rng, &[1, 5, 10, 10, 10, 40, 100]),
+            concurrency: pick(rng, &[1, 5, 10, 10, 10, 20]),
+            pacing: pick(rng, &["window", "window", "batch"]),
+            delay: pick(rng, &[UNIFORM, UNIFORM, UNIFORM, SHORT, DELAYS[2], DELAYS[3], DELAYS[4], DELAYS[5]]),
+            timeout_s: pick(rng, &[2.0, 2.0, 2.0, 0.8]),
+            order: pick(rng, &["arrival", "arrival", "arrival", "version"]),
+            is_shipped: true,
+            ..Self::small_lab()
+        };
+        if number % 3 == 2 { case.on_users_node() } else { case }
+    }
+
+    /// The shortest and the longest delay, if all followers have the same uniform or constant delay.
+    pub(super) fn delay_range_ms(&self) -> Option<(f64, f64)> {
+        let bounds: Vec<f64> = self.delay.split([' ', ',']).filter_map(|word| word.parse().ok()).collect();
+        let is_bounded = self.delay.contains("uniform") || self.delay.contains("constant");
+        if is_bounded && !self.has_graded_delays { Some((bounds[0], bounds[bounds.len() - 1])) } else { None }
+    }
+
+    fn shipped_toml(&self) -> String {
+        let (min_ms, max_ms) = self.delay_range_ms().unwrap();
+        let mut lines: Vec<String> = labctl::catalog::LAB.lines().map(str::to_owned).collect();
+        for setting in [
+            format!("followers = {}", self.followers),
+            format!("quorums = {:?}", self.quorums),
+            format!("seed = {}", self.seed),
+            format!("min_delay_ms = {min_ms}"),
+            format!("max_delay_ms = {max_ms}"),
+            format!("replication_timeout_s = {:?}", self.timeout_s),
+            format!("global_request_timeout_s = {:?}", self.request_timeout_s),
+            format!("order = '{}'", self.order),
+            format!("writes = {}", self.writes),
+            format!("concurrency = {}", self.concurrency),
+            format!("keys = {}", self.keys),
+            format!("pacing = '{}'", self.pacing),
+        ] {
+            let key = setting.split_inclusive('=').next().unwrap();
+            let line = lines.iter_mut().find(|line| line.trim_start_matches("# ").starts_with(key)).expect(key);
+            *line = setting;
+        }
+        lines.join("\n")
+    }
+
     /// The same workload on a user's node, which has uniform delays, no faults and no timeouts. Some cases lack the `one-key` test.
     pub(super) fn on_users_node(self) -> Self {
         let can_race = self.order == "arrival";
@@ -165,6 +221,9 @@ impl Case {
     }
 
     pub(super) fn toml(&self) -> String {
+        if self.is_shipped {
+            return self.shipped_toml();
+        }
         let Self { seed, followers, quorums, writes, keys, concurrency, pacing, delay, timeout_s, order, link, .. } =
             self;
         let rate = if *pacing == "open" { ", rate_per_s = 20" } else { "" };

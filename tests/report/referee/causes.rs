@@ -7,8 +7,7 @@ const MATCHED: &str = "At W = {}, the follower{} matched{}";
 
 /// Checks a sentence that explains a match. Returns false for any other sentence.
 pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
-    const CHANCE: &str =
-        " by chance: {} of {} messages arrived out of order, but later writes replaced the stale values";
+    const CHANCE: &str = " by chance: {} of {} messages arrived out of order for the same key, but later writes replaced the stale values";
     let Some([quorums, readable, cause]) = fields(sentence, MATCHED) else { return false };
     let case = &results.case;
     let levels: Vec<&Level> = integers(quorums).iter().map(|quorum| results.at(&quorum.to_string())).collect();
@@ -26,6 +25,13 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
             overtaken == 0 && integers(quorums) == [case.followers as usize]
         }
         " because no message arrived after a newer write to its key" => overtaken == 0,
+        " because the delay does not vary, so the messages to a follower stay in order" => {
+            overtaken == 0 && (case.has_graded_delays || case.delay.contains("constant"))
+        }
+        " because the last writes to each key were far apart, compared with the variation of the delays" => {
+            let is_negligible = |level: &&Level| simulated_divergence(results, &[level]) < 0.15;
+            if case.is_users_node { levels.iter().all(is_negligible) } else { overtaken == 0 }
+        }
         " because no node held any data at the end" => levels.iter().all(|level| level.divergence() == Some((0, 0))),
         _ if cause.contains("out-of-order arrival predicts") => check_prediction(results, &levels, cause),
         _ => {
@@ -38,32 +44,25 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
     true
 }
 
-/// Checks a match of a user's node that is explained by the number of divergent values that the race predicts.
-fn check_prediction(results: &Results, levels: &[&Level], cause: &str) -> bool {
-    let [start, printed, _] = fields(cause, "{}out-of-order arrival predicts {} divergent values{}").unwrap();
-    let printed: f64 = printed.trim_start_matches("only ").replace("almost no", "0").parse().unwrap();
-    let bounds: Vec<f64> = results.case.delay.split([' ', ',']).filter_map(|word| word.parse().ok()).collect();
-    let runs = levels.iter().flat_map(|level| &level.runs);
-    let simulated: f64 = runs.map(|run| run.simulated_divergence(bounds[1] - bounds[0])).sum();
-    let is_supported = match start {
-        ", although " => results.case.order == "version",
-        " because the last writes to each key were far apart: " => printed <= levels.len() as f64,
-        " by chance: " => results.case.order == "arrival",
-        _ => start == ", but " && printed <= 5.0,
-    };
-    results.case.is_users_node && is_supported && (printed - simulated).abs() < 0.2 + 0.05 * simulated
+fn simulated_divergence(results: &Results, levels: &[&Level]) -> f64 {
+    let (min_ms, max_ms) = results.case.delay_range_ms().unwrap();
+    levels.iter().flat_map(|level| &level.runs).map(|run| run.simulated_divergence(max_ms - min_ms)).sum()
 }
 
-/// Rewrites each "The followers matched" in the conclusions to name the quorums of its list item.
-pub(super) fn with_quorums(conclusions: &str) -> String {
-    let mut text = String::new();
-    for line in conclusions.lines() {
-        let quorums = integers(line.split(". ").next().unwrap());
-        let quorums: Vec<String> = quorums.iter().map(usize::to_string).collect();
-        text += &line.replace(". The followers ", &format!(". At W = {}, the followers ", quorums.join(", ")));
-        text.push('\n');
+/// Checks a match that is explained by the number of divergent values that the race predicts.
+fn check_prediction(results: &Results, levels: &[&Level], cause: &str) -> bool {
+    let [start, printed, _] = fields(cause, "{}out-of-order arrival predicts {} divergent values{}").unwrap();
+    let printed: f64 = printed.trim_start_matches("only ").parse().unwrap();
+    let is_supported = match start {
+        ", although " => results.case.order == "version",
+        " by chance: " => results.case.order == "arrival" && printed >= 0.1,
+        _ => start == ", but " && printed <= 5.0,
+    };
+    if !results.case.is_users_node {
+        return is_supported && start == " by chance: " && levels.iter().all(|level| level.overtaken() == 0);
     }
-    text
+    let simulated = simulated_divergence(results, levels);
+    is_supported && (printed - simulated).abs() < 0.2 + 0.05 * simulated
 }
 
 /// The body must give a cause for each W at which the followers matched, and the summary must give the same one.

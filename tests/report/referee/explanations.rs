@@ -5,6 +5,7 @@ use super::text::{self, assert_number, fields, find, integers};
 
 pub(super) fn check(results: &Results, report: &str) {
     check_latency(results, text::section(report, "Write latency"));
+    check_method(results, report);
     let consistency = text::section(report, "Consistency");
     if !results.causes().is_empty() {
         check_divergence(results, consistency);
@@ -23,9 +24,11 @@ fn check_latency(results: &Results, section: &str) {
         levels = results.levels.iter().filter(|level| !level.latencies_ms().is_empty()).collect();
     }
     let (Some(low), Some(high)) = (levels.first(), levels.last()) else { return };
+    let low = results.comparable().into_iter().find(|level| level.quorum > 0).unwrap_or(low);
     let waits = results.levels.iter().any(|level| level.quorum > 0);
     assert_eq!(section.contains("a write completes when the W-th fastest one responds"), waits, "{section}");
     assert!(section.contains("(p95 and p99), which the slowest 5% and 1% exceed"), "{section}");
+    check_timeouts(results, section);
     let [share, rest] = find(section, "The median was {}% of p95 at W = {}").expect(section);
     let ends = fields(rest, "{} and {}% at W = {}").unwrap_or([rest, share, rest]);
     for (level, quorum, share) in [(low, ends[0], share), (high, ends[2], ends[1])] {
@@ -33,6 +36,29 @@ fn check_latency(results: &Results, section: &str) {
         let p95_ms = level.quantile_ms(0.95);
         assert_number(share, if p95_ms > 0.0 { 100.0 * level.quantile_ms(0.5) / p95_ms } else { 100.0 }, section);
     }
+}
+
+/// Without faults, the report must say what timeouts added to the tail, unless they made writes fail.
+fn check_timeouts(results: &Results, section: &str) {
+    if results.case.fault.is_some() {
+        return;
+    }
+    let has_timeouts = results.levels.iter().any(Level::has_lost_messages);
+    let has_failures = results.levels.iter().any(|level| level.failed() > 0);
+    assert_eq!(section.contains("the leader abandons a message after"), has_timeouts, "{section}");
+    let denies = section.contains("timeouts added nothing") || section.contains("no timeout cut off");
+    assert_eq!(denies, !has_timeouts && !has_failures, "{section}");
+}
+
+/// Batches must be recommended only if they would never overlap two writes to a key.
+fn check_method(results: &Results, report: &str) {
+    let case = &results.case;
+    let suffice = case.pacing == "window" && (2..=case.keys).contains(&case.concurrency) && case.keys < case.writes;
+    assert!(suffice || !report.contains("writers work in batches"), "{report}");
+    let is_random = !case.has_graded_delays && !case.delay.contains("constant");
+    let shares_delays = is_random && case.quorums.len() > 1 && !case.is_users_node;
+    assert_eq!(report.contains("Every W uses the same sequence of delays"), shares_delays, "{report}");
+    assert!(report.contains("requests concurrently") && !report.contains("ran at the same time"), "{report}");
 }
 
 fn check_divergence(results: &Results, section: &str) {

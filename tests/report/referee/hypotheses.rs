@@ -10,7 +10,8 @@ const ROUNDING_MS: f64 = 1e-6;
 pub(super) fn check(results: &Results, rows: &[Row<'_>]) {
     assert_eq!(rows.len(), 6 + usize::from(results.case.link == "ordered"));
     for sentence in rows.iter().flat_map(|row| sentences(row.cell("Evidence"))) {
-        let is_known = check_latency(results, sentence) || check_consistency(results, sentence);
+        let checks = [check_latency, check_consistency, super::answers::check_sentence, super::sentences::causes];
+        let is_known = checks.iter().any(|check| check(results, sentence));
         assert!(is_known || is_explanation(results, sentence), "no check recognizes: {sentence}");
     }
     let comparable = results.comparable();
@@ -56,7 +57,7 @@ fn check_rises(results: &Results, row: &Row<'_>, steps: &[(&Level, &Level)]) {
     assert_eq!(steps.is_empty(), !row.cell("Evidence").contains("rom W = "), "{row:?}");
 }
 
-fn median_to_p95(level: &Level) -> f64 {
+pub(super) fn median_to_p95(level: &Level) -> f64 {
     level.quantile_ms(0.5) / level.quantile_ms(0.95)
 }
 
@@ -116,6 +117,9 @@ fn check_convergence(results: &Results, rows: &[Row<'_>]) {
         "{:?}",
         rows[5]
     );
+    let evidence = rows[5].cell("Evidence");
+    assert_eq!(evidence.ends_with(". W = N is enough."), rows[5].cell("Verdict").ends_with("and sufficient"));
+    assert_eq!(evidence.ends_with("not enough either."), rows[5].cell("Verdict").ends_with("but not sufficient"));
     if let Some(row) = rows.get(6) {
         let all_matched = results.levels.iter().all(has_fully_matched);
         let verdicts: &[&str] =
@@ -248,7 +252,7 @@ fn check_match(results: &Results, level: &Level, clause: &str, sentence: &str) {
     assert_eq!(level.overwritten(), overwritten, "{sentence}");
 }
 
-fn check_mechanism(results: &Results, reason: &str) {
+pub(super) fn check_mechanism(results: &Results, reason: &str) {
     let case = &results.case;
     let applies = match reason {
         "followers keep the newest version regardless of arrival order" => case.order == "version",
@@ -276,6 +280,8 @@ fn is_explanation(results: &Results, sentence: &str) -> bool {
         "Too few quorums can be compared to test this hypothesis"
         | "These runs do not allow a comparison of W = 1 with W = N"
         | "The confidence intervals overlap"
+        | "W = N is enough"
+        | "W = N is not enough either"
         | "This does not mean that W = N is enough"
         | "These runs do not establish whether a W below N is enough" => true,
         _ if sentence.starts_with("The machine's CPUs were saturated, ") => case.is_machine_busy,

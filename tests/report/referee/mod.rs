@@ -10,6 +10,7 @@
 //! `LABCTL_REFEREE_CASES=0..2000` selects a range of cases.
 
 mod agreement;
+mod answers;
 mod cases;
 mod causes;
 mod explanations;
@@ -36,8 +37,8 @@ const QUICK_CASES: Range<u64> = 24..40;
 /// delays, and a newest write that every follower has overwritten when the leader fails.
 const RARE_CASES: [u64; 4] = [208, 816, 914, 1456];
 
-fn selected_cases() -> Vec<u64> {
-    let Ok(range) = std::env::var("LABCTL_REFEREE_CASES") else { return QUICK_CASES.chain(RARE_CASES).collect() };
+fn selected_cases(default: impl Iterator<Item = u64>) -> Vec<u64> {
+    let Ok(range) = std::env::var("LABCTL_REFEREE_CASES") else { return default.collect() };
     let (first, end) = range.split_once("..").expect("LABCTL_REFEREE_CASES must be a range such as 0..2000");
     (first.parse().unwrap()..end.parse().unwrap()).collect()
 }
@@ -61,9 +62,7 @@ fn run(case: &Case) -> (Results, Pages) {
 fn check(results: &Results, pages: &Pages) {
     let summary = text::section(&pages.report, "Summary");
     sentences::check_table(results, &text::table(summary));
-    // The conclusions name the quorums of a match in the sentence before its cause.
-    let conclusions = causes::with_quorums(text::section(&pages.report, "Conclusions"));
-    for section in [summary, &conclusions] {
+    for section in [summary, text::section(&pages.report, "Conclusions")] {
         text::sentences(section).iter().for_each(|sentence| sentences::check(results, sentence));
     }
     sentences::check_omissions(results, summary);
@@ -71,6 +70,7 @@ fn check(results: &Results, pages: &Pages) {
     causes::check_failures(results, summary, text::section(&pages.report, "Write latency"));
     tables::check(&pages.report);
     explanations::check(results, &pages.report);
+    answers::check(results, pages);
     if results.case.is_users_node {
         return;
     }
@@ -82,17 +82,23 @@ fn check(results: &Results, pages: &Pages) {
 
 #[test]
 fn every_statement_agrees_with_the_raw_files() {
-    check_cases(Case::draw);
+    check_cases(QUICK_CASES.chain(RARE_CASES), Case::draw);
 }
 
 #[test]
 fn a_report_on_a_users_node_has_every_explanation() {
-    check_cases(|number| Case::draw(number).on_users_node());
+    check_cases(QUICK_CASES.chain(RARE_CASES), |number| Case::draw(number).on_users_node());
 }
 
-fn check_cases(draw: fn(u64) -> Case) {
+#[test]
+#[ignore = "slow"]
+fn every_edit_of_the_shipped_settings_gives_the_three_answers() {
+    check_cases(0..6, Case::edit_shipped_settings);
+}
+
+fn check_cases(default: impl Iterator<Item = u64>, draw: fn(u64) -> Case) {
     let mut failures = Vec::new();
-    for number in selected_cases() {
+    for number in selected_cases(default) {
         let case = draw(number);
         let outcome = catch_unwind(|| {
             let (results, pages) = run(&case);
@@ -156,6 +162,10 @@ fn the_referee_rejects_disagreement_and_a_missing_or_wrong_cause() {
     assert!(rejects(&report, "request timeouts (", "replication timeouts ("));
     assert!(rejects(&report, "### Failed writes", "### Other writes"));
     assert!(rejects(&report, "each additional acknowledgement", "every other acknowledgement"));
+    for answer in ["- Latency rose because", "- W = N ", "- The hypothesis that W = N"] {
+        let line = report.1.report.lines().find(|line| line.starts_with(answer)).unwrap();
+        assert!(rejects(&report, line, ""), "{answer}");
+    }
 }
 
 #[test]

@@ -1,11 +1,13 @@
 //! Checks the summary table, and the sentences of the summary and the conclusions.
 
+use super::answers::check_sentence;
 use super::causes::{check_failure_causes, check_match};
+use super::hypotheses::check_mechanism;
 use super::raw::{Level, Results, Run};
 use super::text::{Row, assert_number, fields, integers};
 
 /// The beginnings of sentences that define a term or state general knowledge.
-const GENERAL: [&str; 12] = [
+const GENERAL: [&str; 16] = [
     "Their latency includes this wait",
     "W is the write quorum: the number of followers",
     "Divergent values: follower values that differ",
@@ -18,6 +20,10 @@ const GENERAL: [&str; 12] = [
     "A small W responds quickly",
     "A large W stores each write on more followers",
     "No W makes followers converge by itself",
+    "Waiting for every follower decides when the client receives its response",
+    "Real databases offer the same choice",
+    "MongoDB and Cassandra also count the first copy",
+    "They avoid the race: MongoDB and PostgreSQL replicate an ordered log",
 ];
 
 pub(super) fn check_table(results: &Results, table: &[Row<'_>]) {
@@ -47,14 +53,14 @@ pub(super) fn check_table(results: &Results, table: &[Row<'_>]) {
 pub(super) fn check_omissions(results: &Results, summary: &str) {
     let has_lost = results.levels.iter().any(|level| level.measured_loss() > Some(0));
     assert_eq!(summary.contains("Acknowledged writes were lost"), has_lost, "{summary}");
-    let names_cause = summary.contains("Divergent values by cause: ") || summary.contains(" diverged because writes");
+    let names_cause = summary.contains("in all runs, by cause: ") || summary.contains(" diverged because writes");
     assert_eq!(names_cause, !results.causes().is_empty(), "{summary}");
     let has_timeouts = timeouts(results)[0] > 0 && results.case.fault.is_none();
     assert!(!has_timeouts || summary.contains("exceeded the replication timeout"), "{summary}");
 }
 
 pub(super) fn check(results: &Results, sentence: &str) {
-    let checks = [latency, availability, divergence, check_match, causes, durability, notes];
+    let checks = [latency, check_sentence, availability, divergence, check_match, causes, durability, notes];
     let is_known = checks.iter().any(|check| check(results, sentence));
     assert!(is_known || GENERAL.iter().any(|start| sentence.starts_with(start)), "no check recognizes: {sentence}");
 }
@@ -72,11 +78,15 @@ fn printed_shares(results: &Results, list: &str) -> Vec<usize> {
 }
 
 /// The lowest and the highest W from which a trend may be stated.
-fn ends(results: &Results) -> Option<(&Level, &Level)> {
+pub(super) fn ends(results: &Results) -> Option<(&Level, &Level)> {
     match results.comparable().as_slice() {
         [low, .., high] => Some((low, high)),
         _ => None,
     }
+}
+
+pub(super) fn is_rise_evident(results: &Results) -> bool {
+    ends(results).is_some_and(|(low, high)| high.is_wholly_slower_than(low)) && results.is_separation_conclusive()
 }
 
 fn assert_rise(results: &Results, [low, high]: [&str; 2], sentence: &str) -> f64 {
@@ -103,9 +113,8 @@ fn has_even_steps(results: &Results) -> bool {
 fn latency(results: &Results, sentence: &str) -> bool {
     const INCREASED: &str =
         "A larger write quorum increased latency: the mean was {} ms higher at W = {} than at W = {}";
-    const ADDED: &str = "On average, each additional acknowledgement added {} ms to the mean latency";
-    let is_evident = ends(results).is_some_and(|(low, high)| high.is_wholly_slower_than(low));
-    let is_evident = is_evident && results.is_separation_conclusive();
+    const ADDED: &str = "On average, each additional acknowledgement added {} ms";
+    let is_evident = is_rise_evident(results);
     if let Some([list]) = fields(sentence, "Mean write latency rose from {}") {
         let [_, low, _, high] = fields(list, "{} ms at W = {} to {} ms at W = {}").unwrap();
         assert_rise(results, [low, high], sentence);
@@ -119,7 +128,7 @@ fn latency(results: &Results, sentence: &str) -> bool {
         let (low, high) = ends(results).unwrap();
         assert_number(step, (high.mean_ms() - low.mean_ms()) / (high.quorum - low.quorum) as f64, sentence);
         assert!(has_even_steps(results), "{sentence}");
-    } else if let Some([smallest, largest]) = fields(sentence, "Latency rose in uneven steps: {}, but {}") {
+    } else if let Some([smallest, largest]) = fields(sentence, "The steps were uneven: {}, but {}") {
         assert!(!has_even_steps(results), "{sentence}");
         let rises: Vec<f64> =
             results.comparable().windows(2).map(|pair| pair[1].mean_ms() - pair[0].mean_ms()).collect();
@@ -133,19 +142,11 @@ fn latency(results: &Results, sentence: &str) -> bool {
     } else if sentence == "The latencies within a run are correlated, so a verdict needs several rounds (`--rounds`)" {
         assert_eq!(results.case.rounds, 1, "{sentence}");
     } else if sentence == "These runs do not establish that a larger write quorum increases latency" {
-        assert!(ends(results).is_some() && !is_evident, "{sentence}");
-    } else if sentence == "Too few quorums can be compared to show how latency depends on W" {
-        assert!(ends(results).is_none(), "{sentence}");
+        assert!(!is_evident, "{sentence}");
     } else if let Some([quorums]) =
         fields(sentence, "A fault interrupted writes at W = {}, so latency there is not compared")
     {
         assert_eq!(integers(quorums), results.quorums(|level| level.is_interrupted() && level.exclusion().is_some()));
-    } else if fields::<1>(sentence, "A write waits for the W-th nearest follower: the injected delays predict {}")
-        .is_some()
-    {
-        assert!(results.case.has_graded_delays || results.levels[0].quorum == 0, "{sentence}");
-    } else if sentence == "A single quorum cannot show how latency depends on W" {
-        assert_eq!(results.levels.len(), 1);
     } else {
         return false;
     }
@@ -174,9 +175,10 @@ fn availability(results: &Results, sentence: &str) -> bool {
     {
         assert_eq!(integers(share), timeouts(results), "{sentence}");
         assert_number(limit, results.case.timeout_s, sentence);
-    } else if let Some([list]) =
-        fields(sentence, "Failed writes by cause: {}").or(fields(sentence, "The failures were caused by {}"))
-    {
+    } else if let Some([share]) = fields(sentence, "The store was not always available: {} writes failed") {
+        let totals: [usize; 2] = [Level::failed, Level::writes].map(|count| results.levels.iter().map(count).sum());
+        assert_eq!(integers(share), totals, "{sentence}");
+    } else if let Some([list]) = fields(sentence, "Failed writes by cause: {}") {
         check_failure_causes(results, &results.levels.iter().collect::<Vec<_>>(), list);
     } else if let Some([description]) = fields(sentence, "Injected faults: {}") {
         let fault = results.case.fault.unwrap();
@@ -216,11 +218,8 @@ fn divergence(results: &Results, sentence: &str) -> bool {
         assert_eq!(sentence.contains("that could be read"), is_partial, "{sentence}");
         assert!(!sentence.starts_with("Version") || results.case.order == "version", "{sentence}");
         assert!(!sentence.starts_with("With ordered") || results.case.link == "ordered", "{sentence}");
-    } else if let Some([quorum, _]) =
-        fields(sentence, "W = {} is no guarantee of consistency: {} simulated runs diverged")
-    {
-        assert!(results.at(quorum).has_matched() && results.case.fault.is_none(), "{sentence}");
-    } else if let Some([quorums]) = fields(sentence, "Convergence was guaranteed at W = {}") {
+    } else if let Some([quorums, reason]) = fields(sentence, "Convergence was guaranteed at W = {}, because {}") {
+        check_mechanism(results, reason);
         for level in integers(quorums).iter().map(|w| results.at(&w.to_string())) {
             let is_complete = !level.has_lost_messages() && !level.has_absent_follower();
             assert!(level.has_matched() && is_complete && level.overwritten() == 0, "{sentence}");
@@ -237,15 +236,21 @@ fn divergence(results: &Results, sentence: &str) -> bool {
     {
         let matched = results.levels.iter().filter(|level| level.has_matched());
         assert!(integers(lost)[0] <= matched.map(|level| level.sum(Run::lost_messages)).sum(), "{sentence}");
-    } else if sentence == "The write quorum did not keep the followers consistent" {
-        assert!(!results.causes().is_empty(), "{sentence}");
+    } else if let Some([quorums]) = fields(sentence, "The followers did not converge at W = {}") {
+        assert_eq!(integers(quorums), results.quorums(Level::has_diverged), "{sentence}");
+    } else if sentence == "No follower value was found to diverge" {
+        assert!(results.causes().is_empty() && results.levels.iter().any(Level::has_matched), "{sentence}");
+    } else if sentence.contains("final values could not be compared") {
+        assert!(results.levels.iter().all(|level| level.divergence().is_none()), "{sentence}");
+    } else if sentence.starts_with("The usual reasons are version checks and ordered replication") {
+        assert!(results.case.is_users_node && results.case.order == "version", "{sentence}");
     } else {
         return false;
     }
     true
 }
 
-fn causes(results: &Results, sentence: &str) -> bool {
+pub(super) fn causes(results: &Results, sentence: &str) -> bool {
     const ONLY_REORDERING: [&str; 4] = [
         "Followers probably diverged because writes to a key arrived out of order",
         "The likely cause was out-of-order arrival, which version checks or ordered replication prevent",
@@ -255,14 +260,16 @@ fn causes(results: &Results, sentence: &str) -> bool {
     let counts = results.causes();
     if ONLY_REORDERING.contains(&sentence) {
         assert_eq!(counts.into_keys().collect::<Vec<_>>(), ["out-of-order arrival"], "{sentence}");
-    } else if let Some([list]) = fields(sentence, "Divergent values by cause: {}") {
+    } else if let Some([list]) = fields(sentence, "Divergent values in all runs, by cause: {}") {
         assert!(
             counts.iter().all(|(cause, count)| list.contains(&format!("{cause} ({count})"))),
             "{counts:?}: {sentence}"
         );
         let printed = integers(list);
         assert!(printed.len() == counts.len() && printed.is_sorted_by(|a, b| a >= b), "{counts:?}: {sentence}");
-    } else if let Some([cause, _]) = fields(sentence, "The most frequent cause was {}, which {}") {
+    } else if let Some([cause, _]) = fields(sentence, "The most frequent cause was {}, which {}")
+        .or(fields(sentence, "The largest share is attributed to {}, which {}"))
+    {
         let count = counts.iter().find(|(name, _)| name.starts_with(cause.trim_start_matches("a ")));
         assert_eq!(count.map(|(_, count)| count), counts.values().max(), "{counts:?}: {sentence}");
     } else {
@@ -295,6 +302,7 @@ fn durability(results: &Results, sentence: &str) -> bool {
     ];
     const DOCUMENTED: &str = "By design, at W = {}, a leader failure loses no acknowledged write \
         if the most up-to-date follower is promoted";
+    const ESTIMATED: &str = "The estimated mean number of acknowledged writes that it would lose is {}";
     const OVERWRITTEN: &str = "At W = {}, every follower had received each lost write, but an older write to its key \
         arrived later and overwrote it on the most up-to-date follower";
     let lost = shares(results, |level| Some((level.measured_loss().filter(|lost| *lost > 0)?, level.acknowledged())));
@@ -308,8 +316,15 @@ fn durability(results: &Results, sentence: &str) -> bool {
             integers(quorums).iter().all(|w| results.at(&w.to_string()).estimated_loss() == Some(0.0)),
             "{sentence}"
         );
-    } else if sentence == "`details.html` estimates how many acknowledged writes it would lose" {
-        assert!(results.levels.iter().any(|level| level.acknowledged() > 0), "{sentence}");
+    } else if let Some([list]) = fields(sentence, ESTIMATED) {
+        for [printed, quorum] in list.split(" and ").map(|item| fields(item, "{} at W = {}").unwrap()) {
+            if let Some(loss) = results.at(quorum).estimated_loss() {
+                assert_number(printed, loss, sentence);
+            }
+        }
+    } else if sentence.starts_with("The recorded data do not allow a useful estimate") {
+        let has_failures = results.levels.iter().all(|level| level.failed() > 0);
+        assert!(results.case.is_users_node || results.case.fault.is_some() || has_failures, "{sentence}");
     } else if let Some([quorum]) = fields(sentence, OVERWRITTEN) {
         let level = results.at(quorum);
         assert!(level.quorum == results.case.followers as usize && level.measured_loss() > Some(0), "{sentence}");

@@ -1,11 +1,15 @@
-//! Checks the conclusions against the summary table of the same report. This needs no raw files, so it applies to
+//! Checks the summary and the conclusions against the summary table of the same report. This needs no raw files, so it applies to
 //! any system.
 
 use super::text::{self, Row, fields, integers};
 
+const LIMITED: &str =
+    "The cluster also completed at most about {} writes/s, so at W = {}, writes queued and took about {} ms";
+
 pub(crate) fn check(report: &str) {
-    let table = text::table(text::section(report, "Summary"));
-    for sentence in text::sentences(text::section(report, "Conclusions")) {
+    let [summary, conclusions] = ["Summary", "Conclusions"].map(|title| text::section(report, title));
+    let table = text::table(summary);
+    for sentence in [summary, conclusions].into_iter().flat_map(text::sentences) {
         assert!(agrees(&table, sentence), "the summary table contradicts: {sentence}");
     }
 }
@@ -19,8 +23,11 @@ fn agrees(table: &[Row<'_>], sentence: &str) -> bool {
         column(table, "Lost writes", quorums).iter().all(|lost| *lost == 0.0)
     } else if sentence == "An acknowledgement did not guarantee durability" {
         column(table, "Lost writes", "").iter().any(|lost| *lost > 0.0)
-    } else if sentence == "The write quorum did not keep the followers consistent" {
-        column(table, "Divergent values", "").iter().any(|divergent| *divergent > 0.0)
+    } else if let Some([_, quorums, floor]) = fields(sentence, LIMITED) {
+        let means = column(table, "mean", quorums);
+        (means.iter().sum::<f64>() / means.len() as f64 - integers(floor)[0] as f64).abs() <= 1.0
+    } else if let Some([quorums]) = fields(sentence, "The followers did not converge at W = {}") {
+        column(table, "Divergent values", quorums).iter().all(|divergent| *divergent > 0.0)
     } else if let Some([quorums]) = fields(sentence, "Convergence was guaranteed at W = {}")
         .or(fields(sentence, "The match at W = {} does not establish a guarantee"))
     {

@@ -5,7 +5,7 @@ use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
 use super::claim::{Claim, Counterexample, Divergence, Evidence, duration, quorum_list};
 use crate::consistency::{Mechanism, Verdict};
 use crate::figures::ExperimentFigures;
-use crate::findings::{Convergence, ConvergenceState};
+use crate::findings::{Convergence, ConvergenceState, FullQuorumVerdict};
 use crate::loss::failover::keeps_order;
 use crate::prediction::theory::Prediction;
 use crate::rounds::AllRounds;
@@ -87,12 +87,12 @@ fn guarantee_among(findings: &[&Convergence]) -> Option<(Mechanism, Vec<u32>)> {
     Some((mechanism, quorums(findings, |finding| finding.guarantee() == Some(mechanism))))
 }
 
-pub(super) fn inconsistent_below_n(below_n: &[&Convergence]) -> Claim {
+pub(super) fn inconsistent_below_n(below_n: &[&Convergence], cause: &str) -> Claim {
     let diverged = quorums(below_n, |finding| finding.state == ConvergenceState::Diverged);
     let (finding, sentence) = if below_n.is_empty() {
         (NotTestable, "No W below N was run.".to_owned())
     } else if !diverged.is_empty() {
-        (Confirmed, format!("Followers diverged at {}.", quorum_list(&diverged)))
+        (Confirmed, format!("Followers diverged at {}. {cause}", quorum_list(&diverged)).trim_end().to_owned())
     } else if below_n.iter().any(|finding| finding.can_diverge()) {
         (Confirmed, describe(below_n))
     } else if guarantee_among(below_n).is_some() {
@@ -104,13 +104,15 @@ pub(super) fn inconsistent_below_n(below_n: &[&Convergence]) -> Claim {
     Claim { statement, finding, sentence, evidence: evidence(below_n, Verdict::Inconsistent) }
 }
 
-pub(super) fn consistent_at_n(at_n: Option<&Convergence>, followers: u32) -> Claim {
-    let (finding, sentence) = match at_n {
-        None => (NotTestable, format!("There are no results at W = {followers}.")),
-        Some(found) if found.can_diverge() => (Refuted, describe(&[found])),
-        Some(found) if found.guarantee().is_some() => (Confirmed, describe(&[found])),
-        Some(found) => (NotTestable, describe(&[found])),
-    };
+pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Convergence>, followers: u32) -> Claim {
+    let finding = verdict.is_sufficient().map_or(NotTestable, |holds| if holds { Confirmed } else { Refuted });
+    let mut sentence =
+        at_n.map_or_else(|| format!("There are no results at W = {followers}."), |at_n| describe(&[at_n]));
+    if let FullQuorumVerdict::Presumed(mechanism) = verdict {
+        sentence += &format!(" The configuration implies one, because {}.", mechanism.reason());
+    } else if finding == Refuted && !at_n.is_some_and(Convergence::can_diverge) {
+        sentence += " In other runs or tests, the followers let an older write overwrite a newer one.";
+    }
     let statement = "Followers are consistent at W = N: they are guaranteed to converge";
     Claim { statement, finding, sentence, evidence: evidence(at_n.as_slice(), Verdict::Consistent) }
 }
@@ -119,6 +121,7 @@ pub(super) fn consistent_at_n(at_n: Option<&Convergence>, followers: u32) -> Cla
 /// the experiments in which W = N was not sufficient.
 pub(super) fn guaranteed_only_at_n(
     experiment: &AllRounds<'_>,
+    full_quorum: FullQuorumVerdict,
     below_n: &[&Convergence],
     others: &[AllRounds<'_>],
 ) -> Claim {
@@ -146,9 +149,13 @@ pub(super) fn guaranteed_only_at_n(
         _ if is_necessary => (
             Confirmed,
             format!(
-                "With this configuration, followers can diverge at {}, so no W below N is enough. This does not mean \
-                 that W = N is enough.",
-                quorum_list(&unsafe_quorums)
+                "With this configuration, followers can diverge at {}, so no W below N is enough. {}",
+                quorum_list(&unsafe_quorums),
+                match full_quorum.is_sufficient() {
+                    Some(true) => "W = N is enough.",
+                    Some(false) => "W = N is not enough either.",
+                    None => "This does not mean that W = N is enough.",
+                }
             ),
         ),
         _ => (NotTestable, "These runs do not establish whether a W below N is enough.".to_owned()),

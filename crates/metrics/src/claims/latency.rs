@@ -89,7 +89,7 @@ fn claim(statement: &'static str, finding: ClaimFinding, sentence: String, chang
     }
 }
 
-pub(super) fn rises(experiment: &AllRounds<'_>) -> Claim {
+pub(super) fn rises(experiment: &AllRounds<'_>, cause: &str) -> Claim {
     const STATEMENT: &str = "Latency rises with the write quorum W";
     let Some(LatencyTrend { whole, steps }) = experiment.latency_trend() else {
         return claim(STATEMENT, NotTestable, format!("{NOTHING_TO_COMPARE}{}", exclusions(experiment)), &[]);
@@ -101,7 +101,8 @@ pub(super) fn rises(experiment: &AllRounds<'_>) -> Claim {
     {
         sentence += &format!(" The smallest step, from W = {} to W = {}, is {}.", step.from, step.to, amount(step));
     }
-    claim(STATEMENT, verdict(&whole), sentence + &exclusions(experiment), &steps)
+    let sentence = format!("{sentence}{} {cause}", exclusions(experiment));
+    claim(STATEMENT, verdict(&whole), sentence.trim_end().to_owned(), &steps)
 }
 
 /// The latencies at W = 1 and above. The lab's hypotheses on extremes and tails assume that a write waits for a follower.

@@ -3,6 +3,7 @@
 use self::consistency::{consistent_at_n, guaranteed_only_at_n, inconsistent_below_n, never_diverge};
 use self::latency::{extremes, rises, tails};
 use crate::figures::ExperimentFigures;
+use crate::findings::{FullQuorumVerdict, Verdicts};
 use crate::rounds::AllRounds;
 
 mod claim;
@@ -23,17 +24,24 @@ impl AllRounds<'_> {
     /// Evaluates the lab's six claims, plus a seventh if links are ordered. Experiments on the same system in `others`
     /// can supply counterexamples to general claims.
     pub fn claims(&self, others: &[AllRounds<'_>]) -> Vec<Claim> {
+        self.claims_with(others, None)
+    }
+
+    /// Like [`Self::claims`], but states a report's verdicts, which also use the tests of fit and the integration tests.
+    #[doc(hidden)]
+    pub fn claims_with(&self, others: &[AllRounds<'_>], verdicts: Option<Verdicts>) -> Vec<Claim> {
         let findings = self.convergence();
         let followers = self.first.followers();
         let below_n: Vec<_> = findings.iter().filter(|finding| finding.quorum < followers).collect();
         let at_n = findings.iter().find(|finding| finding.quorum == followers);
+        let full_quorum = verdicts.map_or_else(|| FullQuorumVerdict::of(at_n), |verdicts| verdicts.full_quorum);
         let mut claims = vec![
-            rises(self),
+            rises(self, verdicts.map_or("", |verdicts| verdicts.latency.statement())),
             extremes(self),
             tails(self),
-            inconsistent_below_n(&below_n),
-            consistent_at_n(at_n, followers),
-            guaranteed_only_at_n(self, &below_n, others),
+            inconsistent_below_n(&below_n, verdicts.map_or("", |verdicts| verdicts.consistency.statement())),
+            consistent_at_n(full_quorum, at_n, followers),
+            guaranteed_only_at_n(self, full_quorum, &below_n, others),
         ];
         claims.extend(never_diverge(self.first, &findings));
         claims

@@ -37,22 +37,30 @@ impl Mechanism {
         if !is_lossless && network.catch_up == CatchUp::Off {
             return None;
         }
-        let concurrency = workload.concurrency.get();
-        // A batch no larger than the number of keys writes none of them twice.
-        let is_rotation = workload.key_order == KeyOrder::Rotation;
-        let is_spaced =
-            concurrency == 1 || (workload.pacing == Pacing::Batch && is_rotation && concurrency <= workload.keys.get());
         let waits_for_all = run.manifest.quorum.get() == followers.get()
             && run.writes.iter().all(|write| write.outcome == WriteOutcome::Ok);
-        let is_written_once = is_each_key_written_once(workload);
         if !is_lossless {
-            return (network.order == ReplicationOrder::Version || is_written_once).then_some(Self::CaughtUp);
+            let is_protected = network.order == ReplicationOrder::Version || is_each_key_written_once(workload);
+            return is_protected.then_some(Self::CaughtUp);
         }
         if network.order == ReplicationOrder::Version {
             Some(Self::Versions)
         } else if run.manifest.config.link_order() == LinkOrder::Ordered {
             Some(Self::OrderedLinks)
-        } else if is_written_once {
+        } else {
+            Self::of_workload(workload, waits_for_all)
+        }
+    }
+
+    /// The mechanism that the workload provides if every message arrives.
+    #[doc(hidden)]
+    pub fn of_workload(workload: &Workload, waits_for_all: bool) -> Option<Self> {
+        let concurrency = workload.concurrency.get();
+        // A batch no larger than the number of keys writes none of them twice.
+        let is_rotation = workload.key_order == KeyOrder::Rotation;
+        let is_spaced =
+            concurrency == 1 || (workload.pacing == Pacing::Batch && is_rotation && concurrency <= workload.keys.get());
+        if is_each_key_written_once(workload) {
             Some(Self::WrittenOnce)
         } else {
             (is_spaced && waits_for_all).then_some(Self::NoOverlap)

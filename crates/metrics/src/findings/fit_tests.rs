@@ -80,7 +80,30 @@ fn a_departure_lists_the_causes_that_fit_its_shape() {
     for (leader, causes) in cases {
         let fit = latency(&runs(leader));
         assert_eq!((fit.verdict, fit.causes.as_slice()), (FitVerdict::Departs, causes));
+        assert!(fit.limit.is_none_or(|limit| !limit.is_distinct), "{causes:?}");
     }
+}
+
+#[test]
+fn a_floor_under_the_theory_is_a_limit_on_throughput() {
+    let pool: Leader = |drawn| {
+        let queued_us = 480_000_u64.saturating_sub(166_667 * drawn.quorum as u64);
+        LeaderAnswer::after(drawn.sorted_us[drawn.quorum - 1] + queued_us)
+    };
+    let limit = latency(&runs(pool)).limit.unwrap();
+    assert!(limit.is_distinct && limit.quorums[0] == 1 && (limit.floor_ms - 480.0).abs() < 50.0, "{limit:?}");
+    assert_eq!(
+        latency(&runs_with(&ALL, |config| config.workload.concurrency = 1.try_into().unwrap(), pool)).limit,
+        None
+    );
+}
+
+#[test]
+fn a_clear_rise_confirms_the_theory_with_short_delays() {
+    let short = |config: &mut Experiment| config.network.delay = labctl_core::model::uniform_ms(0, 10).unwrap();
+    assert_eq!(latency(&runs_with(&ALL, short, right_leader)).verdict, FitVerdict::Follows);
+    let fixed_quorum: Leader = |drawn| LeaderAnswer::after(drawn.sorted_us[2]);
+    assert_eq!(latency(&runs_with(&ALL, short, fixed_quorum)).verdict, FitVerdict::Untested);
 }
 
 #[test]
@@ -113,10 +136,11 @@ fn a_few_slow_writes_are_not_attributed_to_the_delays() {
 }
 
 #[test]
-fn little_data_confirms_nothing_but_can_refute() {
+fn little_data_confirms_only_a_significant_rise_but_can_refute() {
     let few = |config: &mut Experiment| config.workload.writes = 12.try_into().unwrap();
     assert_eq!(latency(&runs_with(&[2], |_| {}, overhead)).verdict, FitVerdict::Untested);
-    assert_eq!(latency(&runs_with(&[2, 3], few, right_leader)).verdict, FitVerdict::Untested);
+    let no_rise: Leader = |drawn| LeaderAnswer::after(drawn.sorted_us[1]);
+    assert_eq!(latency(&runs_with(&[2, 3], few, no_rise)).verdict, FitVerdict::Untested);
     assert_eq!(latency(&runs_with(&[1, 5], few, right_leader)).verdict, FitVerdict::Follows);
     for leader in [(|_| LeaderAnswer::after(2_000)) as Leader, |_| LeaderAnswer::after(1_500_000)] {
         assert_eq!(latency(&runs_with(&[2], few, leader)).verdict, FitVerdict::Departs);

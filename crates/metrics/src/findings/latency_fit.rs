@@ -2,15 +2,16 @@
 //!
 //! The theory omits processing time, so it fits if one non-negative constant, added to the predicted mean at every W,
 //! comes within sampling error of every measured mean. If it does not fit, the same test is applied to the curves that
-//! other designs would produce.
+//! other designs would produce, including a limit on throughput: `max(theory + constant, floor)`.
 
 use serde::Serialize;
 
 use crate::evidence::Need;
+use crate::latency::change::{Direction, LatencyChange};
 use crate::latency::pooled::{MIN_WRITES_FOR_TREND, PooledLatency};
 use crate::prediction::theory::{PredictedFigures, Prediction};
 use crate::run_figures::RunFigures;
-use labctl_core::config::Experiment;
+use labctl_core::config::{Experiment, Pacing};
 
 /// The allowed sampling error, in standard errors of the mean.
 const STANDARD_ERRORS: f64 = 3.0;
@@ -80,6 +81,19 @@ pub struct LatencyFit {
     pub ceiling_ms: Option<f64>,
     /// Whether the delays and the constant can produce the measured p95 at every W.
     pub has_predicted_tail: bool,
+    /// The limit on throughput that explains a departure.
+    pub limit: Option<ThroughputLimit>,
+}
+
+/// With a fixed number of writers, a limit on throughput sets a floor under the mean latency (Little's law).
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct ThroughputLimit {
+    /// The values of W at which the floor decides the latency.
+    pub quorums: Vec<u32>,
+    pub floor_ms: f64,
+    /// Whether the curve is seen to leave the floor. Other designs also produce a flat curve, or any two points.
+    pub is_distinct: bool,
 }
 
 /// The measurement at one W.
@@ -145,23 +159,57 @@ impl Curve<'_> {
 
     /// The smallest non-negative constant with which `model` predicts every mean, if there is one.
     fn constant_ms(&self, model: impl Fn(&Point<'_>) -> Option<f64>) -> Option<f64> {
+        self.constants_ms(self.points, model).map(|(low_ms, _)| low_ms)
+    }
+
+    /// The range of non-negative constants with which `model` predicts the means of `points`.
+    fn constants_ms(&self, points: &[Point<'_>], model: impl Fn(&Point<'_>) -> Option<f64>) -> Option<(f64, f64)> {
         let (mut low_ms, mut high_ms) = (0.0_f64, f64::INFINITY);
-        for point in self.points {
+        for point in points {
             let excess_ms = point.latency.mean.value_ms - model(point)?;
             low_ms = low_ms.max(excess_ms - self.tolerance_ms(point));
             high_ms = high_ms.min(excess_ms + self.tolerance_ms(point));
         }
-        if low_ms <= high_ms { Some(low_ms) } else { None }
+        if low_ms <= high_ms { Some((low_ms, high_ms)) } else { None }
     }
 
-    fn verdict(&self) -> FitVerdict {
+    /// Whether a flat curve could not pass for the predicted one.
+    fn has_testable_rise(&self) -> bool {
+        self.predicted_rise_ms() > self.tolerance_ms(self.first) + self.tolerance_ms(self.last)
+    }
+
+    /// The smallest constant with which the first `count` means are at a floor, and the others follow the theory above it.
+    fn constant_above_floor_ms(&self, count: usize) -> Option<f64> {
+        let (limited, free) = self.points.split_at(count);
+        let (lowest_floor_ms, highest_floor_ms) = self.constants_ms(limited, |_| Some(0.0))?;
+        let (low_ms, high_ms) = self.constants_ms(free, |point| Some(point.predicted.mean_ms))?;
+        let is_above_theory = highest_floor_ms >= limited.last()?.predicted.mean_ms + low_ms;
+        let is_below_next = free.first().is_none_or(|next| lowest_floor_ms <= next.predicted.mean_ms + high_ms);
+        if is_above_theory && is_below_next { Some(low_ms) } else { None }
+    }
+
+    /// Of the floors that fit, chooses the one that leaves the least latency unexplained.
+    fn limit(&self) -> Option<ThroughputLimit> {
+        let fits = (1..=self.points.len()).filter_map(|count| Some((count, self.constant_above_floor_ms(count)?)));
+        let (count, _) = fits.min_by(|a, b| a.1.total_cmp(&b.1))?;
+        let limited = &self.points[..count];
+        Some(ThroughputLimit {
+            quorums: limited.iter().map(|point| point.latency.quorum).collect(),
+            floor_ms: limited.iter().map(|point| point.latency.mean.value_ms).sum::<f64>() / count as f64,
+            is_distinct: self.points.len() > 2 && self.constants_ms(self.points, |_| Some(0.0)).is_none(),
+        })
+    }
+
+    fn verdict(&self, change: Option<LatencyChange>) -> FitVerdict {
         let Some(constant_ms) = self.constant_ms(|point| Some(point.predicted.mean_ms)) else {
             return FitVerdict::Departs;
         };
-        if self.predicted_rise_ms() > self.tolerance_ms(self.first) + self.tolerance_ms(self.last) {
+        if self.has_testable_rise() {
             FitVerdict::Follows
         } else if constant_ms > self.last.predicted.mean_ms.max(ORDINARY_OVERHEAD_MS) {
             FitVerdict::Departs
+        } else if change.is_some_and(rises_as_predicted) {
+            FitVerdict::Follows
         } else {
             FitVerdict::Untested
         }
@@ -241,6 +289,12 @@ impl Curve<'_> {
     }
 }
 
+/// With short delays, the allowance for overhead exceeds the whole predicted rise, but the rise can still be measured.
+fn rises_as_predicted(change: LatencyChange) -> bool {
+    let is_close = change.predicted_rise_ms.is_some_and(|ms| (change.rise.value_ms - ms).abs() <= ms / 2.0);
+    change.direction == Direction::Rise && is_close
+}
+
 /// The mean of the `rank`-th smallest round-trip time of the first `count` followers.
 fn order_statistic_ms(config: &Experiment, rank: u32, count: u32) -> Option<f64> {
     let config = Experiment { followers: i64::from(count).try_into().ok()?, ..config.clone() };
@@ -250,7 +304,11 @@ fn order_statistic_ms(config: &Experiment, rank: u32, count: u32) -> Option<f64>
 impl LatencyFit {
     /// `runs` contains every round. Returns `None` if the theory does not apply: it needs an independent delay per
     /// message, no faults, and enough acknowledged writes at some W above 0.
-    pub(crate) fn new(runs: &[&RunFigures], latencies: &[PooledLatency]) -> Option<Self> {
+    pub(crate) fn new(
+        runs: &[&RunFigures],
+        latencies: &[PooledLatency],
+        change: Option<LatencyChange>,
+    ) -> Option<Self> {
         let run = runs.first()?;
         let config = &run.manifest.config;
         let is_modelled = run.withheld.iter().all(|missing| missing.need() != Need::IndependentWrites)
@@ -267,11 +325,16 @@ impl LatencyFit {
             .iter()
             .rev()
             .find_map(|point| point.latency.ceiling_ms.filter(|ceiling_ms| *ceiling_ms < 0.9 * point.predicted.p99_ms));
-        let verdict = if ceiling_ms.is_some() { FitVerdict::Departs } else { curve.verdict() };
+        let verdict = if ceiling_ms.is_some() { FitVerdict::Departs } else { curve.verdict(change) };
+        let causes = if verdict == FitVerdict::Departs { curve.causes(run, ceiling_ms.is_some()) } else { Vec::new() };
+        let may_be_limited = causes.contains(&LatencyCause::Queueing)
+            && config.workload.pacing != Pacing::Open
+            && curve.has_testable_rise();
         Some(Self {
             verdict,
             excess_ms: points.iter().map(|point| (point.latency.quorum, point.excess_ms())).collect(),
-            causes: if verdict == FitVerdict::Departs { curve.causes(run, ceiling_ms.is_some()) } else { Vec::new() },
+            causes,
+            limit: if may_be_limited { curve.limit() } else { None },
             ceiling_ms,
             has_predicted_tail: points.iter().all(|point| {
                 point.latency.p95.value_ms - point.excess_ms() <= point.predicted.p99_ms + curve.tolerance_ms(point)

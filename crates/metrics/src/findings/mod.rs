@@ -5,6 +5,7 @@
 //! [`Spacing`] has the measurements that explain why followers matched without a guarantee.
 //!
 //! A cause is named only if it predicts the data. [`LatencyFit`] and [`DivergenceFit`] are the results of these tests.
+//! [`Verdicts`] combines the findings into the answers to the lab's questions.
 
 mod convergence;
 mod divergence_fit;
@@ -16,10 +17,12 @@ mod spacing;
 #[cfg(test)]
 mod tests;
 mod trend;
+mod verdicts;
 
 pub use convergence::{Convergence, ConvergenceState, MissingEvidence};
 pub use divergence_fit::{DivergenceFit, LastWrites};
 pub use failures::{FailureCause, WriteFailures};
-pub use latency_fit::{FitVerdict, LatencyCause, LatencyFit};
+pub use latency_fit::{FitVerdict, LatencyCause, LatencyFit, ThroughputLimit};
 pub use spacing::Spacing;
 pub use trend::LatencyTrend;
+pub use verdicts::{ConsistencyVerdict, FullQuorumVerdict, LatencyVerdict, Verdicts};

@@ -15,6 +15,8 @@ use crate::summary::SummaryRow;
 pub(super) struct Availability {
     /// For example, `37 of 100 at W = 5`. Quorums at which every write failed are not included.
     failed: String,
+    /// For example, `37 of 500`: the failed writes at all quorums. Empty if there were none.
+    failed_in_total: String,
     all_failed_at: String,
     none_failed_at: String,
     /// For example, `request timeouts (164)`, most frequent first. Empty if no write failed.
@@ -52,6 +54,7 @@ impl Availability {
         }
         Self {
             failed: at_each_quorum(rows, partial_share),
+            failed_in_total: total_share(rows, |row| (row.failed_writes, row.writes)),
             all_failed_at: quorums(rows, |row| row.failed_writes == row.writes),
             none_failed_at: quorums(rows, |row| row.failed_writes == 0),
             causes: describe_causes(&all),

@@ -6,6 +6,7 @@ use serde::Serialize;
 use crate::layout::number::listed;
 use crate::model::{Report, RunReport};
 use crate::prose::several_runs::group_quorums;
+use crate::topics::verified;
 
 /// Each result is a phrase such as `passed` or `failed at W = 1 and 2; passed at W = 3`.
 #[derive(Serialize)]
@@ -20,6 +21,9 @@ pub(super) struct Checks {
     failover: Option<String>,
     /// The quorums at which a write was acknowledged before W followers had received it.
     quorum_violated_at: String,
+    /// A sentence on how many writes are known to have waited for W followers. `None` if one is known not to have, or
+    /// arrivals were not recorded.
+    quorum_evidence: Option<String>,
     /// The checks that failed at some W, such as `quorum`.
     failed: Vec<&'static str>,
     /// Whether the measurements reveal a defect of the leader.
@@ -84,10 +88,21 @@ impl Checks {
             converged: describe(&converged),
             failover: if has_failover { Some(describe(&failover)) } else { None },
             quorum_violated_at: listed(failed_at(&quorum)),
+            quorum_evidence: quorum_evidence(report),
             failed,
             has_diagnoses: !report.diagnoses.is_empty(),
         }
     }
+}
+
+fn quorum_evidence(report: &Report) -> Option<String> {
+    let all: Vec<_> = report.all_rounds().filter(|run| run.quorum > 0).filter_map(RunReport::durability).collect();
+    if all.is_empty() || all.iter().any(|found| found.breach.is_some()) {
+        return None;
+    }
+    let checked = all.iter().map(|found| found.checked).sum();
+    let unchecked = all.iter().map(|found| found.unchecked).sum();
+    Some(verified(checked, unchecked, report.runs.iter().any(|run| run.is_outside)))
 }
 
 fn outcomes(report: &Report, check: fn(&RunReport) -> Outcome) -> Vec<(u32, Outcome)> {

@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 
 use labctl_core::data::OneKey;
-use labctl_metrics::{CauseCounts, Convergence, ConvergenceState, DivergenceFit, LeaderDefect, Mechanism, SteadyLoad};
+use labctl_metrics::{
+    CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, Mechanism, SteadyLoad,
+};
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
@@ -24,7 +26,10 @@ pub(super) struct Consistency {
     pace: Option<Pace>,
     /// Whether divergence fell, was mostly due to reordering, and writes were slower at the highest W.
     fell_with_rate: bool,
+    diverged_at: String,
     matched_at: String,
+    /// The quorums at which the followers matched without a guarantee.
+    unguaranteed_at: String,
     /// Why the followers matched, with one entry per reason.
     matches: Vec<Match>,
     /// Whether some follower could not be compared at a W at which the others matched.
@@ -124,8 +129,7 @@ struct ConstantRate {
 impl Consistency {
     pub(super) fn new(report: &Report, rows: &[SummaryRow]) -> Self {
         let by_cause = report.cause_counts();
-        let only_reordering = by_cause.reordered > 0 && by_cause.reordered == by_cause.total();
-        let cancels = report.diagnoses.iter().any(|found| found.fault == LeaderDefect::CancelsAtQuorum);
+        let verdict = report.verdicts().consistency;
         let probably_reordered = by_cause.unknown > 0 && report.causes.divergence == Some(DivergenceFit::Race);
         let is_quorum_only = report.causes.divergence == Some(DivergenceFit::QuorumOnly);
         let last = report.causes.last_writes(|_| true);
@@ -143,7 +147,9 @@ impl Consistency {
                 && pace.as_ref().is_some_and(|pace| pace.slows),
             decline,
             pace,
+            diverged_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Diverged),
             matched_at: quorums(rows, |row| row.consistency.has_matched()),
+            unguaranteed_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Matched),
             matches: matches(report, rows),
             has_absent_followers: report
                 .convergence
@@ -157,10 +163,10 @@ impl Consistency {
             causes: describe_causes(&causes),
             main_cause,
             by_cause,
-            only_reordering,
+            only_reordering: verdict == ConsistencyVerdict::Reordering,
             has_race: report.has_race(),
             is_quorum_only,
-            probably_cancelled: is_quorum_only && cancels,
+            probably_cancelled: verdict == ConsistencyVerdict::Cancellation,
             probably_reordered,
             predicted: last.predicted.filter(|_| last.compared > 0).map(|values| fixed(values, 1)),
             unexplained,

@@ -1,6 +1,7 @@
 //! The results of the integration tests.
 
-use labctl_core::data::{IntegrationTest, Manifest, TestOutcome, TestResult};
+use labctl_core::config::Experiment;
+use labctl_core::data::{IntegrationTest, TestOutcome, TestResult};
 use serde::Serialize;
 
 use crate::model::Report;
@@ -19,25 +20,27 @@ struct Row {
     requirement: &'static str,
     method: &'static str,
     quorum: u32,
+    max_delay_ms: u32,
     result: &'static str,
 }
 
 impl Tests {
     /// Returns `None` if the tests were not run.
     pub(super) fn new(report: &Report) -> Option<Self> {
-        let results = &Manifest::newest_tests(report.runs.iter().map(|run| &run.manifest))?.0;
+        let results = &report.tests()?.0;
+        let config = &report.runs.first()?.manifest.config;
         if results.is_empty() {
             return None;
         }
         Some(Self {
-            rows: results.iter().map(row).collect(),
+            rows: results.iter().map(|result| row(result, config)).collect(),
             all_passed: results.iter().all(|result| result.outcome == TestOutcome::Passed),
             details: results.iter().filter_map(detail).collect(),
         })
     }
 }
 
-const fn row(result: &TestResult) -> Row {
+fn row(result: &TestResult, config: &Experiment) -> Row {
     let method = match result.test {
         IntegrationTest::Healthy => "Every node responds.",
         IntegrationTest::AcceptsWrite => "A write succeeds and can be read back.",
@@ -52,7 +55,8 @@ const fn row(result: &TestResult) -> Row {
         TestOutcome::Inconclusive => "inconclusive",
         TestOutcome::NotApplicable => "does not apply",
     };
-    Row { requirement: result.test.requirement(), method, quorum: result.quorum.get(), result: outcome }
+    let max_delay_ms = result.test.max_delay_ms(config);
+    Row { requirement: result.test.requirement(), method, quorum: result.quorum.get(), max_delay_ms, result: outcome }
 }
 
 fn detail(result: &TestResult) -> Option<String> {

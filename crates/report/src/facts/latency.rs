@@ -42,8 +42,12 @@ pub(super) struct Latency {
     predicted_step_ms: Option<String>,
     /// Whether the injected delays predict the means. `None` with faults, without delays, or on ordered links.
     theory: Option<Theory>,
-    /// Whether the median is at least five percentage points closer to p95 at `last` than at `first`.
+    /// Like `first`, but above W = 0 if possible, because a write that waits for no follower has no tail.
+    first_waiting: LatencyAt,
+    /// Whether the median is at least five percentage points closer to p95 at `last` than at `first_waiting`.
     tail_narrows: bool,
+    /// Whether p95 is within the predicted range at every W, even without an allowance for overhead.
+    delays_explain_tail: bool,
     /// Whether a fault interrupted writes at any W.
     is_before_fault: bool,
     interrupted_at: String,
@@ -75,6 +79,7 @@ struct LatencyAt {
     /// The 95% confidence interval of the mean.
     interval: String,
     predicted_mean: String,
+    predicted_p95: String,
 }
 
 impl Latency {
@@ -89,6 +94,8 @@ impl Latency {
             (None, Some(only)) => (only, only),
             (None, None) => (all.first()?, all.last()?),
         };
+        let waiting = all.iter().find(|latency| latency.quorum > 0 && latency.exclusion.is_none());
+        let waiting = if first.quorum == 0 { waiting.unwrap_or(first) } else { first };
         let change_ms = last.mean.value_ms - first.mean.value_ms;
         let acknowledgements = f64::from((last.quorum - first.quorum).max(1));
         let predicted_ms = if run.has_delays() { change.and_then(|change| change.predicted_rise_ms) } else { None };
@@ -111,7 +118,9 @@ impl Latency {
             step_ms: compact_ms(change_ms / acknowledgements),
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
             theory: report.causes.latency.as_ref().map(|fit| Theory::new(report, fit)),
-            tail_narrows: median_share(last) >= median_share(first) + 0.05,
+            first_waiting: LatencyAt::new(waiting),
+            tail_narrows: median_share(last) >= median_share(waiting) + 0.05,
+            delays_explain_tail: all.iter().filter(|latency| latency.quorum > 0).all(has_predicted_p95),
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),
             interrupted_at: quorums(rows, |row| row.latency.value().is_some_and(|latency| latency.is_before_fault)),
             throughput: throughput(run, rows),
@@ -143,6 +152,10 @@ fn throughput(run: &RunReport, rows: &[SummaryRow]) -> String {
     listed(per_quorum(rows, |row| Some(format!("{} writes/s", per_second(row.writes_per_s?)))))
 }
 
+fn has_predicted_p95(latency: &PooledLatency) -> bool {
+    latency.predicted.is_some_and(|predicted| latency.p95.value_ms <= 1.05 * predicted.p99_ms)
+}
+
 fn median_share(latency: &PooledLatency) -> f64 {
     if latency.p95.value_ms > 0.0 { latency.median.value_ms / latency.p95.value_ms } else { 1.0 }
 }
@@ -168,6 +181,7 @@ impl LatencyAt {
             median_share: percent(median_share(latency)),
             interval,
             predicted_mean: maybe(latency.predicted, |predicted| compact_ms(predicted.mean_ms)),
+            predicted_p95: maybe(latency.predicted, |predicted| compact_ms(predicted.p95_ms)),
         }
     }
 }

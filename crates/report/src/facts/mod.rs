@@ -3,6 +3,7 @@
 //! Every condition is decided here from typed results, so that a template only chooses its wording. Numbers and lists
 //! are already formatted, and a list with no items is an empty string.
 
+mod answers;
 mod availability;
 mod checks;
 mod consistency;
@@ -26,7 +27,7 @@ use labctl_metrics::ClientReads;
 use serde::Serialize;
 
 use crate::exports::first_round::FirstRound;
-use crate::model::{Report, RunDetails};
+use crate::model::{Outlook, Report, RunDetails};
 use crate::prose::verdicts::limits_sentence;
 use crate::summary::SummaryRow;
 use crate::topics::TOPICS;
@@ -36,6 +37,7 @@ pub(crate) struct Facts<'a> {
     /// The unformatted summary, for custom templates.
     rows: &'a [SummaryRow],
     setup: setup::Setup,
+    answers: answers::Answers,
     latency: Option<latency::Latency>,
     availability: availability::Availability,
     consistency: consistency::Consistency,
@@ -61,9 +63,11 @@ impl<'a> Facts<'a> {
         reads: &[&ClientReads],
         first_round: &'a FirstRound,
     ) -> Option<Self> {
+        let setup = setup::Setup::new(report, report.runs.first()?);
         Some(Self {
             rows,
-            setup: setup::Setup::new(report, report.runs.first()?),
+            answers: answers::Answers::new(report, setup.is_lab_subject()),
+            setup,
             latency: latency::Latency::new(report, rows),
             availability: availability::Availability::new(report.runs.first()?, rows),
             consistency: consistency::Consistency::new(report, rows),
@@ -80,4 +84,14 @@ impl<'a> Facts<'a> {
             method: &first_round.method,
         })
     }
+}
+
+/// Tells the user how to declare the mechanism that prevents the race, if the runs show that there is one.
+pub(crate) fn declaration_hint(report: &Report, rows: &[SummaryRow]) -> Option<String> {
+    rows.iter().find(|row| matches::outlook(report, row) == Some(Outlook::Prevented))?;
+    Some(format!(
+        "If your followers compare versions or timestamps, run again with `--order version`. If your leader replicates \
+         in order, set `link = \"ordered\"` in `[experiment.{}.network]`. The report then names that mechanism.",
+        report.experiment
+    ))
 }

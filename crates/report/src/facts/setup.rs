@@ -5,6 +5,7 @@ use labctl_core::model::store::StoreModel;
 use labctl_core::model::{
     Capabilities, CatchUp, LinkOrder, QuorumControl, ReplicationOrder, SystemName, as_uniform_ms,
 };
+use labctl_metrics::Mechanism;
 use serde::Serialize;
 
 use crate::labels;
@@ -35,12 +36,18 @@ pub(super) struct Setup {
     quorum_terms: String,
     includes_asynchronous: bool,
     rounds: usize,
+    /// The largest number of runs that were measured at the same time.
+    parallel_runs: usize,
+    /// Whether there are several values of W, and their random delays come from one seed.
+    shares_delays: bool,
     writes: String,
     keys: String,
     /// The number of writes after which a key is written again. `None` unless keys repeat in rotation.
     rotation: Option<String>,
     concurrency: u32,
     pacing: Pacing,
+    /// Whether the same writers would never overlap two writes to a key at W = N if they worked in batches.
+    batches_suffice: bool,
     /// The arrival process of an open-loop workload.
     arrivals: String,
     /// The injected delay, if any.
@@ -77,6 +84,8 @@ impl Setup {
         let periods: Vec<_> = report.all_rounds().flat_map(RunReport::fault_periods).collect();
         let capabilities = manifest.capabilities();
         let has_leader = StoreModel::named(kind).is_none_or(|store| store.has_leader);
+        let jobs = report.all_rounds().filter_map(|run| run.manifest.jobs).max();
+        let batches = Workload { pacing: Pacing::Batch, ..config.workload };
         Self {
             system: labels::system(manifest.system_name(), version),
             kind: kind.to_owned(),
@@ -92,11 +101,16 @@ impl Setup {
             quorum_terms: listed(report.runs.iter().filter_map(quorum_term)),
             includes_asynchronous: run.quorum == 0,
             rounds: report.round_count(),
+            parallel_runs: report.runs.len().min(jobs.map_or(1, |jobs| jobs.get() as usize)),
+            shares_delays: report.runs.len() > 1 && report.runs.iter().all(|run| run.manifest.seed == manifest.seed),
             writes: count(config.workload.writes.get().into(), "write"),
             keys: labels::keys(&config.workload),
             rotation: rotation(&config.workload),
             concurrency: config.workload.concurrency.get(),
             pacing: config.workload.pacing,
+            batches_suffice: config.workload.pacing == Pacing::Window
+                && config.workload.concurrency.get() > 1
+                && Mechanism::of_workload(&batches, true) == Some(Mechanism::NoOverlap),
             arrivals: labels::arrivals(&config.workload),
             delay: if run.has_delays() { Some(config.network.delays_in_words(config.followers)) } else { None },
             delay_is_random: !config.network.has_constant_delays(run.followers()),
@@ -113,6 +127,11 @@ impl Setup {
             conditions: method::conditions(report),
             system_notes: method::system(&report.runs).unwrap_or_default(),
         }
+    }
+
+    /// Whether the lab's question about W = N applies.
+    pub(super) const fn is_lab_subject(&self) -> bool {
+        self.is_lab_model && !self.capabilities.ignores_quorum
     }
 }
 

@@ -25,7 +25,12 @@ impl Causes {
         let last_writes: Vec<_> = compared.map(|(run, details)| (run.quorum, details.last_writes)).collect();
         let tested: Vec<LastWrites> = last_writes.iter().map(|(_, run)| *run).collect();
         let is_tested = runs.iter().all(|run| run.withheld(&[Need::Trace]).is_some() && run.faults.is_none());
-        let divergence = if is_tested { DivergenceFit::of(&tested) } else { None };
+        let mut divergence = if is_tested { DivergenceFit::of(&tested) } else { None };
+        // This test writes each key once, so followers that fail it lose writes without any race.
+        let tests = Manifest::newest_tests(runs.iter().map(|run| &run.manifest));
+        if tests.is_some_and(|tests| tests.has_failed(IntegrationTest::FollowersMatch)) {
+            divergence.take_if(|fit| *fit == DivergenceFit::Race);
+        }
         Self { latency: all_rounds.latency_fit(), divergence, last_writes }
     }
 
@@ -37,7 +42,7 @@ impl Causes {
         }
         let mut found = diagnose(&first.manifest.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>());
         if let Some(fit) = &mut self.latency {
-            narrow(&mut fit.causes, &found, Manifest::newest_tests(runs.iter().map(|run| &run.manifest)));
+            narrow(fit, &found, Manifest::newest_tests(runs.iter().map(|run| &run.manifest)));
         }
         // A leader that never sends to the others waits for particular followers, not for the fastest.
         if self.divergence == Some(DivergenceFit::QuorumOnly) && self.has_latency_verdict(FitVerdict::Follows) {
@@ -71,19 +76,27 @@ impl Causes {
 
 /// Of the causes that fit the latency, keeps those that agree with the leader's known defects and the outcome of the
 /// integration tests.
-fn narrow(causes: &mut Vec<LatencyCause>, defects: &[Diagnosis], tests: Option<&IntegrationTests>) {
+fn narrow(fit: &mut LatencyFit, defects: &[Diagnosis], tests: Option<&IntegrationTests>) {
     use LatencyCause::{FixedQuorum, OffByOne, ParticularFollowers, Queueing, Sequential, Timeout};
+    /// A leader that is too slow for one of these reasons also waits for a paused follower.
+    const WAITS_TOO_LONG: [LatencyCause; 4] = [FixedQuorum, OffByOne, Sequential, ParticularFollowers];
 
-    let mut results = tests.iter().flat_map(|tests| &tests.0);
-    let ignores_paused_follower =
-        results.any(|result| result.test == IntegrationTest::NotLate && result.outcome == TestOutcome::Passed);
+    let LatencyFit { causes, limit, .. } = fit;
+    let paused_follower = tests.and_then(|tests| tests.result(IntegrationTest::NotLate)).map(|result| result.outcome);
     let exceeds_followers = tests.is_some_and(|tests| tests.has_failed(IntegrationTest::ImpossibleQuorum));
-    if defects.iter().any(|defect| defect.fault != LeaderDefect::CancelsAtQuorum)
-        || (exceeds_followers && causes.contains(&OffByOne) && !causes.contains(&Queueing))
-    {
+    let defect = defects.iter().map(|defect| defect.fault).find(|defect| *defect != LeaderDefect::CancelsAtQuorum);
+    let is_too_slow = causes.contains(&Queueing);
+    limit.take_if(|limit| defect.is_some() || !(limit.is_distinct || paused_follower == Some(TestOutcome::Passed)));
+    if matches!(defect, Some(LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone)) {
+        causes.retain(|cause| *cause == Timeout);
+    } else if defect.is_some() || (exceeds_followers && causes.contains(&OffByOne) && !is_too_slow) {
         causes.retain(|cause| matches!(cause, FixedQuorum | OffByOne | Timeout));
-    } else if ignores_paused_follower && causes.contains(&Queueing) {
-        // The leader is too slow, and each of these designs would then have waited for the paused follower.
-        causes.retain(|cause| !matches!(cause, FixedQuorum | OffByOne | Sequential | ParticularFollowers));
+    } else if is_too_slow && (limit.is_some() || paused_follower == Some(TestOutcome::Passed)) {
+        causes.retain(|cause| !WAITS_TOO_LONG.contains(cause));
+    } else if is_too_slow
+        && paused_follower == Some(TestOutcome::Failed)
+        && causes.iter().any(|cause| WAITS_TOO_LONG.contains(cause))
+    {
+        causes.retain(|cause| WAITS_TOO_LONG.contains(cause));
     }
 }

@@ -20,6 +20,7 @@ mod ordering;
 mod race;
 mod run;
 mod traced_write;
+mod verdicts;
 
 pub(crate) use causes::Causes;
 pub(crate) use details::{FinalValues, RunDetails};
@@ -28,6 +29,7 @@ pub(crate) use ordering::FollowerOrder;
 pub(crate) use race::{Race, RacingWrite};
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 pub(crate) use traced_write::TracedWrite;
+pub(crate) use verdicts::Outlook;
 
 /// The input runs of a report.
 #[derive(Debug, Default)]
@@ -213,7 +215,7 @@ impl Report {
             convergence,
             latencies: all_rounds.latencies().to_vec(),
             latency_trend: all_rounds.latency_trend(),
-            claims: all_rounds.claims(&others),
+            claims: Vec::new(),
             experiment: figures.name.clone(),
             rounds,
             runs,
@@ -222,6 +224,7 @@ impl Report {
             none_lost_from: None,
             limits: JudgedQuorums::default(),
         };
+        report.claims = all_rounds.claims_with(&others, Some(report.verdicts()));
         if report.has_race() {
             let races = details.iter().filter_map(|run| run.race.as_ref());
             report.race = races.min_by_key(|race| !race.was_overwritten).cloned();

@@ -218,6 +218,11 @@ impl RunReport {
         self.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true)
     }
 
+    /// Returns whether the machine was busy or stalled.
+    pub(crate) fn was_disturbed(&self) -> bool {
+        self.was_machine_busy() || !self.manifest.gaps.is_empty()
+    }
+
     /// Returns the statistics of an open-loop workload that fell behind its schedule.
     pub(crate) fn late_writes(&self) -> Option<OpenLoop> {
         self.load?.open_loop.filter(|stats| stats.is_late)

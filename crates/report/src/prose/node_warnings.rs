@@ -1,6 +1,6 @@
 //! Warnings that the measured node does not behave as the assignment requires.
 
-use labctl_core::data::{IntegrationTests, Manifest, TestResult};
+use labctl_core::data::{IntegrationTests, TestResult};
 use labctl_metrics::{DivergenceFit, FitVerdict};
 
 use crate::layout::number::count;
@@ -8,8 +8,7 @@ use crate::model::Report;
 
 /// Failed integration tests, and defects found in the measurements.
 pub(crate) fn node_warnings(report: &Report) -> Vec<String> {
-    let tests = Manifest::newest_tests(report.runs.iter().map(|run| &run.manifest));
-    let mut warnings = Vec::from_iter(tests.and_then(|tests| failed_tests(tests, report)));
+    let mut warnings = Vec::from_iter(report.tests().and_then(|tests| failed_tests(tests, report)));
     warnings.extend(report.diagnoses.iter().map(|diagnosis| diagnosis.sentence.clone()));
     warnings
 }

@@ -45,8 +45,7 @@ pub(crate) fn failures(report: &Report) -> Vec<String> {
 
 /// The other warnings, as notes under the summary table. A reader cannot act on a remedy, so they contain none.
 pub(crate) fn table_notes(report: &Report) -> Vec<String> {
-    let disturbed: Vec<&RunReport> =
-        report.all_rounds().filter(|run| run.was_machine_busy() || !run.manifest.gaps.is_empty()).collect();
+    let disturbed: Vec<&RunReport> = report.all_rounds().filter(|run| run.was_disturbed()).collect();
     let mut notes = caveats(report);
     if !disturbed.is_empty() {
         let has_stalled = disturbed.iter().any(|run| !run.manifest.gaps.is_empty());

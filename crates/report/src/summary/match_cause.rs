@@ -2,7 +2,7 @@
 
 use labctl_core::data::OneKey;
 use labctl_core::model::LinkOrder;
-use labctl_metrics::{Convergence, Mechanism, Spacing};
+use labctl_metrics::{Convergence, FullQuorumVerdict, Mechanism, Spacing};
 use serde::Serialize;
 
 use crate::model::{FollowerOrder, Report, RunReport};
@@ -43,6 +43,12 @@ impl MatchCause {
         if let Some(mechanism) = finding.guarantee() {
             return Some(mechanism.into());
         }
+        if let FullQuorumVerdict::Presumed(mechanism) = report.verdicts().full_quorum
+            && run.quorum == run.followers()
+            && mechanism == Mechanism::NoOverlap
+        {
+            return Some(Self::NoOverlap);
+        }
         let is_traced = spacing.messages > 0;
         let has_ordered_links = run.manifest.config.link_order() == LinkOrder::Ordered;
         let cause = if finding.compared == 0 {
@@ -55,7 +61,7 @@ impl MatchCause {
             Self::Chance
         } else if report.ordering() == FollowerOrder::Version {
             Self::Versions
-        } else if is_traced && has_ordered_links && spacing.overtaken == 0 {
+        } else if (is_traced && has_ordered_links && spacing.overtaken == 0) || report.declares_ordered_links() {
             Self::OrderedLinks
         } else if report.one_key == Some(OneKey::Converged) && report.ordering() != FollowerOrder::Arrival {
             Self::KeepsNewest

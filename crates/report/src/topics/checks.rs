@@ -20,18 +20,20 @@ pub(super) const GUARANTEE: Topic = Topic {
 };
 
 fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
-    Ok(vec![Block::Table(
-        Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(report.claims.iter().map(claim_row)),
-    )])
+    let is_sufficient = report.verdicts().full_quorum.is_sufficient();
+    let rows = report.claims.iter().map(|claim| claim_row(claim, is_sufficient));
+    Ok(vec![Block::Table(Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(rows))])
 }
 
-fn claim_row(claim: &Claim) -> Vec<String> {
+fn claim_row(claim: &Claim, is_sufficient: Option<bool>) -> Vec<String> {
     let is_guarantee = matches!(claim.evidence, Evidence::Divergence { .. });
     let verdict = match claim.finding {
         // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
-        ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => {
-            "necessary, but not shown to be sufficient"
-        }
+        ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => match is_sufficient {
+            Some(true) => "necessary and sufficient",
+            Some(false) => "necessary, but not sufficient",
+            None => "necessary, but not shown to be sufficient",
+        },
         ClaimFinding::Confirmed => "confirmed",
         ClaimFinding::Refuted if is_guarantee && was_observed(&claim.evidence) => "observed but not guaranteed",
         ClaimFinding::NotTestable if was_observed(&claim.evidence) => "observed but inconclusive",
@@ -153,7 +155,7 @@ fn guarantee(runs: &[RunReport]) -> String {
 }
 
 /// Reports how many writes were verified, given that no violation was found.
-fn verified(checked: u64, unchecked: u64, is_polled: bool) -> String {
+pub(crate) fn verified(checked: u64, unchecked: u64, is_polled: bool) -> String {
     let evidence = if is_polled { "the polls" } else { "the trace" };
     let all = count(checked + unchecked, "acknowledged write");
     match (checked, unchecked) {

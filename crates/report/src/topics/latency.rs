@@ -148,8 +148,7 @@ fn per_acknowledgement(cost: &CostPerAck) -> String {
     } else {
         String::new()
     };
-    let predicted =
-        cost.predicted_ms.map(|p| format!("; the injected delays alone predict {} ms", ms(p))).unwrap_or_default();
+    let predicted = cost.predicted_ms.map(|p| format!("; {BASIS} predict {} ms", ms(p))).unwrap_or_default();
     format!(
         "Each additional acknowledgement delayed the same writes by {} ms on average (95% confidence interval: \
          {}){steps}{predicted}.",

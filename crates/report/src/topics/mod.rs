@@ -25,6 +25,7 @@ pub(crate) mod throughput_table;
 pub(crate) mod topic;
 mod writes;
 
+pub(crate) use checks::verified;
 pub use staleness_tables::visible_after;
 
 use crate::topics::topic::Topic;

@@ -7,13 +7,13 @@ use crate::model::Report;
 use crate::recipe::RECIPE;
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 use labctl_core::suggestion::Suggestion;
-use labctl_metrics::FitVerdict;
+use labctl_metrics::LatencyVerdict;
 
 pub(super) const TOPIC: Topic = Topic::new("one-writer", "Further measurements", Chapter::Checks, blocks);
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(run) = report.runs.first().filter(|_| page.inputs.recipe.is_some()) else { return Ok(Vec::new()) };
-    let departs = report.causes.has_latency_verdict(FitVerdict::Departs);
+    let departs = report.verdicts().latency == LatencyVerdict::Departs;
     let is_unexplained =
         report.unexplained_values(|_| true) > 0 && report.causes.last_writes(|_| true).predicted.is_some();
     if !departs && !is_unexplained {

@@ -102,8 +102,14 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
     if !waits {
         return None;
     }
-    let range = range(medians, short_ms)?;
-    Some(format!("Beyond the injected delays, the median overhead was {range} ms per write{}.", fault_qualifier(runs)))
+    let has_containers = runs.iter().all(|run| matches!(run.manifest.backend.name.as_str(), "compose" | "swarm"));
+    Some(format!(
+        "Beyond the injected delays, {}scheduling and processing added {} ms per write at the median and {} ms at p99{}.",
+        if has_containers { "Docker, " } else { "" },
+        range(medians, short_ms)?,
+        range(quantiles(runs, OVERHEAD_P99), short_ms)?,
+        fault_qualifier(runs)
+    ))
 }
 
 /// Compares the overhead of the first writes with that of the rest.

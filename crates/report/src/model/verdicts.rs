@@ -1,0 +1,148 @@
+//! Decides the lab's three answers from the findings, the tests of fit and the integration tests.
+
+use labctl_core::data::{IntegrationTest, IntegrationTests, Manifest};
+use labctl_core::model::LinkOrder;
+use labctl_metrics::{
+    ConsistencyVerdict, Convergence, DivergenceFit, FullQuorumVerdict, LatencyVerdict, LeaderDefect, Mechanism, Need,
+    Verdicts,
+};
+use serde::Serialize;
+
+use super::{FollowerOrder, Report, RunReport};
+
+/// A match is luck unless the race predicts fewer divergent values than this.
+const NEGLIGIBLE_VALUES: f64 = 0.1;
+/// A race that predicts this many divergent values leaves none in fewer than 1% of experiments.
+const MANY_VALUES: f64 = 5.0;
+
+/// What the number of divergent values that the race predicts says about a match.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Outlook {
+    FarApart,
+    /// A few values are predicted, so chance may explain the match.
+    Few,
+    /// Too many values are predicted for chance, so a mechanism prevents the race.
+    Prevented,
+    /// As many values are predicted, but the `one-key` test shows that no mechanism prevents the race.
+    Unexplained,
+}
+
+impl Report {
+    pub(crate) fn verdicts(&self) -> Verdicts {
+        let latency = if self.runs.iter().all(|run| run.quorum == 0 || run.manifest.capabilities().ignores_quorum) {
+            LatencyVerdict::Asynchronous
+        } else {
+            LatencyVerdict::of(self.latency_trend.as_ref(), self.causes.latency.as_ref())
+        };
+        Verdicts { latency, consistency: self.consistency_verdict(), full_quorum: self.full_quorum_verdict() }
+    }
+
+    fn consistency_verdict(&self) -> ConsistencyVerdict {
+        let counts = self.cause_counts();
+        let unexplained = self.unexplained_values(|_| true);
+        let cancels = self.diagnoses.iter().any(|found| found.fault == LeaderDefect::CancelsAtQuorum);
+        let misses_writes = self.tests().is_some_and(|tests| tests.has_failed(IntegrationTest::FollowersMatch));
+        match self.causes.divergence {
+            _ if counts.total() == 0 && self.convergence.iter().any(Convergence::has_matched) => {
+                ConsistencyVerdict::Matched
+            }
+            _ if counts.total() == 0 => ConsistencyVerdict::NotCompared,
+            _ if counts.reordered == counts.total() => ConsistencyVerdict::Reordering,
+            Some(DivergenceFit::Race) if unexplained == 0 => ConsistencyVerdict::ProbablyReordering,
+            Some(DivergenceFit::Race) => ConsistencyVerdict::MostlyReordering,
+            Some(DivergenceFit::QuorumOnly) if cancels => ConsistencyVerdict::Cancellation,
+            Some(DivergenceFit::QuorumOnly) => ConsistencyVerdict::QuorumOnly,
+            _ if unexplained > 0 && misses_writes => ConsistencyVerdict::MissedWrites,
+            _ if unexplained > 0 && !self.has_race() => ConsistencyVerdict::Unknown,
+            _ => {
+                // Of equally frequent causes, the last one is chosen.
+                let causes = [
+                    (unexplained, ConsistencyVerdict::Unknown),
+                    (counts.erased, ConsistencyVerdict::MostlyRestarts),
+                    (counts.failed, ConsistencyVerdict::MostlyFailures),
+                    (counts.timed_out, ConsistencyVerdict::MostlyTimeouts),
+                    (counts.reordered, ConsistencyVerdict::MostlyReordering),
+                ];
+                causes.into_iter().max_by_key(|(count, _)| *count).map_or(ConsistencyVerdict::Unknown, |cause| cause.1)
+            }
+        }
+    }
+
+    /// Without a trace or a simulation, the evidence comes from the configuration and from the other runs.
+    fn full_quorum_verdict(&self) -> FullQuorumVerdict {
+        let Some((run, finding)) = self.at_full_quorum() else { return FullQuorumVerdict::NotRun };
+        let verdict = FullQuorumVerdict::of(Some(finding));
+        if verdict != FullQuorumVerdict::NotShown || run.withheld(&[Need::Trace]).is_none() {
+            return verdict;
+        }
+        if let Some(mechanism) = self.presumed_mechanism(run, finding) {
+            return FullQuorumVerdict::Presumed(mechanism);
+        }
+        let can_race = self.predicted_values(run.quorum) > Some(0.0);
+        if can_race && self.has_observed_reordering() { FullQuorumVerdict::Luck } else { verdict }
+    }
+
+    /// The first run and the finding at W = N. A majority-based system has no such run unless N is 1.
+    pub(crate) fn at_full_quorum(&self) -> Option<(&RunReport, &Convergence)> {
+        self.runs.iter().zip(&self.convergence).find(|(run, _)| run.quorum == run.followers())
+    }
+
+    /// At W = N, a sound leader acknowledges only writes that every follower has received.
+    fn presumed_mechanism(&self, run: &RunReport, finding: &Convergence) -> Option<Mechanism> {
+        let config = &run.manifest.config;
+        let is_sound = self.diagnoses.is_empty() && self.tests().is_none_or(|tests| tests.failed().next().is_none());
+        let is_complete = self.rounds_at(run.quorum).all(|round| {
+            round.latency.n == round.course.writes && round.durability().is_none_or(|found| found.breach.is_none())
+        });
+        let waits = !run.manifest.capabilities().ignores_quorum;
+        if !(is_sound && is_complete && waits && config.faults.is_empty() && finding.absent.is_empty()) {
+            None
+        } else if self.ordering() == FollowerOrder::Version {
+            Some(Mechanism::Versions)
+        } else if self.declares_ordered_links() {
+            Some(Mechanism::OrderedLinks)
+        } else {
+            Mechanism::of_workload(&config.workload, true)
+        }
+    }
+
+    /// Whether the configuration says that a user's leader replicates in order, and no run contradicts it. The links of
+    /// a node behind proxies are always configured as ordered, although it may use several connections.
+    pub(crate) fn declares_ordered_links(&self) -> bool {
+        let Some(RunReport { manifest, .. }) = self.runs.first() else { return false };
+        let capabilities = manifest.capabilities();
+        let is_declared = capabilities.own_delays && manifest.config.link_order() == LinkOrder::Ordered;
+        is_declared && !capabilities.trace && !self.has_observed_reordering()
+    }
+
+    /// The divergent values that the race predicts in all rounds at one W: by simulation for labnode, and otherwise from
+    /// the send times.
+    pub(crate) fn predicted_values(&self, quorum: u32) -> Option<f64> {
+        match self.rounds_at(quorum).next()?.expected.as_ref() {
+            Some(model) => Some(model.diverged.mean * self.rounds_at(quorum).count() as f64),
+            None => self.causes.last_writes(|other| other == quorum).predicted,
+        }
+    }
+
+    /// Judges a match at one W that no known mechanism explains. A mechanism would prevent the race at every W, so the
+    /// predictions of all matches count towards it.
+    pub(crate) fn outlook(&self, quorum: u32) -> Option<Outlook> {
+        let own = self.predicted_values(quorum)?;
+        let matched = self.convergence.iter().filter(|finding| finding.has_matched());
+        let total: f64 = matched.filter_map(|finding| self.predicted_values(finding.quorum)).sum();
+        let is_traced = self.rounds_at(quorum).all(|run| run.withheld(&[Need::Trace]).is_none());
+        if total >= MANY_VALUES && !is_traced && !self.has_race() {
+            Some(if self.has_observed_reordering() { Outlook::Unexplained } else { Outlook::Prevented })
+        } else if own < NEGLIGIBLE_VALUES {
+            Some(Outlook::FarApart)
+        } else {
+            Some(Outlook::Few)
+        }
+    }
+
+    /// The results of the latest integration tests, if they were run.
+    pub(crate) fn tests(&self) -> Option<&IntegrationTests> {
+        Manifest::newest_tests(self.runs.iter().map(|run| &run.manifest))
+    }
+}
