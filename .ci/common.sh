@@ -3,7 +3,11 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-export LABCTL=${LABCTL:-${CARGO_TARGET_DIR:-$PWD/target}/$(rustc --print host-tuple)/release/labctl}
+target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+export QUICK_BUILD=$target/debug/labctl
+RELEASE_BUILD=$target/$(rustc --print host-tuple)/release/labctl
+export RELEASE_BUILD
+export LABCTL=${LABCTL:-$QUICK_BUILD}
 # The tools that .ci/setup installs outside the PATH.
 export TOOLS=/usr/local/lib/labctl
 
