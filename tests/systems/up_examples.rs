@@ -5,6 +5,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
 use labctl_test_support::lab::Lab;
+use labctl_test_support::ports::ConsecutivePorts;
 use labctl_test_support::require;
 use labctl_test_support::wait::wait_until;
 use rustix::process::{Pid, Signal, kill_process};
@@ -19,14 +20,15 @@ impl Drop for Up {
     }
 }
 
-/// Runs the printed write, then the printed read until its output contains `expected`. Each test needs its own `port`.
-fn assert_examples_work(system: &str, port: u16, expected: &str) {
+/// Runs the printed write, then the printed read until its output contains `expected`.
+fn assert_examples_work(system: &str, expected: &str) {
     let followers = if system == "etcd" { 2 } else { 1 };
     let lab = Lab::new(&format!(
         "default = 'up'\n[experiment.up]\nsystem = '{system}'\nfollowers = {followers}\nquorums = [1]\nnetwork.max_delay_ms = 0\n"
     ));
+    let ports = ConsecutivePorts::reserve();
     let mut command = lab.command(&["up", "1", "--backend", "process"]);
-    let mut up = Up(command.env("LABCTL_UP_PORT", port.to_string()).stdout(Stdio::piped()).spawn().unwrap());
+    let mut up = Up(command.env("LABCTL_UP_PORT", ports.first.to_string()).stdout(Stdio::piped()).spawn().unwrap());
     let lines = BufReader::new(up.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
     let examples = lines.skip_while(|line| !line.starts_with("try")).take_while(|line| !line.contains("labctl down"));
     let [write, read]: [String; 2] = examples.collect::<Vec<_>>().try_into().unwrap();
@@ -46,21 +48,21 @@ fn assert_examples_work(system: &str, port: u16, expected: &str) {
 #[ignore = "needs curl"]
 fn labnode_examples_work() {
     require::command("curl", "--version");
-    assert_examples_work("labnode", 19_000, r#""value":"1""#);
+    assert_examples_work("labnode", r#""value":"1""#);
 }
 
 #[test]
 #[ignore = "needs redis"]
 fn redis_examples_work() {
     require::redis();
-    assert_examples_work("redis", 19_010, "hello");
+    assert_examples_work("redis", "hello");
 }
 
 #[test]
 #[ignore = "needs postgres"]
 fn postgres_examples_work() {
     require::postgres();
-    assert_examples_work("postgres", 19_020, "| b");
+    assert_examples_work("postgres", "| b");
 }
 
 #[test]
@@ -68,7 +70,7 @@ fn postgres_examples_work() {
 fn etcd_examples_work() {
     require::etcd();
     require::command("etcdctl", "version");
-    assert_examples_work("etcd", 19_030, "hello");
+    assert_examples_work("etcd", "hello");
 }
 
 #[test]
@@ -76,5 +78,5 @@ fn etcd_examples_work() {
 fn cassandra_examples_work() {
     require::cassandra();
     require::command("cqlsh", "--version");
-    assert_examples_work("cassandra", 19_040, "(1 rows)");
+    assert_examples_work("cassandra", "(1 rows)");
 }

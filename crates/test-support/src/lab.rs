@@ -12,6 +12,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
+use crate::ports::ConsecutivePorts;
 use crate::program;
 
 /// Twenty writes with delays of up to 20 ms. The timeouts are long, because a message that times out during a stall of
@@ -133,9 +134,9 @@ impl Lab {
 
     /// Runs `labctl up` on local processes while the leader's port is in use. Returns the result and that port.
     pub fn up_on_taken_port(&self) -> (Ended, u16) {
-        // The followers use the next ports. Neither labctl nor the kernel assigns ports from this range.
-        let bind = |port| Some((TcpListener::bind(("127.0.0.1", port)).ok()?, port));
-        let (_listener, port) = (20_000..30_000).step_by(10).find_map(bind).unwrap();
+        let ports = ConsecutivePorts::reserve();
+        let port = ports.first;
+        let _listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
         let mut command = self.command(&["up", "1", "--backend", "process"]);
         (self.assert_clean_run(command.env("LABCTL_UP_PORT", port.to_string())), port)
     }

@@ -10,6 +10,7 @@ pub mod broken;
 pub mod docker;
 pub mod fake_docker;
 pub mod lab;
+pub mod ports;
 pub mod program;
 pub mod require;
 pub mod results;
