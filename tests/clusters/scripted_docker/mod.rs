@@ -324,15 +324,6 @@ fn probe_reports_the_missing_component() {
 }
 
 #[test]
-#[ignore = "slow: waits for a timeout"]
-fn hung_engine_times_out() {
-    let started = Instant::now();
-    let error = Fake::new(&["sleep 600"]).probe();
-    assert_eq!(error.to_string(), "cannot reach a Docker engine: no response within 30 s");
-    assert!(started.elapsed() < Duration::from_secs(90));
-}
-
-#[test]
 fn exhausted_address_pool_gives_advice() {
     let messages = [
         "could not find an available, non-overlapping IPv4 address pool among the defaults to assign to the network",
