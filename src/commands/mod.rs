@@ -42,14 +42,13 @@ use labctl_run::execute::remote;
 use self::output::note;
 pub use self::output::usage;
 use crate::clusters::{Supervision, supervise, supervise_session};
-use crate::commands::cli::{Additions, Cli, Command, Exit, Invocation, NewCommand, Paths};
+use crate::commands::cli::{Additions, Cli, Command, Exit, Paths};
 use crate::systems::{program, run_filters};
 
 /// Parses the arguments of this process, runs the command and prints any error.
 pub fn main() -> ExitCode {
-    let result = match Invocation::from_env() {
-        Ok(Invocation::Released(released)) => run_with(released.0, &released.1),
-        Ok(Invocation::New(paths, command)) => finish(run_new(&paths, command), &paths),
+    let result = match Cli::from_env_with_additions() {
+        Ok((cli, additions)) => run_with(cli, &additions),
         Err(error) => return usage(&error).into(),
     };
     result.unwrap_or_else(|error| {
@@ -105,11 +104,6 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
         }
     };
     finish(exit, &cli.paths)
-}
-
-fn run_new(paths: &Paths, command: NewCommand) -> anyhow::Result<Exit> {
-    prepare(paths, true)?;
-    match command {}
 }
 
 fn prepare(paths: &Paths, uses_files: bool) -> anyhow::Result<()> {

@@ -6,7 +6,6 @@ mod help;
 mod history;
 mod init;
 mod measure;
-mod new_commands;
 mod overrides;
 mod predict;
 mod report;
@@ -31,8 +30,6 @@ pub use self::history::CheckHistory;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
 pub(super) use self::measure::MeasureAdditions;
 pub use self::measure::{DatabaseUrl, Measure};
-pub use self::new_commands::definition;
-pub(super) use self::new_commands::{Invocation, NewCommand};
 pub use self::overrides::OverrideArgs;
 pub use self::predict::Explore;
 pub use self::report::ReportOptions;
@@ -85,6 +82,12 @@ impl Cli {
         }
         Ok((Self::from_arg_matches_mut(&mut matches)?, additions))
     }
+}
+
+/// The definition of every subcommand, for the help, the completions and the reference.
+#[doc(hidden)]
+pub fn definition() -> clap::Command {
+    Cli::command()
 }
 
 fn without_additions((cli, additions): (Cli, Additions)) -> Result<Cli, clap::Error> {
