@@ -26,10 +26,6 @@ x-node: &node
   logging:
     driver: json-file
     options: { max-size: 10m, max-file: "2" }
-  labels: &labels
-    # `labctl down` uses these labels to find resources left by a killed labctl process.
-    labctl.owner: ${LABCTL_OWNER:-}
-    labctl.folder: ${LABCTL_FOLDER:-}
 
 x-environment: &environment
   WRITE_QUORUM: ${WRITE_QUORUM:-1}
@@ -90,7 +86,3 @@ services:
     <<: *node
     environment: { <<: *environment, ROLE: follower, NODE_NAME: f5 }
     ports: ["127.0.0.1:${F5_PORT:-8085}:8000"]
-
-networks:
-  default:
-    labels: *labels

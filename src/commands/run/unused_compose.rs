@@ -14,14 +14,17 @@ use crate::commands::output::note;
 /// Only the repository's own file contains this variable.
 const MARKER: &str = "LABNODE_IMAGE";
 
-/// The checksum of the unedited file. An embedded copy would not do, because `cargo run` would embed the user's edit.
-const UNEDITED: &str = "8e5332451543d1a047743349fe6e6a1508223d9416e3d134a9f714a8600df834";
+/// The checksums of the unedited file, and of that in a checkout of labctl 0.5.0. An embedded copy would not do, because
+/// `cargo run` would embed the user's edit.
+const UNEDITED: [&str; 2] = [
+    "369ad8ec133c702150a4268ef9d46f4133329d12c5a291f5fa3c2cf5b35748f2",
+    "8e5332451543d1a047743349fe6e6a1508223d9416e3d134a9f714a8600df834",
+];
 
 pub(super) fn note_edit(config: &Path, plans: &[Plan]) {
     let file = config.with_file_name("docker-compose.yml");
     let uses_labnode = plans.iter().any(|plan| plan.experiment.system.kind.as_str() == SystemName::LABNODE);
-    if uses_labnode && fs::read_to_string(&file).is_ok_and(|text| text.contains(MARKER) && checksum(&text) != UNEDITED)
-    {
+    if uses_labnode && fs::read_to_string(&file).is_ok_and(|text| is_edited(&text)) {
         note!(
             "{} was edited, but `labctl run` does not use it; make the change in {}",
             file.display(),
@@ -49,6 +52,10 @@ pub(super) fn note_own_project(paths: &Paths, lab: Option<&Plan>) {
     }
 }
 
+fn is_edited(text: &str) -> bool {
+    text.contains(MARKER) && !UNEDITED.contains(&checksum(text).as_str())
+}
+
 /// Ignores comments, line endings and other white space.
 fn checksum(text: &str) -> String {
     let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.trim_start().starts_with('#'));
@@ -63,8 +70,8 @@ mod tests {
     fn only_a_changed_setting_counts_as_an_edit() {
         let text = include_str!("../../../docker-compose.yml");
         assert!(text.contains(MARKER));
-        assert_eq!(checksum(text), UNEDITED, "update UNEDITED after a change of docker-compose.yml");
-        assert_eq!(checksum(&format!("\u{feff}# Saved on Windows\n{text}").replace('\n', "\r\n")), UNEDITED);
-        assert_ne!(checksum(&text.replace("${MAX_DELAY_MS:-1000}", "200")), UNEDITED);
+        assert_eq!(checksum(text), UNEDITED[0], "update UNEDITED after a change of docker-compose.yml");
+        assert!(!is_edited(&format!("\u{feff}# Saved on Windows\n{text}").replace('\n', "\r\n")));
+        assert!(is_edited(&text.replace("${MAX_DELAY_MS:-1000}", "200")));
     }
 }
