@@ -53,13 +53,13 @@ pub(crate) enum NodeStates {
 
 /// The observations that would show a cluster to have formed, and that are still missing.
 struct Pending {
-    success: bool,
+    awaits_successful_write: bool,
     followers: BTreeSet<NodeId>,
 }
 
 impl Pending {
     fn is_empty(&self) -> bool {
-        !self.success && self.followers.is_empty()
+        !self.awaits_successful_write && self.followers.is_empty()
     }
 }
 
@@ -93,7 +93,7 @@ impl Formation {
                 Attempt::Failed => false,
                 Attempt::Unsupported => return,
             };
-            pending.success &= !has_succeeded;
+            pending.awaits_successful_write &= !has_succeeded;
             let pause = if has_succeeded { longest_delay + RETRY_PAUSE } else { RETRY_PAUSE };
             poll_followers(nodes, &mut pending, &write, &writes.marker, deadline.min(Instant::now() + pause)).await;
             // If even the leader does not show a successful write, reads are no evidence.
@@ -120,8 +120,8 @@ impl Formation {
         followers.retain(|node| !known.unreached.contains(node));
         // If no follower ever shows a write, they may all be unreadable, and a write can still succeed.
         let lacks_followers = !followers.is_empty() && followers.len() < quorum as usize;
-        let success = !lacks_followers && known.failing_quorum.is_none_or(|failing| quorum < failing);
-        Pending { success, followers }
+        let awaits_successful_write = !lacks_followers && known.failing_quorum.is_none_or(|failing| quorum < failing);
+        Pending { awaits_successful_write, followers }
     }
 
     /// The machine may have caused the first timeout, so only later ones lower the expectations.
@@ -131,7 +131,7 @@ impl Formation {
             return;
         }
         known.unreached.extend(pending.followers);
-        if pending.success {
+        if pending.awaits_successful_write {
             known.failing_quorum = Some(known.failing_quorum.map_or(quorum, |failing| failing.min(quorum)));
         }
     }
