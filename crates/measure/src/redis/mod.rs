@@ -148,7 +148,7 @@ fn explain(error: &RedisError, grant: &str) -> Error {
     let detail = error.detail().unwrap_or_default().trim_end_matches('.');
     match error.code() {
         Some("NOAUTH") => Error::invalid("the server requires a password; set REDISCLI_AUTH"),
-        Some("NOPERM") => Error::Invalid(format!("{detail}; {}", probe_user::advice(grant))),
+        Some("NOPERM") => Error::Invalid(format!("{detail}; {}", probe_user::redis_advice(grant))),
         Some("ERR") => Error::Invalid(format!("{detail}; --dry-run lists the commands that the server must accept")),
         Some("READONLY" | "UNBLOCKED") => {
             Error::Unavailable("the primary has become a replica; measure the new primary".to_owned())
