@@ -1,4 +1,4 @@
-//! Former names whose meaning `crates/released-api` cannot check.
+//! Former names whose meaning `tests/released-api` cannot check.
 
 #[test]
 #[expect(deprecated, reason = "the former name is the check")]

@@ -14,7 +14,7 @@ pub struct Fake(TempDir);
 impl Fake {
     pub fn new(answers: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fake-docker/docker");
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fake-docker/docker");
         // Executing a fresh copy can fail with ETXTBSY while another thread forks, so use links.
         symlink(&script, dir.path().join("docker")).unwrap();
         symlink(&script, dir.path().join("docker-compose")).unwrap();
