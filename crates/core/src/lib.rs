@@ -15,6 +15,8 @@ mod former_names;
 pub mod input;
 pub mod model;
 pub mod output;
+#[doc(hidden)]
+pub mod paths;
 pub mod platform;
 pub mod programs;
 pub mod suggestion;

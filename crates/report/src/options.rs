@@ -1,6 +1,8 @@
 //! Settings that affect how a report is presented, but not its results.
 
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
+
+use labctl_core::paths::{normalize, relative_path, resolve};
 
 use crate::layout::templates::Templates;
 use crate::notes::{Notes, NotesError};
@@ -47,29 +49,4 @@ impl Presentation {
     pub(crate) fn relative_to_report(&self, folder: &Path) -> Option<PathBuf> {
         Some(relative_path(&resolve(self.location.as_ref()?)?, &resolve(folder)?))
     }
-}
-
-fn relative_path(from: &Path, to: &Path) -> PathBuf {
-    let shared = from.iter().zip(to).take_while(|(a, b)| a == b).count();
-    let up = from.components().skip(shared).map(|_| Component::ParentDir);
-    up.chain(to.components().skip(shared)).collect()
-}
-
-/// Makes a path absolute and follows the symbolic links in the part that exists.
-fn resolve(path: &Path) -> Option<PathBuf> {
-    let path = std::path::absolute(Path::new(".").join(path)).ok()?;
-    path.ancestors().find_map(|part| normalize(&part.canonicalize().ok()?.join(path.strip_prefix(part).ok()?)))
-}
-
-/// Makes a path absolute and resolves `..` without following symbolic links, as a browser does.
-fn normalize(path: &Path) -> Option<PathBuf> {
-    let mut normalized = PathBuf::new();
-    for component in std::path::absolute(path).ok()?.components() {
-        if component == Component::ParentDir {
-            normalized.pop();
-        } else {
-            normalized.push(component);
-        }
-    }
-    Some(normalized)
 }

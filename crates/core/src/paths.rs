@@ -1,0 +1,29 @@
+//! Makes paths absolute or relative.
+
+use std::path::{Component, Path, PathBuf};
+
+/// The path from the directory `from` to `to`. Both must be absolute.
+pub fn relative_path(from: &Path, to: &Path) -> PathBuf {
+    let shared = from.iter().zip(to).take_while(|(a, b)| a == b).count();
+    let up = from.components().skip(shared).map(|_| Component::ParentDir);
+    up.chain(to.components().skip(shared)).collect()
+}
+
+/// Makes a path absolute and follows the symbolic links in the part that exists.
+pub fn resolve(path: &Path) -> Option<PathBuf> {
+    let path = std::path::absolute(Path::new(".").join(path)).ok()?;
+    path.ancestors().find_map(|part| normalize(&part.canonicalize().ok()?.join(path.strip_prefix(part).ok()?)))
+}
+
+/// Makes a path absolute and resolves `..` without following symbolic links, as a browser does.
+pub fn normalize(path: &Path) -> Option<PathBuf> {
+    let mut normalized = PathBuf::new();
+    for component in std::path::absolute(path).ok()?.components() {
+        if component == Component::ParentDir {
+            normalized.pop();
+        } else {
+            normalized.push(component);
+        }
+    }
+    Some(normalized)
+}
