@@ -31,9 +31,9 @@ pub use backend::{
     Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, REPLACE_ADVICE, Refusal, UpCluster,
 };
 pub use compose::{
-    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectReader, Service,
-    built_images, check_builder, default_compose_file, dotenv, images_built_from, is_invalid_project, network_error,
-    projects_left, remove_images,
+    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectInputs, ProjectReader,
+    Service, built_images, check_builder, default_compose_file, dotenv, images_built_from, is_invalid_project,
+    network_error, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;

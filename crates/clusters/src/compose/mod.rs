@@ -21,6 +21,7 @@ mod user_config;
 mod user_file;
 mod user_hosts;
 mod user_images;
+mod user_inputs;
 mod user_mounts;
 mod user_resources;
 mod user_review;
@@ -44,6 +45,7 @@ pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
 pub use user_config::{ProjectReader, default_compose_file, dotenv};
 pub use user_images::{built_images, check_builder, images_built_from, remove_images};
+pub use user_inputs::ProjectInputs;
 pub use user_services::Service;
 
 use self::orphans::{UP_PROJECT, WorkingDir};

@@ -9,6 +9,7 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::user_hosts::{addresses, host_names, is_generated_name};
+use super::user_inputs::ProjectInputs;
 use super::user_services::Service;
 use super::yaml;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
@@ -29,12 +30,29 @@ const PROJECT_VARIABLES: [&str; 3] = ["COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR", 
 /// `compose config` does not list the files that it has read.
 #[doc(hidden)]
 pub fn default_compose_file(folder: &Path) -> Option<PathBuf> {
-    let Some(files) = project_variable(folder, "COMPOSE_FILE") else {
-        return DEFAULT_FILES.iter().map(|name| folder.join(name)).find(|file| file.is_file());
-    };
+    match listed_files(folder) {
+        Some(files) => files.into_iter().next(),
+        None => DEFAULT_FILES.iter().map(|name| folder.join(name)).find(|file| file.is_file()),
+    }
+}
+
+/// The files in the `COMPOSE_FILE` variable of `folder`.
+fn listed_files(folder: &Path) -> Option<Vec<PathBuf>> {
+    let files = project_variable(folder, "COMPOSE_FILE")?;
     let separator = project_variable(folder, "COMPOSE_PATH_SEPARATOR").unwrap_or_else(|| ":".to_owned());
-    let first = files.split(&separator).next()?;
-    Some(folder.join(first.trim_start_matches("./")))
+    Some(files.split(&separator).map(|file| folder.join(file.trim_start_matches("./"))).collect())
+}
+
+/// The directory in which `docker compose up` reads the absolute path `file` without `-f`.
+fn default_folder(file: &Path) -> Option<&Path> {
+    file.ancestors().skip(1).find(|folder| default_compose_file(folder).as_deref() == Some(file))
+}
+
+/// The files that Compose merges for the project that the absolute path `file` refers to. Some may not exist.
+fn merged_files(file: &Path) -> Vec<PathBuf> {
+    let Some(folder) = default_folder(file) else { return vec![file.to_owned()] };
+    let overrides = DEFAULT_FILES.iter().map(|name| folder.join(name.replace('.', ".override.")));
+    listed_files(folder).unwrap_or_else(|| overrides.chain([file.to_owned()]).collect())
 }
 
 /// The value of a variable that is exported or set in the `.env` of `folder`.
@@ -68,7 +86,7 @@ fn exported_variables(folder: &Path) -> Vec<(&'static str, String)> {
 /// The `compose config` command for the project that the absolute path `file` refers to.
 pub(super) fn config_call(docker: &Docker, file: &Path, name: &str) -> Call {
     let mut call = docker.compose_with_env_file(CONFIG_LIMIT).args(["-p", name]);
-    let default_in = file.ancestors().skip(1).find(|folder| default_compose_file(folder).as_deref() == Some(file));
+    let default_in = default_folder(file);
     let folder = default_in.or(file.parent()).unwrap_or(Path::new("/"));
     // `-f` would turn off override files and COMPOSE_FILE.
     if default_in.is_none() {
@@ -169,6 +187,13 @@ impl ProjectReader {
     /// The merged configuration as YAML, with its `${...}` references intact.
     pub fn uninterpolated(&self, file: &Path) -> Option<String> {
         self.call(file).env("COMPOSE_PROFILES", "*").args(["--no-interpolate"]).read(&self.cancel).ok()
+    }
+
+    /// The paths on this machine that the services of all profiles use. `None` if Compose rejects the project.
+    pub fn inputs(&self, file: &Path) -> Option<ProjectInputs> {
+        let file = std::path::absolute(file).ok()?;
+        let config = read_config(&self.call(&file).env("COMPOSE_PROFILES", "*"), &self.cancel).ok()?;
+        Some(ProjectInputs::new(&config, merged_files(&file), default_folder(&file).or(file.parent())?))
     }
 
     fn call(&self, file: &Path) -> Call {
