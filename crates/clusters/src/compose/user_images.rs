@@ -16,6 +16,7 @@ use super::project::Project;
 use super::pull::fetch;
 use super::run_file::escaped;
 use super::user_file::ResolvedFile;
+use super::user_inputs::{build_context, entries};
 use crate::docker::{Call, Docker, Programs, tail};
 use crate::error::indented;
 use crate::folder::OwnedFolder;
@@ -114,16 +115,18 @@ fn is_named_in_dockerfile(build: &Value, image: &str) -> bool {
     text.split(|c: char| c.is_whitespace() || c == '=').any(|word| plain(word) == plain(image))
 }
 
-/// A failed build is [`ClusterError::Failed`] only if the project is at fault. One that the network may have caused is
-/// repeated once.
+/// A failed build is [`ClusterError::Failed`] only if the project is at fault. A build that may have failed for a transient
+/// reason is repeated once.
 fn build(docker: &Docker, file: &Value, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
     let progress = |elapsed: Duration| notify(&format!("building the nodes' images ({} s so far)", elapsed.as_secs()));
     let call = build_call(docker, file, BUILD_LIMIT)?.with_full_error();
+    let contexts: BTreeSet<_> = entries(&file["services"]).filter_map(build_context).collect_btree();
+    let is_submitted = |name: &str| contexts.iter().any(|context| contains_file(context, name));
     let mut built = call.read_with_progress(&progress, cancel);
     if let Err(ClusterError::Failed { stderr, .. }) = &built
-        && matches!(diagnose(stderr), BuildFault::Network(_) | BuildFault::Unknown(_))
+        && matches!(diagnose(stderr, &is_submitted), BuildFault::Network(_) | BuildFault::Unknown(_))
     {
-        notify(&format!("a download may have failed; building again in {} s", REBUILD_PAUSE.as_secs()));
+        notify(&format!("the build failed; building again in {} s", REBUILD_PAUSE.as_secs()));
         let end = Instant::now() + REBUILD_PAUSE;
         while Instant::now() < end && !cancel.is_cancelled() {
             thread::sleep(POLL);
@@ -133,7 +136,7 @@ fn build(docker: &Docker, file: &Value, notify: Notify, cancel: &CancellationTok
     let Err(ClusterError::Failed { command, status, stderr: log }) = built else { return built.map(drop) };
     build_trivial_service(docker, cancel)?;
     let end_of_log = tail(log.as_bytes());
-    let (cause, evidence, remedy) = match diagnose(&log) {
+    let (cause, evidence, remedy) = match diagnose(&log, &is_submitted) {
         BuildFault::Project(evidence) => {
             let stderr = format!("{end_of_log}\nthe image does not build: {}", quote(evidence, &log));
             return Err(ClusterError::Failed { command, status, stderr });
@@ -143,14 +146,23 @@ fn build(docker: &Docker, file: &Value, notify: Notify, cancel: &CancellationTok
             ("this machine could not build the images", evidence, "check Docker's resources and version")
         }
         BuildFault::Unknown(evidence) => (
-            "the build failed in a step that downloads files",
+            "the build failed, and its output shows no compile error or missing file in the project",
             evidence,
-            "check the names of its packages, and the network",
+            "find the cause in the builder's output",
         ),
     };
     Err(ClusterError::Unusable {
         found: format!("{cause}: {}", quote(evidence, &log)),
         advice: format!("{remedy}{}", indented(&end_of_log)),
+    })
+}
+
+/// Whether a file with this name is in or below `folder`. Symbolic links are not followed.
+fn contains_file(folder: &Path, name: &str) -> bool {
+    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.any(|entry| {
+        entry.file_name() == name
+            || entry.file_type().is_ok_and(|kind| kind.is_dir()) && contains_file(&entry.path(), name)
     })
 }
 

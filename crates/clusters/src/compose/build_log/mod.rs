@@ -1,7 +1,7 @@
 //! Decides from a builder's output whether the project or the machine made a build fail.
 //!
-//! No list of network errors is complete, so the project is blamed only if there is evidence of its fault, or if the failed
-//! step downloads nothing.
+//! No list of the machine's faults is complete, so the project is blamed only on evidence: a compiler's or interpreter's error
+//! in one of its files, or a file that it lacks.
 
 use labctl_text::truncated;
 
@@ -11,7 +11,7 @@ pub(super) enum BuildFault<'a> {
     Project(&'a str),
     Network(&'a str),
     Machine(&'a str),
-    /// The failed step downloads files, and its output names no cause.
+    /// The output shows none of the other causes.
     Unknown(&'a str),
 }
 
@@ -81,71 +81,44 @@ const SERVER_ERRORS: &[&str] = &[
     "temporary error",
 ];
 /// The build lacked the engine, disk space, memory or a current builder. Exit code 137 follows SIGKILL.
-const MACHINE_ERRORS: &[&str] =
-    &["connect to the docker", "no space left", "cannot allocate memory", "code: 137", "requires buildkit"];
-const COMPILER_ERRORS: &[&str] = &[
-    ": error cs",
-    " error ts",
-    "error[e",
-    "could not compile",
-    "compilation failure",
-    "compilation failed",
-    "indentationerror:",
-    "dockerfile parse error",
+const MACHINE_ERRORS: &[&str] = &[
+    "connect to the docker",
+    "no space left",
+    "cannot allocate memory",
+    "code: 137",
+    "signal: killed",
+    "killed signal",
+    "sigkill",
+    "requires buildkit",
 ];
-const MISSING_FILES: &[&str] = &["no such file", "failed to calculate checksum", "copy failed"];
-/// Words that name a download, or a program that makes one.
-const DOWNLOADERS: &[&str] = &[
-    "http",
-    "https",
-    "download",
-    "downloading",
-    "fetch",
-    "fetching",
-    "pull",
-    "metadata",
-    "install",
-    "restore",
-    "pip",
-    "pip3",
-    "uv",
-    "poetry",
-    "npm",
-    "npx",
-    "yarn",
-    "pnpm",
-    "apt",
-    "apk",
-    "mvn",
-    "mvnw",
-    "gradle",
-    "gradlew",
-    "dotnet",
-    "cargo",
-    "curl",
-    "wget",
-    "git",
+/// The builders' errors for a missing build context, Dockerfile, or source of `COPY`.
+const MISSING_INPUTS: &[&str] = &[
+    "unable to prepare context",
+    "failed to read dockerfile",
+    "failed to calculate checksum",
+    "copy failed",
+    "add failed",
 ];
+/// Parts of the paths of installed packages, whose files may have the same names as the project's.
+const PACKAGE_PATHS: &[&str] = &["-packages/", "node_modules/", "/registry/", "@v", "/tmp/", "/usr/include/"];
 const MAX_QUOTED_CHARS: usize = 400;
 
-pub(super) fn diagnose(log: &str) -> BuildFault<'_> {
+/// `is_submitted` returns whether the project has a file with the given name, in any directory.
+pub(super) fn diagnose<'a>(log: &'a str, is_submitted: &dyn Fn(&str) -> bool) -> BuildFault<'a> {
     let step = failed_step(log);
-    let last_error = step.iter().rfind(|line| mentions(line, &["error", "err!", "e: ", "failed"]));
-    let last_error = last_error.or(step.last()).copied().unwrap_or_default();
-    // A compiler quotes source code, which may mention any network error. An earlier step, such as `apt-get update`, can
-    // lose the network without failing.
-    if let Some(line) = step.iter().find(|line| is_compiler_error(line)) {
-        BuildFault::Project(line)
-    } else if let Some(line) = log.lines().rfind(|line| mentions(line, MACHINE_ERRORS)) {
+    // A lack of resources can cause compile errors. A compiler quotes source code, which may mention any network error. An
+    // earlier step, such as `apt-get update`, can lose the network without failing.
+    if let Some(line) = log.lines().rfind(|line| mentions(line, MACHINE_ERRORS)) {
         BuildFault::Machine(without_prefix(line))
+    } else if let Some(line) = error_in_submitted_code(&step, is_submitted) {
+        BuildFault::Project(line)
     } else if let Some(line) = network_error(log) {
         BuildFault::Network(without_prefix(line))
-    } else if let Some(line) = step.iter().find(|line| mentions(line, MISSING_FILES)) {
+    } else if let Some(line) = missing_file(&step) {
         BuildFault::Project(line)
-    } else if step.iter().any(|line| names_download(line)) {
-        BuildFault::Unknown(last_error)
     } else {
-        BuildFault::Project(last_error)
+        let last_error = step.iter().rfind(|line| mentions(line, &["error", "err!", "e: ", "failed"]));
+        BuildFault::Unknown(last_error.or(step.last()).copied().unwrap_or_default())
     }
 }
 
@@ -206,29 +179,92 @@ fn without_prefix(line: &str) -> &str {
     rest.trim()
 }
 
+/// Whether one of the phrases starts at the beginning of a word. `ModuleNotFoundError` does not mention `enotfound`.
 fn mentions(line: &str, phrases: &[&str]) -> bool {
     let line = line.to_lowercase();
-    phrases.iter().any(|phrase| line.contains(phrase))
+    let mut matches = phrases.iter().flat_map(|phrase| line.match_indices(phrase));
+    matches.any(|(start, _)| !line[..start].ends_with(char::is_alphabetic))
 }
 
-fn names_download(line: &str) -> bool {
-    let line = line.to_lowercase();
-    line.split(|c: char| !c.is_ascii_alphanumeric()).any(|word| DOWNLOADERS.contains(&word))
-}
-
-/// Recognizes `FILE:LINE: error`, and Go's `FILE.go:LINE:COLUMN: text`, unless the line is about a module's download.
-fn is_compiler_error(line: &str) -> bool {
-    let mut parts = line.split(':');
-    let file = parts.next().unwrap_or_default();
-    let has_position = parts.next().is_some_and(|number| number.parse::<u32>().is_ok());
-    if file.ends_with(".go") && has_position {
-        return !line.contains("://") && !line.contains("@v");
+fn error_in_submitted_code<'a>(step: &[&'a str], is_submitted: &dyn Fn(&str) -> bool) -> Option<&'a str> {
+    for (index, line) in step.iter().enumerate() {
+        if mentions(line, &["dockerfile parse error"]) {
+            return Some(line);
+        }
+        if let Some(path) = file_with_error(step, index)
+            && !PACKAGE_PATHS.iter().any(|part| path.contains(part))
+            && is_submitted(path.rsplit('/').next()?)
+        {
+            return Some(line);
+        }
     }
-    // JavaScript has a SyntaxError too, which an error page in place of JSON can cause.
-    has_position && line.contains(" error: ")
-        || line.starts_with("[ERROR]") && line.contains(".java:[")
-        || mentions(line, COMPILER_ERRORS)
-        || line.starts_with("SyntaxError: ") && !line.contains("JSON")
+    None
+}
+
+/// The file in which a compiler or interpreter reports an error on line `index` of the output.
+fn file_with_error<'a>(output: &[&'a str], index: usize) -> Option<&'a str> {
+    let line = output[index];
+    if line.starts_with("error:") || line.starts_with("error[") {
+        // rustc gives the position on the next line.
+        return file_of_position(output.get(index + 1)?.strip_prefix("--> ")?);
+    }
+    // An error page in place of JSON can also cause JavaScript's SyntaxError.
+    if mentions(line, &["syntaxerror: ", "indentationerror: ", "taberror: "]) && !line.contains("JSON") {
+        // Python and Node.js give the position a few lines earlier.
+        let mut earlier = output[..index].iter().rev();
+        return earlier.find_map(|line| match line.strip_prefix("File \"") {
+            Some(rest) => rest.split('"').next(),
+            None => file_of_position(line),
+        });
+    }
+    // Maven and Kotlin put the severity first.
+    if let Some(rest) = line.strip_prefix("[ERROR] ").or(line.strip_prefix("e: file://")) {
+        return file_of_position(rest);
+    }
+    let file = file_of_position(line)?;
+    // Go prints no severity, and also gives the position of an import whose download failed.
+    let is_go_error = file.ends_with(".go") && !line.contains("://") && !line.contains("@v");
+    if is_go_error || [" error: ", ": error "].iter().any(|severity| line.contains(severity)) {
+        Some(file)
+    } else {
+        None
+    }
+}
+
+/// The file in a line that starts with `FILE:LINE`, `FILE(LINE` or `FILE:[LINE`.
+fn file_of_position(line: &str) -> Option<&str> {
+    let (file, rest) = line.split_once([':', '('])?;
+    if rest.trim_start_matches('[').starts_with(|c: char| c.is_ascii_digit()) { Some(file) } else { None }
+}
+
+/// The line that reports a missing file, if the Dockerfile expects that file from the project.
+fn missing_file<'a>(step: &[&'a str]) -> Option<&'a str> {
+    let command = step.first()?;
+    // The file may be the result of another stage or of a download.
+    if command.contains("--from") || command.contains("://") {
+        return None;
+    }
+    let arguments = command.split_once("RUN ").map_or("", |(_, arguments)| arguments);
+    let files: Vec<&str> = relative_file_names(arguments).collect();
+    for line in step {
+        let is_input = mentions(line, MISSING_INPUTS) && mentions(line, &["not found", "no such file"]);
+        let is_argument = mentions(line, &["no such file"])
+            && line.split(is_outside_path).any(|path| files.contains(&path.rsplit('/').next().unwrap_or(path)));
+        if is_input || is_argument || mentions(line, &["cannot locate specified dockerfile"]) {
+            return Some(line);
+        }
+    }
+    None
+}
+
+/// The names of the files that a command refers to by a relative path. A word without a dot may be a program or a package.
+fn relative_file_names(command: &str) -> impl Iterator<Item = &str> {
+    let paths = command.split(is_outside_path).filter(|path| !path.starts_with('/'));
+    paths.filter_map(|path| path.rsplit('/').next()).filter(|name| name.trim_matches('.').contains('.'))
+}
+
+fn is_outside_path(c: char) -> bool {
+    !c.is_alphanumeric() && !"./_-".contains(c)
 }
 
 #[cfg(test)]

@@ -17,6 +17,22 @@ fn logs(command: &str, output: &str) -> [String; 2] {
     ]
 }
 
+fn diagnose(log: &str) -> BuildFault<'_> {
+    let files = [
+        "main.go",
+        "Node.java",
+        "Node.kt",
+        "Program.cs",
+        "node.ts",
+        "node.js",
+        "node.py",
+        "node.c",
+        "lib.rs",
+        "setup.py",
+    ];
+    super::diagnose(log, &|name| files.contains(&name))
+}
+
 /// The last line of each case is the expected evidence.
 fn assert_faults(fault: fn(&str) -> BuildFault<'_>, cases: &[(&str, &str)]) {
     for (command, output) in cases {
@@ -48,7 +64,7 @@ fn each_kind_of_network_failure_is_recognized() {
 }
 
 #[test]
-fn a_download_that_fails_without_a_cause_is_in_doubt() {
+fn a_failure_without_evidence_is_in_doubt() {
     assert_faults(
         |line| BuildFault::Unknown(line),
         &[
@@ -57,6 +73,13 @@ fn a_download_that_fails_without_a_cause_is_in_doubt() {
             ("dotnet restore", "/src/a.csproj : error NU1301: Unable to load the service index"),
             ("npm ci", "npm error Exit handler never called!"),
             ("./setup.sh", "SyntaxError: Unexpected token '<' in JSON from https://example.org"),
+            ("make", "make: *** No targets specified and no makefile found.  Stop."),
+            ("cargo build", "error: could not compile `node` (bin \"node\")"),
+            ("pip install numpy", "ModuleNotFoundError: No module named 'distutils'"),
+            ("pip install -r a.txt", "FileNotFoundError: [Errno 2] No such file or directory: 'README.rst'"),
+            ("pip install gcc", "error: command 'gcc' failed: No such file or directory"),
+            ("apk add curl", "ERROR: https://example.org/v3.20/main: No such file or directory"),
+            ("curl -sO https://example.org/a.tgz; tar xf a.tgz", "tar: a.tgz: Cannot open: No such file or directory"),
         ],
     );
 }
@@ -71,17 +94,78 @@ fn a_compile_error_is_the_projects_fault_even_if_it_mentions_the_network() {
             ("gradle jar", "throw new Error(\"timed out\")\n/a/Node.java:3: error: ';' expected"),
             ("dotnet publish", "/src/Program.cs(3,5): error CS1002: ; expected [/src/a.csproj]"),
             ("npm run build", "src/node.ts(3,5): error TS2304: Cannot find name 'ECONNRESET'."),
-            ("cargo build", "Downloading crates ...\nerror[E0425]: cannot find value `w` in this scope"),
-            ("python -m py_compile node.py", "log('Service Unavailable'\nSyntaxError: '(' was never closed"),
+            ("gradle jar", "e: file:///a/Node.kt:3:5 Unresolved reference: w"),
+            ("make", "node.c:3:5: error: 'ETIMEDOUT' undeclared"),
+            ("node --check node.js", "/a/node.js:3\nlog('timed out'\nSyntaxError: missing ) after argument list"),
+            (
+                "python -m compileall .",
+                "File \"./node.py\", line 3\nlog('timed out'\nSyntaxError: '(' was never closed",
+            ),
             ("pip install -r a.txt", "ERROR: Could not open requirements file: No such file or directory: 'a.txt'"),
-            ("make", "make: *** No targets specified and no makefile found.  Stop."),
+            (
+                "python tools/build.py",
+                "python: can't open file '/app/tools/build.py': [Errno 2] No such file or directory",
+            ),
         ],
     );
+    for log in logs("cargo build", "error[E0425]: cannot find value `w`\n --> src/lib.rs:3:5\nerror: could not compile")
+    {
+        assert_eq!(diagnose(&log), BuildFault::Project("error[E0425]: cannot find value `w`"));
+    }
+}
+
+#[test]
+fn a_compile_error_in_a_package_is_no_evidence() {
+    for output in [
+        "error[E0658]: unstable feature\n --> /usr/local/cargo/registry/src/index/tokio-1.0.0/src/lib.rs:3:5",
+        "warning: unused variable\n --> src/lib.rs:3:5\nerror: linker `cc` not found",
+        "src/_speedups.c:3:10: fatal error: Python.h: No such file or directory",
+        "/go/pkg/mod/example.org/mux@v1.0.0/main.go:9:2: undefined: slices",
+        "node_modules/kv/node.ts(3,5): error TS1005: ';' expected.",
+        "File \"/a/node.py\", line 1\nFile \"/tmp/pip-install-1/kv/setup.py\", line 3\nSyntaxError: invalid syntax",
+    ] {
+        for log in logs("./build.sh", output) {
+            assert!(matches!(diagnose(&log), BuildFault::Unknown(_)), "{log}");
+        }
+    }
+}
+
+#[test]
+fn a_step_without_a_command_is_the_projects_fault_only_if_its_input_is_missing() {
+    for (step, error, is_project) in [
+        ("COPY a.txt .", "failed to calculate checksum of ref 1::2: \"/a.txt\": not found", true),
+        ("COPY a.txt .", "COPY failed: file not found in build context or excluded by .dockerignore: stat a.txt", true),
+        ("COPY a.txt .", "failed to calculate checksum of ref 1::2: unexpected EOF", false),
+        ("COPY --from=base /a /a", "COPY failed: stat a: no such file or directory", false),
+        ("FROM python", "failed to read expected number of bytes: unexpected EOF", false),
+        ("FROM python", "open /var/lib/docker/tmp/1: no such file or directory", false),
+        (
+            "exporting to image",
+            "failed to prepare extraction snapshot: parent snapshot does not exist: not found",
+            false,
+        ),
+    ] {
+        for log in [format!("#7 [f1 2/3] {step}\n#7 ERROR: {error}"), format!("Step 2/3 : {step}\n{error}")] {
+            assert_eq!(matches!(diagnose(&log), BuildFault::Project(_)), is_project, "{log}");
+        }
+    }
 }
 
 #[test]
 fn a_lack_of_resources_is_the_machines_fault() {
-    assert_faults(|line| BuildFault::Machine(line), &[("make", "cc: write error: No space left on device")]);
+    assert_faults(
+        |line| BuildFault::Machine(line),
+        &[
+            ("make", "cc: write error: No space left on device"),
+            ("make", "node.c:9:1: fatal error: error writing to /tmp/a.s: No space left on device"),
+            ("make", "g++: fatal error: Killed signal terminated program cc1plus"),
+            ("go build", "net/url: /usr/local/go/pkg/tool/linux_amd64/compile: signal: killed"),
+            (
+                "cargo build",
+                "error: could not compile `tokio`\nprocess didn't exit successfully (signal: 9, SIGKILL: kill)",
+            ),
+        ],
+    );
 }
 
 #[test]
