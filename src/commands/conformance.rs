@@ -15,9 +15,7 @@ use super::{experiments, heartbeat};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
 use crate::config::{BackendChoice, Config, Marking};
-use crate::conformance::{
-    Assignment, Checkout, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster,
-};
+use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
 use crate::model::{Hosting, SystemName};
 use crate::systems::{KINDS, system_of};
 
@@ -113,7 +111,8 @@ async fn check_each(
     GradeFiles::check_paths(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
     for assignment in assignments {
-        let checkout = folder.or_else(|| own_code(assignment)).map(Checkout::read);
+        let code = folder.or_else(|| own_code(assignment));
+        let checkout = code.map(|code| assignment.checkout(code, folder, args.mapping.as_deref()));
         let candidate = match (lab, args.mapping.as_deref()) {
             (Some(file), None) => {
                 experiments::note_unused_mapping(file);

@@ -1,8 +1,10 @@
-//! Grades of submissions that change between gradings. No submission starts, so each gets its verdicts at once.
+//! Grades of submissions that change between gradings, and results that an earlier release fingerprinted.
 
 use std::fs;
+use std::path::Path;
 
-use labctl_test_support::lab::Lab;
+use labctl_test_support::docker::build_image;
+use labctl_test_support::lab::{Lab, copy};
 use labctl_test_support::require;
 
 use crate::conformance::{CONFIG, conformance, json, shell};
@@ -11,6 +13,7 @@ const OUTPUTS: &str = "--write json=class.json --write gradebook=grades.csv --wr
 const CHECKS: &str = "--only replication,not-late";
 const NOTE: &str = "resubmission: `node.py` changed";
 
+/// No submission of this course starts, so each gets its verdicts at once.
 fn course() -> Lab {
     let lab = Lab::new(&CONFIG.replace("python3", "./missing"));
     lab.shell("mkdir -p subs/anna subs/omar && echo first | tee subs/anna/node.py >subs/omar/node.py");
@@ -60,6 +63,15 @@ fn a_grade_names_the_commit_of_a_repository() {
     // The course is a repository too, but its commit does not describe a submission.
     assert_eq!(commit(".").len(), 40);
     let first = commit("subs/anna");
+    // Neither a program that a submitted repository names nor a link to the course's repository has any effect.
+    let filter =
+        "git config filter.tidy.clean 'touch ../../canary; cat'; echo '*.py filter=tidy' >.git/info/attributes";
+    shell(
+        &lab,
+        &format!(
+            "cd subs/anna; mkdir -p .git/info; {filter}; touch -d 2001-01-01 node.py; ln -s ../../.git ../omar/.git"
+        ),
+    );
     let list = format!("anna,file://{}\nlocal,subs/anna\nomar,subs/omar\n", lab.path("subs/anna").display());
     fs::write(lab.path("list.csv"), list).unwrap();
     let resume = format!("--class list.csv --resume {CHECKS} {OUTPUTS}");
@@ -71,11 +83,68 @@ fn a_grade_names_the_commit_of_a_repository() {
 
     fs::write(lab.path("subs/anna/node.py"), "second\n").unwrap();
     assert!(conformance(&lab, &resume).stderr.contains("[1/1] local"));
-    assert!(lab.read("feedback/local.md").contains(&format!("Commit: {first} with uncommitted changes")));
+    assert!(lab.read("feedback/local.md").contains(&format!("Commit: {first}\n")));
+
+    assert!(!lab.path("canary").exists());
 
     let second = commit("subs/anna");
     assert!(conformance(&lab, &resume).stderr.contains("[1/1] anna"));
     assert_eq!(row(&lab, "anna"), ("0/26".into(), true));
     let grade = &json(&lab, "class.json")[0];
     assert_eq!([&grade["commit"], &grade["earlier_versions"][0]["commit"]], [&second, &first]);
+}
+
+/// A class whose only student has one lab in `lab4`, with the grade and the runs that labctl 0.5.0 saved.
+fn course_of_0_5_0() -> Lab {
+    require::docker();
+    let lab = Lab::new("");
+    copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/eaa73efe"), &lab.path(""));
+    lab
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn a_grade_of_0_5_0_stays_until_the_nodes_change() {
+    // Without an engine, a resubmission is noted, but not graded.
+    let resume = format!(
+        "export DOCKER_HOST=unix://$PWD/no-engine; labctl conformance --class subs --resume --only read-after-write,unknown-key {OUTPUTS}"
+    );
+    let outside = "echo >>lab5/main.py; echo >>lab4/plot.py; echo {} >lab4/app/results.json";
+    for (edit, changed) in [
+        ("echo >>lab4/.env", "`lab4/.env`"),
+        ("echo >>lab4/app/config.json", "`lab4/app/config.json`"),
+        ("echo 'services: {}' >lab4/compose.override.yml", "`lab4/compose.override.yml`"),
+    ] {
+        let lab = course_of_0_5_0();
+        for edit in ["true", outside] {
+            let resumed = shell(&lab, &format!("(cd subs/anna; {edit}); {resume}"));
+            assert!(resumed.code == Some(0) && resumed.stderr.is_empty(), "{edit}: {resumed:?}");
+            assert!(
+                lab.read("grades.csv").contains("passes,10,10") && !lab.read("grades.csv").contains("resubmission")
+            );
+        }
+        shell(&lab, &format!("(cd subs/anna; {edit}); {resume}"));
+        assert!(lab.read("grades.csv").contains(&format!("resubmission: {changed} changed")), "{edit}");
+    }
+
+    let lab = course_of_0_5_0();
+    shell(&lab, &format!("touch subs/anna/lab4/app/forgotten.py; {resume}"));
+    assert!(lab.read("grades.csv").contains("resubmission: `lab4/app/forgotten.py` changed"));
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn runs_of_0_5_0_are_combined_with_new_runs_of_the_same_nodes() {
+    let lab = course_of_0_5_0();
+    let modules = ["concurrent.futures.thread", "encodings.idna", "http.server", "json", "random", "urllib.request"];
+    build_image("image-from-python", &[&["labctl-released-python"][..], &modules].concat());
+    let in_lab = |script: &str| shell(&lab, &format!("cd subs/anna/lab4; {script}"));
+    let repeated = in_lab("labctl run 1,2 --resume --dry-run; labctl run 2");
+    assert!(repeated.code == Some(0) && !repeated.stderr.contains("archiv"), "{repeated:?}");
+    assert!(!lab.read("subs/anna/lab4/report/report.md").contains("same code"));
+    let sources = &json(&lab, "subs/anna/lab4/data/W2/manifest.json")["project"]["fingerprint"]["files"];
+    assert_eq!(Vec::from_iter(sources.as_object().unwrap().keys()), ["app/Dockerfile", "app/node.py", "compose.yml"]);
+
+    let refused = in_lab("echo >>app/node.py; labctl run 1 --resume --dry-run");
+    assert!(refused.code == Some(2) && refused.stderr.contains("`app/node.py`"), "{refused:?}");
 }

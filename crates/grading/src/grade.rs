@@ -185,6 +185,18 @@ impl Grade {
         }
     }
 
+    /// Requests new verdicts if the code in `checkout` may differ from the graded code.
+    pub(crate) fn compare_with(&mut self, checkout: &Checkout) {
+        let changed_files = self.version.outdated_files(checkout);
+        if !changed_files.is_empty() {
+            self.resubmit(changed_files);
+        } else if self.version.may_have_other_settings(checkout) {
+            self.reopen_all();
+        } else {
+            self.version.upgrade(checkout);
+        }
+    }
+
     /// Requests new verdicts for all checks because these files have changed. Does nothing if there are none.
     pub(crate) fn resubmit(&mut self, changed_files: BTreeSet<String>) {
         if !changed_files.is_empty() && self.has_verdicts() {

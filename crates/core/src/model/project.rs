@@ -1,6 +1,7 @@
 //! The facts that identify a user's own project and the version of its code.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +39,9 @@ pub struct Fingerprint {
     /// The files that were created, changed or removed while the nodes ran.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     written: BTreeSet<String>,
+    /// The directories that were searched. labctl 0.5.0 recorded none, and searched the whole project.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    folders: Option<BTreeSet<String>>,
 }
 
 impl Fingerprint {
@@ -48,7 +52,27 @@ impl Fingerprint {
     fn with_written(files: BTreeMap<String, String>, written: BTreeSet<String>) -> Self {
         let sources = files.iter().filter(|(name, _)| !written.contains(*name));
         let listing: String = sources.map(|(name, sum)| format!("{sum}  {name}\n")).collect();
-        Self { sha256: sha256(listing.as_bytes()), files, written }
+        Self { sha256: sha256(listing.as_bytes()), files, written, folders: None }
+    }
+
+    /// Records the directories that were searched, as paths within the project. The project itself is the empty path.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_folders(self, folders: BTreeSet<String>) -> Self {
+        Self { folders: Some(folders), ..self }
+    }
+
+    /// Whether labctl 0.5.0 selected the files.
+    #[doc(hidden)]
+    pub const fn is_legacy(&self) -> bool {
+        self.folders.is_none()
+    }
+
+    /// This fingerprint, for nodes that are expected to write the same files as in an `earlier` run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_output_of(self, earlier: &Self) -> Self {
+        Self { folders: self.folders, ..Self::with_written(self.files, earlier.written.clone()) }
     }
 
     pub fn sha256(&self) -> &str {
@@ -64,7 +88,7 @@ impl Fingerprint {
     #[must_use]
     pub fn since(self, before: &Self) -> Self {
         let written = self.differing_files(before).cloned().collect_btree();
-        Self::with_written(self.files, written)
+        Self { folders: self.folders, ..Self::with_written(self.files, written) }
     }
 
     /// The files that differ between two saved fingerprints, except for the nodes' own output.
@@ -84,8 +108,21 @@ impl Fingerprint {
     }
 
     fn differing_files<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a String> {
-        self.files.keys().chain(other.files.keys()).filter(|name| self.files.get(*name) != other.files.get(*name))
+        let differing = self.comparable_files(other).chain(other.comparable_files(self));
+        differing.filter(|name| self.files.get(*name) != other.files.get(*name))
     }
+
+    /// Omits the files that only the wider search of labctl 0.5.0 found.
+    fn comparable_files<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a String> {
+        self.files.keys().filter(|name| match &other.folders {
+            Some(folders) if self.is_legacy() => folders.iter().any(|folder| is_within(name, folder)),
+            _ => true,
+        })
+    }
+}
+
+fn is_within(file: &str, folder: &str) -> bool {
+    Path::new(file).strip_prefix(folder).is_ok_and(|rest| !rest.starts_with(".."))
 }
 
 /// Lists files for a message, each formatted as code.
@@ -135,5 +172,19 @@ mod tests {
         assert_eq!(run("a=1 > a=1 db=1").sha256(), run("a=1").sha256());
         assert_ne!(run("a=1").sha256(), run("b=1").sha256());
         assert_eq!(file_list(&run("a=1 > a=1 db=1").outdated_files(&files("a=2 db=2"))), "`a`");
+    }
+
+    #[test]
+    fn a_file_that_only_the_earlier_release_searched_for_is_not_missing() {
+        let earlier = files("../other/a=1 app/a=1 app/b=1 compose=1 plot=1");
+        let current = |text, folder: &str| files(text).in_folders([folder.to_owned()].into());
+        for (current, expected) in [
+            (current("app/a=1 app/b=1 compose=1", "app"), ""),
+            (current("app/a=1 app/b=1 compose=1 plot=1", ""), ""),
+            (current("app/a=1 compose=2", "app"), "`app/b`, `compose`"),
+        ] {
+            assert_eq!(file_list(&earlier.changed_files(&current)), expected);
+            assert_eq!(file_list(&current.changed_files(&earlier)), expected);
+        }
     }
 }

@@ -19,7 +19,6 @@ use labctl_clusters::{ClusterError, images_built_from, remove_images};
 use labctl_core::config::CheckName;
 use labctl_core::model::Hosting;
 use labctl_core::programs::shell_word;
-use labctl_run::sources::Sources;
 use labctl_run::systems::system_of;
 use tempfile::TempDir;
 use tokio::task::block_in_place;
@@ -31,7 +30,7 @@ use self::passes::{Passes, Task};
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
 use self::sandbox::Sandbox;
-use crate::candidate::{Assignment, compose_file};
+use crate::candidate::Assignment;
 use crate::checks::not_judged;
 use crate::finding::OUT_OF_TIME;
 use crate::formats::read_grades;
@@ -179,15 +178,21 @@ impl Class<'_> {
 
     /// Reopens the checks of a submission whose code has changed. A submission that cannot be fetched keeps its grade.
     async fn detect_resubmission(&self, submission: &Submission, grade: &mut Grade) {
-        let Some(graded) = &grade.version.fingerprint else { return };
+        if grade.version.fingerprint.is_none() {
+            return;
+        }
         match self.fetch(&submission.source, self.grader.cancel).await {
-            Ok((folder, _clone)) => grade.resubmit(graded.outdated_files(&Sources::read(&folder).fingerprint)),
+            Ok((folder, _clone)) => grade.compare_with(&self.checkout(submission, &folder)),
             Err(_) if self.grader.cancel.is_cancelled() => {}
             Err(error) => (self.grader.notify)(&format!(
                 "warning: cannot check whether {} has changed the submission: {error:#}",
                 submission.student
             )),
         }
+    }
+
+    fn checkout(&self, submission: &Submission, folder: &Path) -> Checkout {
+        block_in_place(|| self.assignment.checkout(folder, Some(folder), submission.mapping.as_deref()))
     }
 
     /// Returns the submission's directory and, for a repository, the clone that must outlive its use.
@@ -240,7 +245,7 @@ impl Class<'_> {
             Ok(fetched) => fetched,
             Err(error) => return self.not_judged(submission, checks, &format!("{error:#}")),
         };
-        let checkout = block_in_place(|| Checkout::read(&folder));
+        let checkout = self.checkout(submission, &folder);
         let graded = self.grade_folder(&folder, submission.mapping.as_deref(), checks, jobs, sandbox, cancel).await;
         let mut grade = graded.unwrap_or_else(|error| {
             let mut reason = format!("{error:#}");
@@ -268,10 +273,7 @@ impl Class<'_> {
         sandbox: &Sandbox,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Grade> {
-        let compose_file = match self.assignment.lab_in(folder, mapping)? {
-            Some(file) => Some(file),
-            None => compose_file(&self.assignment.candidate(Some(folder), mapping)?.experiment),
-        };
+        let compose_file = self.assignment.compose_file_in(Some(folder), mapping)?;
         let images = || block_in_place(|| compose_file.as_deref().map(images_built_from).unwrap_or_default());
         let (existing_images, time_left) = (images(), self.time_left());
         ensure!(!time_left.is_zero(), OUT_OF_TIME);

@@ -1,4 +1,4 @@
-//! Describes the Git checkout for each run's `manifest.json`.
+//! Describes the Git checkout for each run's `manifest.json`, and reads the commit of a submission.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,13 +16,32 @@ pub fn git() -> Option<GitFacts> {
     git_in(Path::new("."))
 }
 
-/// Like [`git`], for the repository that contains `folder`.
+/// Like [`git`], for the repository that contains `folder`. The repository's configuration can run programs, so it must be the
+/// user's own.
 pub fn git_in(folder: &Path) -> Option<GitFacts> {
-    let folder = folder.to_owned();
+    within_limit(folder, query_git)
+}
+
+/// The commit of the repository at the top of `folder`. Unlike `git status`, reading it runs no program that the repository
+/// names.
+pub fn commit_of(folder: &Path) -> Option<String> {
+    within_limit(folder, query_commit)
+}
+
+fn within_limit<T: Send + 'static>(folder: &Path, query: fn(&Path) -> Option<T>) -> Option<T> {
+    let folder = folder.canonicalize().ok()?;
     let (sender, found) = mpsc::channel();
     // If git hangs, the thread is abandoned.
-    thread::spawn(move || sender.send(query_git(&folder)));
+    thread::spawn(move || sender.send(query(&folder)));
     found.recv_timeout(GIT_LIMIT).ok().flatten()
+}
+
+fn query_commit(folder: &Path) -> Option<String> {
+    let output = run_git(folder, &["--git-dir=.git", "rev-parse", "--absolute-git-dir", "--verify", "HEAD"])?;
+    let (repository, commit) = output.rsplit_once('\n')?;
+    // `.git` may be a link to an enclosing repository.
+    let is_enclosing = folder.ancestors().skip(1).any(|parent| parent.join(".git") == Path::new(repository));
+    if is_enclosing { None } else { Some(commit.to_owned()) }
 }
 
 fn query_git(folder: &Path) -> Option<GitFacts> {
@@ -41,7 +60,7 @@ fn run_git(folder: &Path, args: &[&str]) -> Option<String> {
     }
     // A checkout made by Git for Windows has CRLF line endings, and the setting for them is not visible in a container.
     command.args(["--no-optional-locks", "-c", "core.autocrlf=input"]);
-    // A submitted repository could name any program as its file system monitor.
+    // A repository could name any program as its file system monitor.
     command.args(["-c", "core.fsmonitor=false"]);
     let output = command.current_dir(folder).args(args).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())

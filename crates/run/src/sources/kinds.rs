@@ -1,0 +1,108 @@
+//! Distinguishes a project's source files and settings from its dependencies, notes and results.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+
+use labctl_core::input::{MIB, read_file};
+
+const EXTENSIONS: &[&str] = &[
+    "c", "cc", "cjs", "clj", "cpp", "cs", "csproj", "dart", "erl", "ex", "exs", "fs", "go", "h", "hpp", "hs", "java",
+    "js", "kt", "kts", "lua", "mjs", "ml", "mts", "php", "pl", "proto", "py", "rb", "rs", "scala", "sh", "swift", "ts",
+    "zig",
+];
+const BUILD_FILES: &[&str] = &[
+    "CMakeLists.txt",
+    "Cargo.toml",
+    "Gemfile",
+    "Makefile",
+    "Pipfile",
+    "build.gradle",
+    "build.sbt",
+    "go.mod",
+    "package.json",
+    "pom.xml",
+    "pyproject.toml",
+    "requirements.txt",
+];
+/// The extensions of notes, images, logs and backups. Such a file may be named after a Dockerfile.
+const DOCUMENTS: &[&str] = &["bak", "gif", "jpeg", "jpg", "log", "md", "orig", "pdf", "png", "svg", "txt", "webp"];
+/// Directories of dependencies, build output and archive metadata.
+const GENERATED: &[&str] =
+    &["__MACOSX", "__pycache__", "build", "dist", "env", "node_modules", "obj", "target", "vendor", "venv"];
+
+/// The extensions of settings and lock files, other than JSON.
+const SETTINGS: &[&str] =
+    &["cfg", "conf", "dockerignore", "env", "ini", "lock", "properties", "sum", "toml", "yaml", "yml"];
+/// Parts of the path of a JSON file with settings. Tools read such files even if no code names them.
+const SETTINGS_WORDS: &[&str] = &["config", "package", "setting"];
+/// Directories and JSON files with these names contain results, even if the code names them.
+const RESULT_WORDS: &[&str] = &[
+    "data", "db", "dump", "latency", "log", "metric", "output", "report", "result", "stat", "state", "store", "summary",
+];
+
+/// Whether the search skips a directory with this name.
+pub(super) fn is_skipped(name: &str) -> bool {
+    name.starts_with('.') || GENERATED.contains(&name)
+}
+
+/// Whether labctl 0.5.0 recorded the file at this path within a project.
+pub fn is_in_legacy_fingerprint(path: &str) -> bool {
+    let mut parts = path.rsplit('/');
+    parts.next().is_some_and(is_source) && !parts.any(is_skipped)
+}
+
+pub(super) fn name_of(path: &Path) -> &str {
+    path.file_name().and_then(OsStr::to_str).unwrap_or_default()
+}
+
+pub(super) fn is_source(name: &str) -> bool {
+    let is_compose = name.to_lowercase().contains("compose") && matches!(extension(name).as_str(), "yml" | "yaml");
+    let is_code = BUILD_FILES.contains(&name) || EXTENSIONS.contains(&extension(name).as_str());
+    !name.starts_with('.') && (is_compose || is_dockerfile(name) || is_code)
+}
+
+fn is_dockerfile(name: &str) -> bool {
+    name.to_lowercase().contains("dockerfile") && !DOCUMENTS.contains(&extension(name).as_str()) && !name.ends_with('~')
+}
+
+fn extension(name: &str) -> String {
+    name.rsplit_once('.').map_or("", |(_, extension)| extension).to_lowercase()
+}
+
+/// The possible file names in `sources`: every word of a Dockerfile, and the names of JSON files elsewhere.
+pub(super) fn named_files<'a>(sources: impl Iterator<Item = &'a PathBuf>) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for source in sources {
+        let bytes = read_file(source, MIB).unwrap_or_default();
+        let names_any_file = is_dockerfile(name_of(source));
+        for word in String::from_utf8_lossy(&bytes).split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)) {
+            if names_any_file || word.ends_with(".json") {
+                names.insert(word.to_owned());
+            }
+        }
+    }
+    names
+}
+
+/// Whether the nodes or their build may read the file at this path within the project. `named` is from [`named_files`].
+pub(super) fn is_setting(path: &Path, named: &BTreeSet<String>) -> bool {
+    let name = name_of(path);
+    let lowercase = name.to_lowercase();
+    let folders = path.parent().unwrap_or(path).to_string_lossy().to_lowercase();
+    let is_json = extension(name) == "json";
+    if is_json
+        && SETTINGS_WORDS.iter().any(|word| lowercase.contains(word) || name_of(Path::new(&folders)).starts_with(word))
+    {
+        return true;
+    }
+    let is_result = folders.split('/').any(is_result_word)
+        || is_json && lowercase.split(|c: char| !c.is_alphabetic()).any(is_result_word);
+    let is_labctls = name == "experiments.toml" || name == "recipe.toml";
+    let has_format = SETTINGS.contains(&extension(name).as_str()) || name.starts_with(".env.");
+    !is_result && !is_labctls && (has_format || named.contains(name))
+}
+
+fn is_result_word(word: &str) -> bool {
+    RESULT_WORDS.contains(&word.trim_end_matches('s'))
+}
