@@ -1,4 +1,4 @@
-//! The items of `docs/library.md` that release 0.3.0 added or moved. The generated modules cover the others.
+//! The items of `docs/library.md` that releases since 0.3.0 added or moved. The generated modules cover the others.
 
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
@@ -45,3 +45,5 @@ pub fn Observer() {
     let _: fn(&mut Minimal, &str, &Path) = Minimal::archived;
     let _: fn(&mut Minimal, &Round, Option<IntegrationTests>) = Minimal::round_finished;
 }
+
+pub const MAIN: fn() -> std::process::ExitCode = labctl::commands::main;

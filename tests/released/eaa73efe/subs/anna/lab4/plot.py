@@ -1,0 +1,1 @@
+"""Plots the results. The nodes do not contain this file."""

@@ -1,0 +1,1 @@
+"""Another lab in the same repository."""
