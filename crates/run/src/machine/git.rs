@@ -46,9 +46,9 @@ fn query_commit(folder: &Path) -> Option<String> {
 
 fn query_git(folder: &Path) -> Option<GitFacts> {
     let commit = run_git(folder, &["rev-parse", "HEAD"])?;
-    // Students commit their reports, and a run overwrites them. That is no change to the source.
-    let status =
-        run_git(folder, &["status", "--porcelain", "--untracked-files=no", "--", ":/", ":(top,exclude)report"])?;
+    // Students commit their reports and data, and a run overwrites them. That is no change to the source.
+    let paths = [":/", ":(top,exclude)report", ":(top,exclude)data"];
+    let status = run_git(folder, &[&["status", "--porcelain", "--untracked-files=no", "--"][..], &paths].concat())?;
     Some(GitFacts { commit, dirty: !status.is_empty() })
 }
 
