@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use labctl_core::suggestion::Suggestion;
+use labctl_grading::has_integration_tests;
 use labctl_run::execute::{Plan, Schedule};
 
 use super::experiments;
@@ -11,8 +12,8 @@ use crate::catalog;
 use crate::commands::cli::Paths;
 use crate::config::{Config, Experiment, ExperimentName, Overrides};
 use crate::data::{Conditions, DataFolder, ExperimentTests, Manifest, OutdatedRuns};
-use crate::model::{Hosting, Quorum, QuorumControl, SystemName};
-use crate::systems::{KINDS, system_of};
+use crate::model::Quorum;
+use crate::systems::KINDS;
 
 /// The options with which `labctl run` adds to saved runs. With any other options, it would archive them.
 pub(super) struct Rerun {
@@ -121,7 +122,7 @@ impl Rerun {
         let saved = ExperimentTests::read(&self.folder).ok().flatten();
         let is_tested = Manifest::newest_tests(runs).is_some()
             || saved.is_some_and(|tests| runs.iter().any(|run| tests.apply_to_run(run)));
-        !is_tested && self.planned().is_some_and(|planned| has_tests(&planned))
+        !is_tested && self.planned().is_some_and(|planned| has_integration_tests(&planned))
     }
 
     fn can_resume(&self, planned: Experiment) -> bool {
@@ -193,15 +194,6 @@ impl Rerun {
         (!difference.is_empty())
             .then(|| format!(" (the configuration now has {difference}, so a new run archives the saved runs)"))
     }
-}
-
-/// Whether `labctl run all` runs the integration tests for this experiment.
-fn has_tests(experiment: &Experiment) -> bool {
-    let Ok(system) = system_of(experiment) else { return false };
-    matches!(experiment.system.kind.as_str(), SystemName::LABNODE | "http")
-        && matches!(system.hosting(experiment), Hosting::Started { .. })
-        && system.capabilities().quorum != QuorumControl::Majority
-        && !experiment.backend.spans_machines()
 }
 
 /// The experiment that `labctl run` would use for these runs, and whether it is the default experiment.

@@ -87,8 +87,7 @@ pub struct IntegrationRun<'a> {
 }
 
 impl<'a> IntegrationRun<'a> {
-    /// Returns `None` if the tests do not apply. They are for the lab's store, which is labnode or a user's HTTP node,
-    /// and labctl must be able to start it on this machine at any W.
+    /// Returns `None` if the tests do not apply to the experiment.
     #[must_use]
     pub fn new(
         name: &'a ExperimentName,
@@ -96,15 +95,10 @@ impl<'a> IntegrationRun<'a> {
         backend: &'a dyn Backend,
         cancel: &'a CancellationToken,
     ) -> Option<Self> {
-        let system = system_of(experiment).ok()?;
-        let applies = matches!(experiment.system.kind.as_str(), SystemName::LABNODE | "http")
-            && matches!(system.hosting(experiment), Hosting::Started { .. })
-            && system.capabilities().quorum != QuorumControl::Majority
-            && !experiment.backend.spans_machines();
         // The seed determines the keys. A user's node may still have those of an earlier run on its disk.
         let starts_empty = is_labnode(experiment);
         let seed = if starts_empty { experiment.seed } else { RandomState::new().hash_one(()) % MAX_RANDOM_SEED };
-        applies.then_some(Self {
+        has_integration_tests(experiment).then_some(Self {
             name,
             experiment,
             backend,
@@ -302,6 +296,18 @@ impl<'a> IntegrationRun<'a> {
         });
         Ok(simulation.await??)
     }
+}
+
+/// The tests are for the lab's store, which is labnode or a user's HTTP node, and labctl must be able to start it on this machine
+/// at any W.
+#[doc(hidden)]
+#[must_use]
+pub fn has_integration_tests(experiment: &Experiment) -> bool {
+    let Ok(system) = system_of(experiment) else { return false };
+    matches!(experiment.system.kind.as_str(), SystemName::LABNODE | "http")
+        && matches!(system.hosting(experiment), Hosting::Started { .. })
+        && system.capabilities().quorum != QuorumControl::Majority
+        && !experiment.backend.spans_machines()
 }
 
 /// Whether the nodes of the run at W = 1 have the settings of the tests, and can exist beside other clusters. That excludes

@@ -37,6 +37,8 @@ pub use grade::Grade;
 pub use grader::Grader;
 pub use integration::IntegrationRun;
 #[doc(hidden)]
+pub use integration::has_integration_tests;
+#[doc(hidden)]
 pub use test_cluster::NodeControl as NodePower;
 pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};
