@@ -94,8 +94,7 @@ pub(super) fn presentation(paths: &Paths, options: &ReportOptions) -> anyhow::Re
 
 /// `cargo run` compiles a checkout's templates in, but an installed labctl keeps those that it was built with.
 fn note_unused_templates(dir: &Path) {
-    let built_in = format!("{:?}", Templates::default());
-    if dir.join("outline.md").is_file() && !Templates::load(dir).is_ok_and(|found| format!("{found:?}") == built_in) {
+    if dir.join("outline.md").is_file() && !Templates::load(dir).is_ok_and(|found| found == Templates::default()) {
         let dir = dir.to_string_lossy();
         note!(
             "the templates in {dir} differ from those of this labctl; to use them, pass `--templates {}`",

@@ -20,7 +20,7 @@ const STYLE: &str = "report.css";
 const MAX_BYTES: u64 = 1 << 20;
 
 /// A complete set of report templates. The default is the built-in set.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Templates(BTreeMap<String, String>);
 
 impl Default for Templates {
