@@ -6,10 +6,11 @@ use std::fmt;
 use super::Manifest;
 use crate::model::{Fingerprint, Quorum, file_list};
 
-/// Keeps the `changed` files that the `earlier` run had. That run worked without any other, such as a plotting script.
+/// Keeps the `changed` files that the `earlier` run had. That run worked without any other, such as a plotting script. A new
+/// override file is kept too, because Compose applies it although no other file names it.
 pub fn without_added_files(mut changed: BTreeSet<String>, earlier: &Fingerprint) -> BTreeSet<String> {
     let files = earlier.files();
-    changed.retain(|name| files.contains(name));
+    changed.retain(|name| files.contains(name) || name.contains("compose.override."));
     changed
 }
 

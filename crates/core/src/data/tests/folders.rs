@@ -1,6 +1,7 @@
 //! Tests for saving, replacing, archiving, finding and locking run directories.
 
 use super::*;
+use crate::data::without_added_files;
 use crate::model::{Fingerprint, Project};
 
 #[test]
@@ -93,6 +94,8 @@ fn integration_tests_apply_only_to_the_code_that_they_tested() {
     let files = [("node.py", "a"), ("plot.py", "b")].map(|(name, sum)| (name.to_owned(), sum.to_owned()));
     with_script.set_project(Some(Project { fingerprint: Some(Fingerprint::new(files.into())), ..Project::default() }));
     assert!(tests.apply_to_run(&with_script));
+    let added = ["docker-compose.override.yml", "plot.py"].map(str::to_owned);
+    assert_eq!(Vec::from_iter(without_added_files(added.clone().into(), &Fingerprint::default())), added[..1]);
     // Adding the results to the manifest keeps the fingerprint, and is no edit.
     assert_eq!(Manifest::load(&data.run(quorum(3))).unwrap().project(), of_code("a").manifest.project());
     assert_eq!(run().save(&data.run(quorum(3))).unwrap(), None);
