@@ -49,7 +49,7 @@ fn numbers_and_widths_are_masked_and_words_are_not() {
 }
 
 /// Runs the commands in one part of the page and checks their output.
-fn follow(part: &str, student: &Student) {
+fn follow(part: &str, student: &Student, report: &str) {
     let commands = commands(part);
     assert!(commands.len() >= 2, "{commands:?}");
     for (command, expected) in commands {
@@ -66,20 +66,20 @@ fn follow(part: &str, student: &Student) {
             );
         }
     }
-    assert!(student.folder.path().join("report/report.html").exists());
+    assert!(student.folder.path().join(report).exists());
 }
 
 #[test]
 #[ignore = "needs python"]
 fn guide_works_on_processes() {
     let student = Student::new();
-    follow(page().split_once(WITHOUT_DOCKER).unwrap().1, &student);
+    follow(page().split_once(WITHOUT_DOCKER).unwrap().1, &student, "report/report.html");
 }
 
 #[test]
 #[ignore = "needs docker and python"]
 fn guide_works_in_containers() {
     let student = Student::in_containers();
-    follow(page().split_once(WITHOUT_DOCKER).unwrap().0, &student);
+    follow(page().split_once(WITHOUT_DOCKER).unwrap().0, &student, "try/report/report.html");
     student.assert_nothing_left();
 }
