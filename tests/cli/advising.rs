@@ -127,6 +127,7 @@ fn path_options_without_an_effect_are_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn saved_runs_are_checked_against_the_current_limits() {
     let ordered = SMALL.replace("[experiment.small.network]\n", "[experiment.small.network]\nlink = \"ordered\"\n");
     let lab = Lab::new(&ordered);

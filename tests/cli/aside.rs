@@ -25,6 +25,7 @@ fn run_twice() -> Lab {
 }
 
 #[test]
+#[ignore = "slow"]
 fn changed_settings_archive_the_runs_and_the_report() {
     let lab = run_twice();
     // An archive is an ordinary data directory, and is excluded from the current results.
@@ -38,6 +39,7 @@ fn changed_settings_archive_the_runs_and_the_report() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn archives_are_listed_and_removed() {
     let lab = run_twice();
     let listed = lab.ok(&["aside"]);

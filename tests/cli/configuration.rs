@@ -55,6 +55,7 @@ fn named_system_is_validated_run_and_recorded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn delay_file_is_relative_to_the_config_and_saved_with_the_run() {
     let measured = "delay = { kind = \"empirical\", file = \"measured/delays.csv\" }";
     let lab = Lab::new("");

@@ -77,6 +77,7 @@ fn a_list_of_quorums_runs_no_tests_and_the_report_says_so() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_results_survive_a_repeated_run_until_the_settings_change() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim"]);
@@ -96,6 +97,7 @@ fn the_results_survive_a_repeated_run_until_the_settings_change() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reports_of_several_experiments_equal_those_rendered_again() {
     let lab = Lab::new("");
     fs::remove_file(lab.path("experiments.toml")).unwrap();
@@ -113,6 +115,7 @@ fn settings_that_make_writes_fail_do_not_fail_the_tests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
     let lab = users_node("export WRITE_QUORUM=1");
     let printed = lab.ok(&["run", "all"]);

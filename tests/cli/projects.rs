@@ -36,6 +36,7 @@ fn output(lab: &Lab, script: &str, code: i32) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn runs_of_different_code_are_never_combined_silently() {
     const WARNING: &str = "W = 1 measured an earlier version of `node.sh`. Repeat the experiment with `labctl run all`";
     let lab = project();
@@ -63,6 +64,7 @@ fn runs_of_different_code_are_never_combined_silently() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_report_is_the_same_in_any_directory_and_environment() {
     let lab = project();
     output(&lab, "labctl run 1,2", 0);

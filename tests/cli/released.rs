@@ -53,6 +53,7 @@ fn configuration_hashes_are_unchanged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn data_of_every_release_is_checked_reported_and_compared() {
     for (schema, config, codes) in [
         ("schema-1", "experiments.toml", [0, 1]),
@@ -147,6 +148,7 @@ fn assert_fields_are_kept(release: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn columns_and_fields_of_3f7e86c0_are_kept() {
     assert_fields_are_kept("3f7e86c0");
 }

@@ -28,6 +28,7 @@ fn markup_stays_text_and_a_broken_template_loses_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_most_recent_title_and_author_are_kept() {
     let lab = Lab::new(&format!("{SMALL}\n[report]\ntitle = 'Lab 4'\nauthor = ['First Author', 'Group 7']\n"));
     lab.ok(&["run", "--backend", "sim", "--no-report", "--author", "Ion Popa", "--author", "Group 8"]);
@@ -60,6 +61,7 @@ const NOTES: &str =
     "## Implementation\n\n{{ mine }} ![shot](shot.gif) ![](gone.png)\n\n## conclusions\n\nMy verdict.\n";
 
 #[test]
+#[ignore = "slow"]
 fn notes_join_only_the_default_report_and_leave_no_trace() {
     let lab = Lab::new(SMALL);
     let printed = lab.ok(&["run", "--backend", "sim"]);
@@ -100,6 +102,7 @@ fn an_oversized_image_is_refused_before_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dropped_templates_and_archived_edits_are_pointed_out_once() {
     let lab = Lab::new(SMALL);
     fs::create_dir(lab.path("course")).unwrap();

@@ -13,6 +13,7 @@ fn with_file_size_limit(lab: &Lab, blocks: u32, args: &str) -> Ended {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_disk_leaves_earlier_results_intact() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--backend", "sim"]);

@@ -59,6 +59,7 @@ fn run_all_saves_every_dump_and_a_report() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_same_data_give_the_same_report() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all"]);

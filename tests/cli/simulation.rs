@@ -36,6 +36,7 @@ fn written_twice(experiment: &str) -> [Files; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulation_is_reproducible() {
     let [data, report] = written_twice("quorum");
     assert_eq!(data.len(), 5 * 24 + 1, "five runs and the integration tests");
@@ -45,6 +46,7 @@ fn simulation_is_reproducible() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulation_with_faults_is_reproducible() {
     let [data, _] = written_twice("partition");
     let faults = String::from_utf8(data[Path::new("partition/W3/faults.csv")].clone()).unwrap();

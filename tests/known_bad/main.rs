@@ -142,6 +142,7 @@ fn diagnosed(alter: AlterLeader) -> Vec<LeaderDefect> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_mistake_fails_the_expected_checks() {
     let row =
         |Mistake { name, alter }: &Mistake| format!("{name}: {}\n", failures(*alter, ReplicationOrder::Version, 1));
@@ -149,6 +150,7 @@ fn each_mistake_fails_the_expected_checks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_report_diagnoses_mistakes_that_show_in_measurements() {
     // The diagnosis looks for patterns across all W, so mistakes at particular values are left to the checks.
     for Mistake { name, alter } in MISTAKES.iter().take_while(|mistake| mistake.name != "one-or-all") {

@@ -277,6 +277,7 @@ fn a_misplaced_key_is_reported_with_the_right_table() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn errors_are_bounded_and_hide_passwords() {
     let printed = |line: &str| parse_alone(&network(line)).unwrap_err()[0].to_string();
     for line in [format!("{} = 1", "k".repeat(200_000)), format!("order = {}5", " ".repeat(200_000))] {

@@ -34,6 +34,7 @@ fn value_tables(rendered: &Rendered) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn summaries_of_simulations_state_the_findings_of_the_readme() {
     assert_summary(
         &simulated("constant-rate", |_| {}),

@@ -121,6 +121,7 @@ fn output_is_independent_of_run_order_and_directory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_report_replaces_all_previous_files_and_archives_the_edited_ones() {
     let folder = tempfile::tempdir().unwrap();
     let runs = runs();

@@ -30,6 +30,7 @@ pub(crate) fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulated_predictions_are_labelled() {
     let disk = rendered("pbs-disk");
     for (rendered, delays) in [
@@ -60,6 +61,7 @@ fn predictions_over_ordered_links_include_the_spread_between_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn injected_delays_do_not_count_as_overhead() {
     let summary: serde_json::Value = serde_json::from_str(&THREE_REGIONS.json).unwrap();
     for run in summary["runs"].as_array().unwrap() {

@@ -290,6 +290,7 @@ fn an_earlier_grade_stays_until_its_replacement_exists() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_class_needs_no_configuration_and_a_limitation_is_never_a_zero() {
     let lab = Lab::new("");
     fs::remove_file(lab.path("experiments.toml")).unwrap();

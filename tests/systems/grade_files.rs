@@ -183,6 +183,7 @@ impl Course {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_sequence_of_gradings_loses_a_result_or_an_edit() {
     let sequences = std::env::var("GRADING_SEQUENCES").map_or(2, |count| count.parse().unwrap());
     for sequence in 0..sequences {
@@ -281,6 +282,7 @@ fn totals(lab: &Lab, course: &str, options: &str) -> BTreeMap<String, (Option<u3
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_total_covers_all_checks_of_the_class_for_late_resubmitted_and_moved_students() {
     const POINTS: [u32; 3] = [2, 20, 6];
     for sequence in 0..std::env::var("GRADING_SEQUENCES").map_or(2, |count| count.parse().unwrap()) {

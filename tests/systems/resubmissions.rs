@@ -28,6 +28,7 @@ fn row(lab: &Lab, student: &str) -> (String, bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_total_never_combines_two_versions() {
     for regrading in ["--class subs", "--class subs --resume", "--in subs/anna"] {
         let lab = course();

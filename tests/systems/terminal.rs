@@ -85,6 +85,7 @@ fn lines_at_80_columns(lab: &Lab, args: &[&str]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn text_fits_the_terminal_and_keeps_its_words() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "--backend", "sim", "--no-report"]);

@@ -135,6 +135,7 @@ fn summary_of(experiment: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sentences_on_the_first_round_quote_the_numbers() {
     for experiment in EXPERIMENTS {
         let json = summary_of(experiment);

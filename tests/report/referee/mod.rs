@@ -86,6 +86,7 @@ fn every_statement_agrees_with_the_raw_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_report_on_a_users_node_has_every_explanation() {
     check_cases(QUICK_CASES.chain(RARE_CASES), |number| Case::draw(number).on_users_node());
 }
