@@ -27,14 +27,6 @@ use crate::startup::diagnose;
 use crate::test_cluster::{End, NodeControl, Subject, TestCluster, list};
 use crate::verdict::CheckVerdict;
 
-/// The longest delay in the tests of labnode, which responds in well under a millisecond.
-const LABNODE_DELAY_MS: u32 = 50;
-/// A leader that waits for a paused follower can be recognized only if delays are far below its own timeout.
-const SHORT_DELAY_MS: u32 = 200;
-/// Cancelled replication shows only if delays exceed the time that a follower takes to respond, so the tests of
-/// replication use the experiment's longest delay, up to this limit.
-const LONG_DELAY_MS: u32 = 2_000;
-
 /// A mapping may pass the seed to a node that reads it as a 32-bit integer.
 const MAX_RANDOM_SEED: u64 = 1_000_000_000;
 
@@ -325,15 +317,9 @@ fn is_labnode(experiment: &Experiment) -> bool {
 }
 
 fn network(experiment: &Experiment, test: IntegrationTest) -> Network {
-    let Network { delay, order, link, .. } = &experiment.network;
-    let longest_ms = u32::try_from(delay.upper_bound_ms().unwrap_or_default() as u64).unwrap_or(u32::MAX);
-    let max_ms = match test {
-        _ if is_labnode(experiment) => LABNODE_DELAY_MS,
-        IntegrationTest::NotLate | IntegrationTest::ImpossibleQuorum => SHORT_DELAY_MS,
-        _ => longest_ms.clamp(SHORT_DELAY_MS, LONG_DELAY_MS),
-    };
+    let Network { order, link, .. } = &experiment.network;
     let defaults = Network::default();
-    let delay = uniform_ms(0, max_ms).unwrap_or(defaults.delay.clone());
+    let delay = uniform_ms(0, test.max_delay_ms(experiment)).unwrap_or(defaults.delay.clone());
     Network { delay, order: *order, link: *link, ..defaults }
 }
 
