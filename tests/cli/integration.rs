@@ -65,7 +65,7 @@ fn a_list_of_quorums_runs_no_tests_and_the_report_says_so() {
     let report = lab.read("report/report.md");
     assert!(report.contains("The integration tests were not run.") && !report.contains("no defect"), "{report}");
 
-    let sources = report.split('`').filter(|code| code.contains("/src/") || code.contains("ocker"));
+    let sources = report.split('`').skip(1).step_by(2).filter(|code| code.contains("/src/") || code.contains("ocker"));
     let sources: Vec<&str> = sources.collect();
     assert!(sources.contains(&"docker-compose.yml") && sources.contains(&"node/src/leader.rs"), "{sources:?}");
     for file in sources {
