@@ -124,7 +124,8 @@ fn a_departure_replaces_the_theory_and_the_hint_of_a_failed_test() {
 
 #[test]
 fn a_cause_that_a_failed_test_confirms_replaces_the_others() {
-    let cases: [(fn(u64) -> u64, &str); 2] =
+    type Latency = fn(u64) -> u64;
+    let cases: [(Latency, &str); 2] =
         [(|_| 833, "The leader waits for every follower."), (|w| 500 * w, "consistent with sequential sending.")];
     for (mean_ms, cause) in cases {
         let mut runs = own_node(ReplicationOrder::Arrival);
@@ -159,7 +160,8 @@ fn the_race_is_not_named_if_writes_to_different_keys_were_lost() {
 
 #[test]
 fn the_terminal_says_how_to_declare_a_mechanism_and_the_report_then_names_it() {
-    let declarations: [(fn(&mut Experiment), &str); 2] = [
+    type Declare = fn(&mut Experiment);
+    let declarations: [(Declare, &str); 2] = [
         (|config| config.network.order = ReplicationOrder::Version, "followers keep the newest version"),
         (|config| config.network.link = Some(LinkOrder::Ordered), "links deliver writes in order"),
     ];

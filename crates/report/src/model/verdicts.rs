@@ -88,7 +88,7 @@ impl Report {
         self.runs.iter().zip(&self.convergence).find(|(run, _)| run.quorum == run.followers())
     }
 
-    /// At W = N, a sound leader acknowledges only writes that every follower has received.
+    /// At W = N, a correct leader acknowledges a write only after every follower has received it.
     fn presumed_mechanism(&self, run: &RunReport, finding: &Convergence) -> Option<Mechanism> {
         let config = &run.manifest.config;
         let is_sound = self.diagnoses.is_empty() && self.tests().is_none_or(|tests| tests.failed().next().is_none());
