@@ -63,7 +63,7 @@ fn assert_run_fails(mode: &str, expected: &[&str]) {
     let (_, ended) = run_misbehaving(mode);
     assert_eq!(ended.code, Some(3), "{mode}: {}", ended.stderr);
     let lines = ended.stderr.lines().filter(|line| !line.ends_with("backend process") && !line.starts_with("    "));
-    let lines: Vec<&str> = lines.filter(|line| !line.contains("a quick, unoptimized build")).collect();
+    let lines: Vec<&str> = lines.collect();
     assert_eq!(lines.len(), 1, "{mode}: {}", ended.stderr);
     for part in expected {
         assert!(lines[0].contains(part), "{mode}: {part}: {}", ended.stderr);

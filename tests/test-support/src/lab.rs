@@ -72,9 +72,15 @@ impl From<Output> for Ended {
     }
 }
 
-/// Omits the lines that depend on other tests. They load the machine, and labctl stops the orphans that they leave.
+/// Omits the lines that depend on the build or on other tests. Those load the machine, and labctl stops the orphans that they
+/// leave.
 fn own_lines(output: &[u8]) -> String {
-    let starts = ["labctl: still working after ", "labctl: stopped the process ", "stopped the process "];
+    let starts = [
+        "labctl: still working after ",
+        "labctl: stopped the process ",
+        "stopped the process ",
+        "labctl: warning: this is a quick, unoptimized build",
+    ];
     let lines = str::from_utf8(output).unwrap().split_inclusive('\n');
     lines.filter(|line| !starts.iter().any(|start| line.starts_with(start))).collect()
 }
