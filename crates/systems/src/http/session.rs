@@ -78,6 +78,10 @@ impl HttpSession {
         }
         let done = self.send_read(rules, node, key).await;
         let has_responded = done.explained.status.is_some();
+        // A server error is a failure of the read request, not its absence.
+        if done.explained.status.is_some_and(|status| status >= 500) {
+            return done.into_result();
+        }
         let (serves_reads, found) = match (dumped, done.into_result()) {
             (Err(_), Ok(Some(read))) => (true, read),
             (Ok(Some(dumped)), Ok(Some(read))) if read.value == dumped.value => (true, read),
