@@ -103,7 +103,8 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
             Ok(Exit::Success)
         }
     };
-    finish(exit, &cli.paths)
+    let exit = exit.map_err(|error| container::explain(suggestion::complete_command(error, &cli.paths)))?;
+    Ok(if output::has_failed() { Exit::Machine.into() } else { exit.into() })
 }
 
 fn prepare(paths: &Paths, uses_files: bool) -> anyhow::Result<()> {
@@ -118,11 +119,6 @@ fn prepare(paths: &Paths, uses_files: bool) -> anyhow::Result<()> {
     // If stderr is closed, reporting the logging failure on stderr would panic.
     log.log_internal_errors(false).without_time().with_target(false).init();
     Ok(())
-}
-
-fn finish(exit: anyhow::Result<Exit>, paths: &Paths) -> anyhow::Result<ExitCode> {
-    let exit = exit.map_err(|error| container::explain(suggestion::complete_command(error, paths)))?;
-    Ok(if output::has_failed() { Exit::Machine.into() } else { exit.into() })
 }
 
 fn block_on<T>(future: impl Future<Output = T>) -> anyhow::Result<T> {
