@@ -35,7 +35,7 @@ fn value_tables(rendered: &Rendered) -> Vec<&str> {
 
 #[test]
 #[ignore = "slow"]
-fn summaries_of_simulations_state_the_findings_of_the_readme() {
+fn summaries_of_simulations_state_the_findings_of_the_tutorial() {
     assert_summary(
         &simulated("constant-rate", |_| {}),
         &["16 of 50 at every W", "At a constant write rate, a larger W did not prevent divergence"],
