@@ -65,7 +65,7 @@ jobs:
   test:
     if: github.event_name != 'push' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
