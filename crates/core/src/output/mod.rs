@@ -143,12 +143,15 @@ fn check_writable(path: &Path) -> io::Result<()> {
 fn check_creatable(path: &Path) -> io::Result<()> {
     match fs::metadata(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            let target = target_of(path)?;
-            let folder = target.ancestors().find(|folder| folder.exists()).unwrap_or(&target);
-            temporary::create(folder, 0o600).map(drop)
+            temporary::create(nearest_existing_folder(&target_of(path)?), 0o600).map(drop)
         }
         found => found.map(drop),
     }
+}
+
+/// Skips `file` itself, which another process may have created since it was found to be missing.
+fn nearest_existing_folder(file: &Path) -> &Path {
+    file.ancestors().skip(1).find(|folder| folder.exists()).unwrap_or(Path::new("/"))
 }
 
 fn overwrites(path: &Path, input: &Path) -> bool {

@@ -102,3 +102,12 @@ fn a_write_removes_only_stale_temporary_files() {
     assert!(!stale.exists() && users.exists());
     assert_eq!(fs::read(&first).unwrap(), b"first");
 }
+
+#[test]
+fn a_file_that_appears_during_the_check_is_not_taken_for_its_directory() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("grades.csv.1");
+    fs::write(&file, "archived by another grading").unwrap();
+    assert_eq!(nearest_existing_folder(&file), folder.path());
+    assert_eq!(nearest_existing_folder(&folder.path().join("feedback/class/anna.md")), folder.path());
+}
