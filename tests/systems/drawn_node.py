@@ -37,10 +37,12 @@ def replicate(key: str, body: bytes) -> bool:
     if cache := env("CACHE_HOST") or env("HIDDEN_CACHE") and "cache":
         socket.gethostbyname(cache)
     results: queue.Queue[bool] = queue.Queue()
-    for url in FOLLOWERS:
+    # A follower may register during the write.
+    followers = list(FOLLOWERS)
+    for url in followers:
         threading.Thread(target=send, args=(f"{url}/replicate/{key}", body, results)).start()
     acks = 0
-    for _ in FOLLOWERS:
+    for _ in followers:
         acks += results.get()
         if acks >= int(os.environ["WRITE_QUORUM"]):
             return True

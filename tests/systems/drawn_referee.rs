@@ -14,7 +14,7 @@ pub(crate) const WRITE: &str = "
 import time, urllib.request
 for _ in range(600):
     try:
-        urllib.request.urlopen('http://127.0.0.1:8000/kv/referee', b'{\"value\": \"1\"}')
+        urllib.request.urlopen('http://127.0.0.1:8000/kv/referee', b'{\"value\": \"1\"}', timeout=10)
         raise SystemExit
     except OSError:
         time.sleep(0.1)
@@ -22,7 +22,7 @@ raise SystemExit('the correct node does not work')";
 const DUMP: &str = "
 import os, urllib.request
 for url in ['http://127.0.0.1:8000', *os.environ['FOLLOWERS'].split(',')]:
-    print(urllib.request.urlopen(url + '/dump').read())";
+    print(urllib.request.urlopen(url + '/dump', timeout=60).read())";
 
 /// The project as its author runs it. It is removed on drop.
 struct Referee<'a> {
