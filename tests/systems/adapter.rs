@@ -231,10 +231,7 @@ fn unanswered_writes_are_unknown_and_eventually_abort_the_run() {
     assert_eq!(unknown, [5, 11]);
     assert!(lab.read("data/W1/writes.csv").contains("it did not respond within 2.5 s"));
     let line = run_error(&with_short_timeout("time.sleep(600)"));
-    assert!(
-        line.starts_with("the node is running, but none of the last 20 writes received a response; last error: "),
-        "{line}"
-    );
+    assert!(line.starts_with("none of the last 20 writes received a response; last error: "), "{line}");
 }
 
 #[test]

@@ -35,8 +35,12 @@ port = 8000
 HOST = "0.0.0.0"
 "#;
 
-/// Runs nodes that misbehave as `mode` selects, and asserts that no container remains.
 fn run_misbehaving(mode: &str) -> (Lab, Ended) {
+    with_misbehaving(mode, &["run", "1", "--no-report"])
+}
+
+/// Runs labctl on nodes that misbehave as `mode` selects, and asserts that no container remains.
+fn with_misbehaving(mode: &str, arguments: &[&str]) -> (Lab, Ended) {
     let lab = Lab::new(&format!("{CONFIG}BAD = \"{mode}\"\n"));
     fs::write(lab.path("node.py"), include_str!("node.py")).unwrap();
     if mode == "hang" {
@@ -45,7 +49,7 @@ fn run_misbehaving(mode: &str) -> (Lab, Ended) {
     let service =
         format!("{{image: {BASE}, command: [python3, /node.py, '8000'], volumes: ['./node.py:/node.py:ro']}}");
     fs::write(lab.path("docker-compose.yml"), format!("services:\n  leader: {service}\n  f1: {service}\n")).unwrap();
-    let ended = lab.run(&["run", "1", "--no-report"]);
+    let ended = lab.run(arguments);
     assert_nothing_left(&folder_label(&lab.path("")));
     (lab, ended)
 }
@@ -74,4 +78,13 @@ fn crashed_hung_or_garbled_service_is_reported() {
         assert_eq!(ended.code, Some(3), "{mode}: {}", ended.stderr);
         assert!(ended.stderr.contains(expected), "{mode}: {}", ended.stderr);
     }
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn a_failed_check_names_the_crash() {
+    build_base_image();
+    let (_, ended) = with_misbehaving("crash", &["conformance", "--seed", "1", "--only", "replication"]);
+    assert_eq!(ended.code, Some(1), "{ended:?}");
+    assert!(ended.stdout.contains("leader: its container is not running (exited)"), "{ended:?}");
 }

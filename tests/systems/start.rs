@@ -2,9 +2,11 @@
 //! the black-box node.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use labctl_test_support::docker::build_image;
@@ -228,4 +230,31 @@ fn running_nodes_are_measured_and_left_running() {
     for node in followers.iter_mut().chain([&mut leader]) {
         assert!(node.0.try_wait().unwrap().is_none(), "it still runs");
     }
+}
+
+/// Starts a server that responds to reads and closes the connection of every write, and returns its URL.
+fn server_that_drops_writes() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+            if head.first().is_some_and(|line| line.starts_with("GET ")) {
+                let _ = write!(stream, "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n{{\"store\": {{}}}}");
+            }
+        }
+    });
+    url
+}
+
+/// labctl cannot see the process of an external node, which may have crashed behind a proxy.
+#[test]
+fn a_silent_external_leader_is_not_called_running() {
+    let [leader, f1, f2] = [(); 3].map(|()| server_that_drops_writes());
+    let lab = lab(&format!("[system.mine.start.urls]\nleader = \"{leader}\"\nfollowers = [\"{f1}\", \"{f2}\"]\n"), "");
+    lab.edit("theirs/experiments.toml", |text| text.replace("writes = 10", "writes = 40"));
+    let ended = run(&lab, &["run", "all", "--no-report"]);
+    assert_eq!(ended.code, Some(3), "{}", ended.stderr);
+    assert!(ended.stderr.contains("leader: none of the last 20 writes received a response"), "{}", ended.stderr);
 }

@@ -250,6 +250,12 @@ pub trait Cluster: Send {
         None
     }
 
+    /// Whether a node's processes have exited, even if [`Self::check`] does not report that yet. `false` if it is unknown.
+    #[doc(hidden)]
+    fn has_exited(&mut self, _node: NodeId) -> bool {
+        false
+    }
+
     /// Explains why a running node is unreachable. Returns `None` if it is reachable or the cause is unknown.
     fn unreachable(&mut self, _node: NodeId) -> Option<String> {
         None

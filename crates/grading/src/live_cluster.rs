@@ -11,7 +11,7 @@ use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent};
 use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest};
 use labctl_run::load::Injector as _;
-use labctl_run::nodes::{FaultInjector, SharedCluster, check_nodes};
+use labctl_run::nodes::{FaultInjector, SharedCluster, await_exit, check_nodes};
 use labctl_run::probe::Trial;
 use labctl_run::start::formation::Formation;
 use labctl_run::systems::{Clock, system_of};
@@ -121,8 +121,13 @@ impl LiveCluster {
     /// Adds the log of a node that has crashed or failed to serve a request. A check that was prevented by a crash fails.
     async fn add_log(&self, finding: Finding) -> Finding {
         let FaultInjector { cluster, session, cancel, .. } = &self.injector;
-        let Some(crash) = check_nodes(cluster, cancel).await else {
-            let Some(node) = session.failing_node() else { return finding };
+        let failing = session.failing_node();
+        let crash = match failing {
+            Some(_) => await_exit(cluster, failing, cancel).await,
+            None => check_nodes(cluster, cancel).await,
+        };
+        let Some(crash) = crash else {
+            let Some(node) = failing else { return finding };
             let Some(log) = cluster.end_of_log(node).await else { return finding };
             return finding.edit(|broken| broken.got = format!("{}\n{log}", broken.got));
         };

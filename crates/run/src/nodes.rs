@@ -12,7 +12,6 @@ use crate::load::{Injector, RecordError};
 use labctl_clusters::network::proxied_links;
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, choose_isolated, end_orphans};
 use labctl_core::config::{BackendChoice, Experiment, FaultAction, SwarmSettings};
-use labctl_core::data::LEADER;
 use labctl_core::model::{
     Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, SystemName, ignore_poison,
 };
@@ -21,6 +20,8 @@ use labctl_systems::{Presence, Session, SessionError, System, presence_of};
 /// How long to wait for an exit status after a failed request. The kernel closes a dying process's sockets before the
 /// parent can reap it, and Docker takes longer still.
 const DEATH_NOTICE: Duration = Duration::from_secs(1);
+/// How long to wait for the exit status of a node that is known to have exited.
+const EXIT_STATUS_LIMIT: Duration = Duration::from_secs(30);
 const DEATH_POLL: Duration = Duration::from_millis(20);
 const START_POLL: Duration = Duration::from_millis(500);
 /// The least time allowed for a restarted or resumed node to respond.
@@ -267,35 +268,54 @@ fn recovery_error(node: NodeId, reason: &str) -> ClusterError {
 
 /// Adds the failed node's exit status or the end of its log to an error.
 pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &CancellationToken) -> anyhow::Error {
-    let noticed = Instant::now();
-    loop {
-        if let Some(cause) = check_nodes(cluster, cancel).await {
-            return cause.into();
+    let (node, mut reason, is_silent) = match (error.downcast_ref(), error.downcast_ref::<SessionError>()) {
+        (Some(RecordError::Session(failed)), _) | (_, Some(failed)) => (failed.node, failed.to_string(), false),
+        (Some(silent @ RecordError::Silent { .. }), _) => (NodeId::Leader, silent.to_string(), true),
+        _ => return await_exit(cluster, None, cancel).await.map_or(error, Into::into),
+    };
+    if let Some(cause) = await_exit(cluster, Some(node), cancel).await {
+        return cause.into();
+    }
+    if !is_silent && let Some(unreachable) = cluster.with(move |cluster| cluster.unreachable(node)).await {
+        reason = unreachable;
+    }
+    let name = node.to_string();
+    let reason = reason.trim_start_matches(&format!("{name}: "));
+    match cluster.with(|cluster| cluster.logs()).await.remove(&name) {
+        Some(log) if is_silent => {
+            ClusterError::by_log(&name, format!("the node is running, but {reason}"), &log).into()
         }
-        if noticed.elapsed() > DEATH_NOTICE {
-            break;
+        Some(log) => ClusterError::by_log(&name, reason, &log).into(),
+        // External nodes have no log, and labctl cannot know whether they are running.
+        None => ClusterError::of_node(&name, reason, b"").into(),
+    }
+}
+
+/// Like [`check_nodes`], after a failure that a crash may have caused. `failed` is the node whose request failed.
+#[doc(hidden)]
+pub async fn await_exit(
+    cluster: &SharedCluster,
+    failed: Option<NodeId>,
+    cancel: &CancellationToken,
+) -> Option<ClusterError> {
+    if let Some(ended) = poll_nodes(cluster, DEATH_NOTICE, cancel).await {
+        return Some(ended);
+    }
+    let node = failed?;
+    if !cluster.with(move |cluster| cluster.has_exited(node)).await {
+        return None;
+    }
+    poll_nodes(cluster, EXIT_STATUS_LIMIT, cancel).await
+}
+
+async fn poll_nodes(cluster: &SharedCluster, limit: Duration, cancel: &CancellationToken) -> Option<ClusterError> {
+    let deadline = Instant::now() + limit;
+    loop {
+        let ended = check_nodes(cluster, cancel).await;
+        if ended.is_some() || cancel.is_cancelled() || Instant::now() > deadline {
+            return ended;
         }
         sleep(DEATH_POLL).await;
-    }
-    let (node, reason) = match (error.downcast_ref(), error.downcast_ref()) {
-        (Some(RecordError::Session(silent)), _) | (_, Some(silent @ SessionError { .. })) => {
-            let node = silent.node;
-            let unreachable = cluster.with(move |cluster| cluster.unreachable(node)).await;
-            (node.to_string(), unreachable.unwrap_or_else(|| silent.to_string()))
-        }
-        (Some(RecordError::Silent { writes, last }), _) => {
-            let reason = format!(
-                "the node is running, but none of the last {writes} writes received a response; last error: {last}"
-            );
-            (LEADER.to_owned(), reason)
-        }
-        _ => return error,
-    };
-    let reason = reason.trim_start_matches(&format!("{node}: ")).to_owned();
-    match cluster.with(|cluster| cluster.logs()).await.remove(&node) {
-        Some(log) => ClusterError::by_log(&node, reason, &log).into(),
-        // External nodes have no log.
-        None => ClusterError::of_node(&node, reason, b"").into(),
     }
 }
 

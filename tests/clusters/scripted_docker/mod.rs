@@ -12,9 +12,11 @@ use labctl::clusters::{
     Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, OwnImage, Owner, Programs, Unavailable,
 };
 use labctl::config::Experiment;
+use labctl::load::RecordError;
 use labctl::model::{NodeAction, NodeId};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
+use labctl_run::nodes::{SharedCluster, explain};
 use labctl_test_support::fake_docker::Fake;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
@@ -236,6 +238,44 @@ fn a_node_that_died_is_named_with_its_log() {
     let expected =
         "f1: its container is not running (exited)\n    ROLE=\"x\" is not accepted: expected leader or follower";
     assert_eq!(error, expected);
+}
+
+/// A busy engine lists a container as running for seconds after its processes have exited.
+#[tokio::test]
+async fn a_silent_leader_is_called_running_unless_its_processes_have_exited() {
+    let exited = "leader: its container is not running (exited)";
+    let running = "leader: the node is running, but none of the last 20 writes received a response; last error: reset";
+    let cases = [
+        ("echo 'Error response from daemon: container c0 is not running' >&2; exit 1", exited),
+        ("echo 'UID PID CMD'", exited),
+        ("echo 'UID PID CMD'; echo 'root 7 python3'", running),
+        ("echo 'Error response from daemon: ps: executable file not found' >&2; exit 1", running),
+    ];
+    for (top, expected) in cases {
+        let lagging = format!(
+            r#"case "$*" in
+                "top c0") touch "$here/asked"; {top} ;;
+                "ps --all --no-trunc "*) if [ -e "$here/asked" ]; then echo 'leader|c0|exited|'; exit; fi ;;
+            esac"#
+        );
+        let (fake, cancel) = (Fake::new(&[ENGINE, &lagging, RUNNING]), CancellationToken::new());
+        let cluster = SharedCluster::new(Box::new(cluster(&fake)));
+        cluster.up(&cancel).await.unwrap();
+        let silent = RecordError::Silent { writes: 20, last: "reset".to_owned() };
+        let error = explain(silent.into(), &cluster, &cancel).await.to_string();
+        assert_eq!(error.lines().next(), Some(expected), "{top}");
+    }
+}
+
+#[test]
+fn a_node_that_labctl_killed_has_not_crashed() {
+    let stopped = r#"case "$*" in "top "*) echo "container $2 is not running" >&2; exit 1 ;; esac"#;
+    let (fake, cancel) = (Fake::new(&[ENGINE, RUNNING, stopped]), CancellationToken::new());
+    let mut cluster = cluster(&fake);
+    cluster.up(&cancel).unwrap();
+    cluster.inject_all(&[NodeId::Follower(0)], NodeAction::Kill, &cancel).unwrap();
+    assert!(!cluster.has_exited(NodeId::Follower(0)));
+    assert!(cluster.has_exited(NodeId::Follower(1)));
 }
 
 #[test]

@@ -330,6 +330,11 @@ impl Cluster for ComposeCluster {
         self.evident_failure()
     }
 
+    fn has_exited(&mut self, node: NodeId) -> bool {
+        let name = node.to_string();
+        !self.absent.contains(&name) && self.containers.get(&name).is_some_and(|id| self.project.has_no_process(id))
+    }
+
     fn unreachable(&mut self, node: NodeId) -> Option<String> {
         if self.is_reachable(node) { None } else { Some(self.closed_port(node).1) }
     }

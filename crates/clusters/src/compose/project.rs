@@ -107,6 +107,17 @@ impl Project {
         Ok(containers)
     }
 
+    /// Whether a container's processes have exited. [`Self::containers`] lists such a container as running until the engine
+    /// has cleaned up after it, which can take seconds on a busy machine.
+    pub(super) fn has_no_process(&self, id: &str) -> bool {
+        match self.docker.query().args(["top", id]).read(&CancellationToken::new()) {
+            // The first line is the header.
+            Ok(table) => table.lines().count() == 1,
+            // Some engines cannot list the processes of any container.
+            Err(error) => matches!(error, ClusterError::Failed { stderr, .. } if stderr.contains("is not running")),
+        }
+    }
+
     /// A container's stdout and stderr so far, interleaved.
     pub(super) fn log(&self, id: &str) -> Result<Vec<u8>, ClusterError> {
         let call = self.docker.query().args(["logs", id]).merged();
