@@ -37,8 +37,9 @@ keys = 23
 
 pub(crate) fn slow_with_fault(fault_keys: &str) -> Lab {
     let lab = Lab::new(&format!("{CONFIG}[[experiment.postgres.fault]]\n{fault_keys}\n"));
-    // Use W=3 and enough delay for the fault to take effect during the workload.
-    lab.edit("experiments.toml", |text| text.replace("[1, 3]", "[3]").replace("ms = 30", "ms = 200"));
+    // Use W=3 and enough delay for the fault to take effect during the workload. On a busy machine, injecting it can take
+    // half a second.
+    lab.edit("experiments.toml", |text| text.replace("[1, 3]", "[3]").replace("ms = 30", "ms = 600"));
     lab
 }
 
@@ -116,7 +117,8 @@ fn standby_catches_up_after_each_fault() {
         let writes = lab.read("data/W3/writes.csv");
         let errors: Vec<String> = column(&writes, "error").into_iter().filter(|error| !error.is_empty()).collect();
         // A commit that cannot reach its quorum gets no response.
-        assert!(!errors.is_empty() && errors.iter().all(|error| error == "no response within 2 s"), "{errors:?}");
+        assert!(!errors.is_empty(), "{fault}: {}", lab.read("data/W3/faults.csv"));
+        assert!(errors.iter().all(|error| error == "no response within 2 s"), "{fault}: {errors:?}");
         assert!(outcomes(&lab, 3).iter().all(|outcome| outcome == "ok" || outcome == "unknown"));
         assert_nothing_lost(&lab, &verdicts);
     }
