@@ -86,10 +86,8 @@ fn replica_catches_up_after_each_fault() {
         ("kind = \"partition\"\nfrom = \"leader\"", ["f3 partition from leader", "f3 heal from leader"]),
         ("kind = \"partition\"\nfrom = \"all\"", ["f3 partition from all", "f3 heal from all"]),
     ] {
-        // Writes wait for the failed replica, so it recovers during the workload. The slow link gives the Docker engine
-        // the time, about one second, that it needs to inject the fault.
-        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"f3\"\nat = 8\nuntil = 20"));
-        use_slow_link(&lab);
+        // The fault precedes the workload, which could otherwise finish before a busy Docker engine has injected it.
+        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"f3\"\nat = 0\nuntil = 15"));
         let verdicts = run_and_check(&lab);
         assert_eq!(fault_events(&lab, 3), expected);
         assert_ack_counts(&lab);
@@ -121,10 +119,10 @@ fn paused_or_isolated_leader_recovers() {
         ("kind = \"partition\"\nfrom = \"all\"", ["leader partition from all", "leader heal from all"]),
     ] {
         // A write times out only if the fault takes effect 3 s before it ends. A busy Docker engine needs seconds to
-        // inject it, so the workload lasts 6 s even without the fault.
-        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"leader\"\nat = 12\nuntil = \"8s\""));
+        // inject it, so the workload lasts 12 s even without the fault.
+        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"leader\"\nat = 12\nuntil = \"15s\""));
         use_slow_link(&lab);
-        lab.edit("experiments.toml", |text| text.replace("writes = 30", "writes = 150"));
+        lab.edit("experiments.toml", |text| text.replace("writes = 30", "writes = 300"));
         let verdicts = run_and_check(&lab);
         assert_eq!(fault_events(&lab, 3), expected);
         let writes = lab.read("data/W3/writes.csv");

@@ -47,6 +47,11 @@ fn etcd_member_is_elected() {
 fn labnode_failover_reads_the_most_up_to_date_follower() {
     require::docker();
     let lab = labnode_lab();
+    // No proxy holds labnode's messages during the kill, so the delay must exceed the time that a busy engine needs for it.
+    lab.edit("experiments.toml", |text| {
+        let text = text.replace("ms = 1000", "ms = 12000").replace("at = 10", "at = 5");
+        text.replace("timeout_s = 2", "timeout_s = 30").replace("timeout_s = 4", "timeout_s = 60")
+    });
     run(&lab, None);
     assert_read_back(&lab);
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use labctl_test_support::docker::build_image;
 use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::program;
-use labctl_test_support::results::{column, json};
+use labctl_test_support::results::{column, final_values, json};
 
 const IMAGE: &str = "labctl-test-start";
 
@@ -130,18 +130,28 @@ fn compose_services_are_measured_through_proxies() {
 #[ignore = "needs docker"]
 fn restarted_service_is_found_on_its_new_port() {
     build_base_image();
-    // Writes need both followers. The long delay gives the Docker engine time to inject the fault during the workload.
-    let fault = "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 2\nuntil = 4\n";
-    let lab = lab(&format!("[system.mine.start]\n{SERVICES}{fault}"), COMPOSE);
-    lab.edit("theirs/experiments.toml", |text| text.replace("ms = 20 }", "ms = 1500 }"));
+    // Fault actions run one at a time in this order, so the leader holds the writes until f1 has restarted.
+    let faults = r#"
+[[experiment.mine.fault]]
+kind = "kill"
+node = "f1"
+at = 0
+until = 1
+[[experiment.mine.fault]]
+kind = "pause"
+node = "leader"
+at = 0
+until = 1
+"#;
+    let lab = lab(&format!("[system.mine.start]\n{SERVICES}{faults}"), COMPOSE);
+    lab.edit("theirs/experiments.toml", |text| text.replace("ms = 20 }", "ms = 20 }\nglobal_request_timeout_s = 120"));
     let ended = run(&lab, &["run", "2", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert_eq!(column(&lab.read("data/W2/faults.csv"), "kind"), ["kill", "restart"]);
-    // The restarted container has a new published port. Its dump contains the writes since the restart.
-    let dump = json(&lab, "data/W2/f1.json");
-    let last = column(&lab.read("data/W2/writes.csv"), "outcome").pop();
-    let value = dump["store"]["k9"].as_str().unwrap_or_default();
-    assert!(last.as_deref() == Some("ok") && value.starts_with("v9"), "{dump}");
+    assert_eq!(column(&lab.read("data/W2/faults.csv"), "kind"), ["kill", "pause", "restart", "resume"]);
+    // The restarted container has a new published port. Every write needed it, and its dump contains them all.
+    assert_eq!(column(&lab.read("data/W2/writes.csv"), "outcome"), vec!["ok"; 10]);
+    let values = final_values(&lab, 2, "f1");
+    assert_eq!((values.len(), &values), (10, &final_values(&lab, 2, "leader")));
 }
 
 #[test]

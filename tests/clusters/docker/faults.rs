@@ -18,14 +18,22 @@ use super::engine::deployment;
 struct Lab(TempDir);
 
 impl Lab {
-    /// An experiment with 150 writes, three followers and delays of up to 100 ms.
-    fn new(quorums: &str, fault: &str) -> Self {
+    /// An experiment with three followers and delays of up to 100 ms. At W=3, it completes about 25 writes per second.
+    fn new(quorums: &str, writes: u32, fault: &str) -> Self {
         deployment();
         let folder = tempfile::tempdir().unwrap();
-        // A busy engine needs seconds to inject a fault. Two clients keep the workload running for that long.
-        let config = broken::config("compose", quorums, 150, 2.0, fault).replace("concurrency = 5", "concurrency = 2");
+        let config =
+            broken::config("compose", quorums, writes, 2.0, fault).replace("concurrency = 5", "concurrency = 2");
         fs::write(folder.path().join("experiments.toml"), config).unwrap();
         Self(folder)
+    }
+
+    /// Raises the timeouts so that a busy machine cannot trigger them.
+    fn with_long_timeouts(self) -> Self {
+        let config = fs::read_to_string(self.path("experiments.toml")).unwrap();
+        let config = config.replace("timeout_s = 0.5", "timeout_s = 5").replace("timeout_s = 2.0", "timeout_s = 10");
+        fs::write(self.path("experiments.toml"), config).unwrap();
+        self
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -80,23 +88,24 @@ impl Lab {
 #[test]
 #[ignore = "needs docker"]
 fn follower_is_killed_and_restarted() {
-    let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 100";
-    let lab = Lab::new("[3]", fault);
+    let fault = "[[experiment.broken.fault]]\nat = 0\nnode = \"f3\"\nkind = \"kill\"\nuntil = 20";
+    // The remaining writes outlast the restart, even if the engine is busy.
+    let lab = Lab::new("[3]", 600, fault).with_long_timeouts();
     lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["kill f3", "restart f3"]);
     let latencies = lab.latencies();
     assert!(latencies["failed"].len() >= 10 && latencies["ok"].len() >= 20, "{latencies:?}");
     assert!(!latencies.contains_key("unknown"), "{latencies:?}");
     assert!(lab.count_messages("f3", "failed") + lab.count_messages("f3", "timeout") >= 10);
-    assert_eq!((lab.count_messages("f1", "acked"), lab.count_messages("f2", "acked")), (150, 150));
+    assert_eq!((lab.count_messages("f1", "acked"), lab.count_messages("f2", "acked")), (600, 600));
     assert_nothing_left(&lab.label());
 }
 
 #[test]
 #[ignore = "needs docker"]
 fn follower_is_paused_and_resumed() {
-    let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"6s\"";
-    let lab = Lab::new("[3]", fault);
+    let fault = "[[experiment.broken.fault]]\nat = 0\nnode = \"f1\"\nkind = \"pause\"\nuntil = 10";
+    let lab = Lab::new("[3]", 50, fault);
     lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["pause f1", "resume f1"]);
     // A paused follower does not refuse connections, so writes that need it wait for the replication timeout.
@@ -109,9 +118,8 @@ fn follower_is_paused_and_resumed() {
 #[test]
 #[ignore = "needs docker"]
 fn follower_is_isolated_and_healed() {
-    let fault =
-        "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"6s\"";
-    let lab = Lab::new("[3]", fault);
+    let fault = "[[experiment.broken.fault]]\nat = 0\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = 10";
+    let lab = Lab::new("[3]", 150, fault);
     lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["partition f2", "heal f2"]);
     assert!(lab.count_messages("f2", "timeout") > 0 && lab.count_messages("f2", "acked") >= 15);
@@ -124,7 +132,7 @@ fn follower_is_isolated_and_healed() {
 #[ignore = "needs docker"]
 fn follower_is_muted_and_healed() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = \"6s\"";
-    let lab = Lab::new("[3]", fault);
+    let lab = Lab::new("[3]", 150, fault);
     lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["mute f2", "heal f2"]);
     assert!(lab.count_messages("f2", "timeout") > 0 && lab.count_messages("f2", "acked") >= 15);
@@ -137,12 +145,13 @@ fn follower_is_muted_and_healed() {
 #[ignore = "needs docker"]
 fn killed_leader_leaves_unknown_outcomes() {
     let fault = "[[experiment.broken.fault]]\nat = 30\nnode = \"leader\"\nkind = \"kill\"";
-    let lab = Lab::new("[3]", fault);
+    // The workload outlasts the kill, even if the engine is busy. The remaining writes then fail immediately.
+    let lab = Lab::new("[3]", 600, fault).with_long_timeouts();
     lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["kill leader"]);
     let latencies = lab.latencies();
     assert!(latencies["unknown"].len() >= 10 && !latencies.contains_key("failed"), "{latencies:?}");
-    assert_eq!(lab.rows("data/W3/writes.csv")[149]["outcome"], "unknown");
+    assert_eq!(lab.rows("data/W3/writes.csv")[599]["outcome"], "unknown");
     assert!(lab.path("data/W3/f1.json").exists() && !lab.path("data/W3/leader.json").exists());
     assert_nothing_left(&lab.label());
 }
@@ -150,7 +159,7 @@ fn killed_leader_leaves_unknown_outcomes() {
 #[test]
 #[ignore = "needs docker"]
 fn resume_cleans_up_after_a_kill_and_keeps_finished_runs() {
-    let lab = Lab::new("[1, 3]", "");
+    let lab = Lab::new("[1, 3]", 150, "");
     lab.run(&["run", "1", "--no-report"]);
     let before = fs::read(lab.path("data/W1/writes.csv")).unwrap();
     let mut child =
