@@ -10,10 +10,11 @@ use labctl::config::Experiment;
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
 use labctl_test_support::docker::{assert_nothing_left, left, project_label};
+use labctl_test_support::fake_docker::Fake;
 use labctl_test_support::program;
 use tokio_util::sync::CancellationToken;
 
-use super::engine::{deployment, docker};
+use super::engine::{deployment, docker, prepare};
 
 fn cluster(deployment: &Deployment, followers: i64) -> ComposeCluster {
     let experiment = Experiment { followers: followers.try_into().unwrap(), ..Experiment::default() };
@@ -107,8 +108,10 @@ fn a_killed_node_is_named() {
 #[test]
 #[ignore = "needs docker"]
 fn an_interrupted_start_leaves_nothing() {
-    let deployment = deployment();
-    let mut cluster = cluster(deployment, 5);
+    deployment();
+    // This client is the real one, except that a successful `up` never returns. The interruption cannot come too late.
+    let client = Fake::new(&[r#"docker "$@" || exit; [ "$verb" != up ] || sleep 600"#]);
+    let mut cluster = cluster(&prepare(client.docker()), 5);
     let project = cluster.project().to_owned();
     let cancel = CancellationToken::new();
     let result = thread::scope(|scope| {

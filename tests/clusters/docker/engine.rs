@@ -17,11 +17,15 @@ pub(crate) fn own_image() -> OwnImage {
 pub(crate) fn try_deployment() -> &'static Result<Deployment, String> {
     static DEPLOYMENT: OnceLock<Result<Deployment, String>> = OnceLock::new();
     DEPLOYMENT.get_or_init(|| {
-        let cancel = CancellationToken::new();
-        let docker = Docker::new(Programs::default(), &cancel).map_err(|reason| reason.to_string())?;
-        let log = |text: &str| eprintln!("{text}");
-        Ok(Deployment::prepare(docker, LabNode.containers(), &[], own_image(), &log, &cancel).unwrap())
+        let docker = Docker::new(Programs::default(), &CancellationToken::new());
+        docker.map(prepare).map_err(|reason| reason.to_string())
     })
+}
+
+/// Prepares the node image with this client.
+pub(crate) fn prepare(docker: Docker) -> Deployment {
+    let log = |text: &str| eprintln!("{text}");
+    Deployment::prepare(docker, LabNode.containers(), &[], own_image(), &log, &CancellationToken::new()).unwrap()
 }
 
 /// Like [`try_deployment`], but fails the test if Docker is unavailable.
