@@ -106,9 +106,10 @@ fn hung_engine_times_out() {
 fn a_waking_engine_is_awaited() {
     let wakes = r#"case "$*" in "version "*) sleep 6 ;; esac"#;
     let (lab, fake) = (Lab::new(SMALL), Fake::new(&[wakes, ENGINE]));
-    let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
-    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("waiting up to 30 s for the Docker engine"), "{}", ended.stderr);
+    let output = command(&lab, &fake, &["down"]).output().unwrap();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(0), "{stderr}");
+    assert!(stderr.contains("waiting up to 30 s for the Docker engine"), "{stderr}");
 }
 
 #[test]

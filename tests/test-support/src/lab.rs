@@ -77,6 +77,7 @@ impl From<Output> for Ended {
 fn own_lines(output: &[u8]) -> String {
     let starts = [
         "labctl: still working after ",
+        "labctl: waiting up to ",
         "labctl: stopped the process ",
         "stopped the process ",
         "labctl: warning: this is a quick, unoptimized build",
