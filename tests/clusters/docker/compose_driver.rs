@@ -110,7 +110,7 @@ fn a_killed_node_is_named() {
 fn an_interrupted_start_leaves_nothing() {
     deployment();
     // This client is the real one, except that a successful `up` never returns. The interruption cannot come too late.
-    let client = Fake::new(&[r#"docker "$@" || exit; [ "$verb" != up ] || sleep 600"#]);
+    let client = Fake::new(&[r#"$(basename "$0") "$@" || exit; [ "$verb" != up ] || sleep 600"#]);
     let mut cluster = cluster(&prepare(client.docker()), 5);
     let project = cluster.project().to_owned();
     let cancel = CancellationToken::new();
