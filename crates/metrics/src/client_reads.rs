@@ -83,7 +83,12 @@ pub struct UnmetGuarantee {
 
 impl UnmetGuarantee {
     pub fn find(run: &RunData) -> Vec<Self> {
-        let expected = &run.manifest.config.expect.guarantees;
+        Self::among(run, &run.manifest.config.expect.guarantees)
+    }
+
+    /// Like [`Self::find`], for other guarantees than those that were expected when the run was made.
+    #[doc(hidden)]
+    pub fn among(run: &RunData, expected: &[Guarantee]) -> Vec<Self> {
         if expected.is_empty() {
             return Vec::new();
         }

@@ -11,6 +11,7 @@
 //! lays out as two pages: the report and its details. `notes` adds the author's own text.
 
 pub mod charts;
+mod divergent_keys;
 mod exports;
 mod facts;
 mod layout;
@@ -28,6 +29,8 @@ use std::path::PathBuf;
 
 use labctl_core::data::DataError;
 
+#[doc(hidden)]
+pub use divergent_keys::DivergentKeys;
 pub use exports::files;
 pub use exports::summary_json::SCHEMA;
 pub use layout::templates::Templates;
