@@ -6,6 +6,7 @@
 
 pub mod commands;
 mod helper;
+mod lab;
 
 pub use helper::run_if_helper;
 pub use labctl_clusters as clusters;

@@ -1,17 +1,21 @@
 //! `labctl check-consistency`.
 
-use comfy_table::Table;
+use std::io;
+
 use serde::Serialize;
 
-use super::check_history::note_unmet;
-use super::output::{note, say, say_json, table_of_figures};
+use super::check_history::describe_unmet;
+use super::lab::{self, Lab};
+use super::output::{note, say, say_json};
 use super::saved::{self, SavedRuns};
-use crate::commands::cli::{CheckConsistency, Exit, Format, Paths};
+use super::wrapping::{columns, fit_line};
+use crate::commands::cli::{CheckConsistency, Exit, Format};
 use crate::config::ExperimentName;
-use crate::data::{Contradiction, ReplicationOutcome, RunData};
-use crate::metrics::{Convergence, Counts, RunConsistency, Survival, UnmetGuarantee, Verdict};
-use crate::report::labels;
+use crate::data::{Contradiction, Manifest, ReplicationOutcome, RunData};
+use crate::lab::Planned;
+use crate::metrics::{Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
 use crate::report::number::{bounds, count, listed};
+use crate::report::{DivergentKeys, labels};
 
 /// One quorum as `--format json` prints it. `consistency` and `survival` describe the first round.
 #[derive(Serialize)]
@@ -35,20 +39,29 @@ struct CheckedRun {
     rounds: usize,
     #[serde(skip)]
     timed_out_messages: u64,
+    #[serde(skip)]
+    keys: DivergentKeys,
 }
 
 impl CheckedRun {
-    fn from_run(run: &RunData) -> Self {
+    /// Applies the file's expectations, as the flags of the run would change them, if the file defines the experiment.
+    fn from_run(lab: &Lab, run: &RunData) -> Self {
+        let Manifest { experiment, config, quorum, .. } = &run.manifest;
+        let expect = match lab.file.as_ref().and_then(|file| file.experiments.get(experiment)) {
+            Some(defined) => Planned::new(experiment, defined, config, *quorum).experiment.expect,
+            None => config.expect.clone(),
+        };
         let consistency = RunConsistency::of(run);
-        let expected = run.manifest.config.expect.consistent_at.contains(&run.manifest.quorum);
+        let expected = expect.consistent_at.contains(quorum);
         Self {
-            experiment: run.manifest.experiment.clone(),
+            experiment: experiment.clone(),
             expected_consistent: expected,
             expectation_held: !expected || consistency.verdict == Verdict::Consistent,
-            unmet_guarantees: UnmetGuarantee::find(run),
+            unmet_guarantees: UnmetGuarantee::among(run, &expect.guarantees),
             finding: Convergence::of_run(run, &consistency),
             rounds: 1,
             timed_out_messages: timed_out_messages(run),
+            keys: DivergentKeys::of(run, &consistency),
             consistency,
             survival: Survival::of(run),
             contradictions: run.contradictions.clone(),
@@ -59,6 +72,7 @@ impl CheckedRun {
         let mut findings = vec![self.finding.clone()];
         for round in later.iter().filter(|round| round.finding.quorum == self.finding.quorum) {
             findings.push(round.finding.clone());
+            self.keys.extend(&round.keys);
             self.expectation_held &= round.expectation_held;
             self.timed_out_messages += round.timed_out_messages;
         }
@@ -95,23 +109,19 @@ pub(super) fn missed_expectation(finding: &Convergence, timed_out_messages: u64)
 }
 
 /// Compares every follower with its leader, and checks the results against the experiment's expectations.
-pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyhow::Result<Exit> {
-    let mut all = saved::load(&paths.data, args.experiment.as_ref(), |run| CheckedRun::from_run(&run))?;
+pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
+    let mut all = saved::load(&lab.paths, args.experiment.as_ref(), |run| CheckedRun::from_run(lab, &run))?;
     let mut checked = Vec::new();
     for saved in &mut all {
-        let later = saved::rounds(saved, CheckedRun::from_run)?;
-        let mut runs: Vec<_> = saved.runs.drain(..).chain(saved.unsound.iter().map(CheckedRun::from_run)).collect();
+        let later = saved::rounds(saved, |run| CheckedRun::from_run(lab, run))?;
+        let unsound = saved.unsound.iter().map(|run| CheckedRun::from_run(lab, run));
+        let mut runs: Vec<_> = saved.runs.drain(..).chain(unsound).collect();
         runs.sort_by_key(|run| run.consistency.quorum);
         for run in &mut runs {
             run.add_rounds(&later);
         }
         if args.format == Format::Text {
-            say!("experiment {} ({}): {}", saved.name, saved.folder.path().display(), verdict(&runs));
-            for run in &runs {
-                say!("{}", sentence(run));
-            }
-            let round = if later.is_empty() { "" } else { " in the first round" };
-            say!("\nKeys on each follower{round}. {LEGEND}\n{}", table(&runs));
+            print(saved, &runs);
         }
         checked.extend(runs);
     }
@@ -128,16 +138,28 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
             missed_expectation(&run.finding, run.timed_out_messages)
         );
     }
-    checked.iter().flat_map(|run| &run.unmet_guarantees).for_each(note_unmet);
+    checked.iter().flat_map(|run| &run.unmet_guarantees).for_each(|unmet| note!("{}", describe_unmet(unmet)));
+    let states = lab::compare(lab, &all);
     if checked.iter().any(|run| !run.expectation_held || !run.unmet_guarantees.is_empty()) {
         return Ok(Exit::Expectation);
     }
-    all.iter().try_for_each(SavedRuns::check_complete)?;
-    Ok(Exit::Success)
+    let lacks_run = states.iter().any(|state| state.gaps.lacks_planned_run || state.gaps.lacks_expected_run);
+    Ok(if lacks_run { Exit::Incomplete } else { Exit::Success })
 }
 
-const LEGEND: &str = "A divergent value is older than the leader's, missing, or foreign (the leader never had it). \
-    \"at last ack\" is when the last write was acknowledged, and \"settled\" is after replication has finished.";
+/// The width of the text in a file or a pipe, which CI publishes.
+const WIDTH: usize = 100;
+
+fn print<R>(saved: &SavedRuns<R>, runs: &[CheckedRun]) {
+    let width = columns(io::stdout()).map_or(WIDTH, usize::from);
+    let heading = format!("experiment {} ({}): {}", saved.name, saved.folder.path().display(), verdict(runs));
+    for line in [heading].into_iter().chain(runs.iter().map(sentence)) {
+        say!("{}", fit_line(&line, width));
+    }
+    for run in runs.iter().filter(|run| !run.keys.is_empty()) {
+        say!("\nDivergent keys at W={}:\n{}", run.consistency.quorum, run.keys.lines(width).join("\n"));
+    }
+}
 
 /// The verdict if only some followers could be read. It does not meet an expectation of consistency.
 const PARTIAL: &str = "consistent where readable";
@@ -158,38 +180,6 @@ fn verdict(runs: &[CheckedRun]) -> String {
 
 fn label_of(finding: &Convergence) -> &'static str {
     if finding.has_matched() && !finding.absent.is_empty() { PARTIAL } else { labels::verdict(finding.verdict()) }
-}
-
-/// Counts of keys by state, with one row per quorum and follower.
-fn table(runs: &[CheckedRun]) -> Table {
-    let header = [
-        "W",
-        "follower",
-        "at last ack:\nmatch",
-        "\nolder",
-        "\nmissing",
-        "\nforeign",
-        "settled:\nmatch",
-        "\nolder",
-        "\nmissing",
-        "\nforeign",
-    ];
-    let rows = runs.iter().flat_map(|run| {
-        let (at_last_ack, settled) = (&run.consistency.at_last_ack, &run.consistency.settled);
-        at_last_ack.followers.iter().zip(&settled.followers).map(|(before, after)| {
-            let names = [run.consistency.quorum.to_string(), before.follower.to_string()];
-            names.into_iter().chain(counts(before.counts)).chain(counts(after.counts))
-        })
-    });
-    table_of_figures(header, rows)
-}
-
-/// Formats the counts as four table cells, or as dashes if the follower could not be dumped.
-fn counts(counts: Option<Counts>) -> [String; 4] {
-    counts.map_or_else(
-        || std::array::from_fn(|_| "-".to_owned()),
-        |counts| [counts.matching, counts.stale, counts.missing, counts.foreign].map(|count| count.to_string()),
-    )
 }
 
 fn sentence(run: &CheckedRun) -> String {

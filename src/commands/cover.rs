@@ -10,11 +10,10 @@ use anyhow::Context;
 use labctl_core::input::{MIB, read_file};
 use serde::{Deserialize, Serialize};
 
+use super::lab::Lab;
 use super::output::write_file;
-use crate::commands::cli::Paths;
-use crate::config::{Author, Config, Cover, ExperimentName};
+use crate::config::{Author, Cover, ExperimentName};
 use crate::report::Presentation;
-use crate::systems::KINDS;
 
 /// The file in the report directory that contains the [`Flags`].
 const FILE: &str = ".cover.json";
@@ -27,6 +26,9 @@ struct Flags {
     /// These are not applied again. They are kept to tell the user when a report no longer uses them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     templates: BTreeMap<ExperimentName, String>,
+    /// The title and author in the last valid `[report]` table, which apply while the configuration has an error.
+    #[serde(default)]
+    configured: (Option<String>, Option<String>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,16 +50,17 @@ pub(super) struct ChosenCover {
 
 impl ChosenCover {
     /// Combines the flags in `given`, the remembered flags and the configuration. An empty flag forgets its predecessor.
-    pub(super) fn new(paths: &Paths, name: &ExperimentName, given: &Presentation) -> anyhow::Result<Self> {
-        // A report can be built without a valid configuration.
-        let Cover { title, author } =
-            Config::read(&paths.config, &KINDS).map(|config| config.cover).unwrap_or_default();
-        let (title, author) = (title.map(|title| title.as_str().to_owned()), author.as_ref().map(Author::text));
-        let path = paths.report.join(FILE);
+    pub(super) fn new(lab: &Lab, name: &ExperimentName, given: &Presentation) -> anyhow::Result<Self> {
+        let path = lab.paths.report.join(FILE);
         let earlier = read(&path)
             .with_context(|| format!("{}: cannot read the saved title and author; delete this file", path.display()))?;
 
         let mut flags = earlier.clone();
+        if !lab.is_invalid {
+            let Cover { title, author } = lab.file.as_ref().map(|file| file.cover.clone()).unwrap_or_default();
+            flags.configured = (title.map(|title| title.as_str().to_owned()), author.as_ref().map(Author::text));
+        }
+        let (title, author) = flags.configured.clone();
         flags.author = newest(given.author.as_deref(), flags.author, author.as_deref());
         let title_flag = newest(given.title.as_deref(), flags.titles.remove(name), title.as_deref());
         flags.titles.extend(title_flag.clone().map(|flag| (name.clone(), flag)));

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{anyhow, bail, ensure};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::programs::shell_word;
+use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located};
 use labctl_text::count;
 use tokio_util::sync::CancellationToken;
@@ -25,26 +26,51 @@ pub(super) const FILE: &str = "experiments.toml";
 /// The maximum edit distance at which a name is considered a typo.
 const MAX_TYPO_DISTANCE: usize = 2;
 
+impl Paths {
+    /// Adds the path options of this invocation to a command.
+    pub(super) fn suggest(&self, command: Suggestion) -> Suggestion {
+        command.path_unless("--config", &self.config, FILE).path_unless("--data", &self.data, "data").path_unless(
+            "--report",
+            &self.report,
+            "report",
+        )
+    }
+}
+
 /// Reads the configuration. If the default file does not exist, returns the whole catalog instead.
 pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
+    read_file(paths)?.map_or_else(|| built_in(paths), Ok)
+}
+
+/// Returns `None` if the default file does not exist.
+pub(super) fn read_file(paths: &Paths) -> anyhow::Result<Option<Config>> {
     let file = &paths.config;
     match Config::read(file, &KINDS) {
         Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound && file == Path::new(FILE) => {}
-        read => return Ok(read?),
+        read => return Ok(Some(read?)),
     }
-    if let Some(similar) = similar_file(Path::new("."), FILE) {
-        bail!(
-            "{FILE}: no such file, but a similar file exists: rename {similar} to {FILE}, or pass --config {similar}"
-        );
-    }
-    match discovery::locate(Path::new(".")).labs.iter().find(|file| !file.with_file_name(FILE).exists()) {
-        Some(file) => note!(
+    let Some(similar) = similar_file(Path::new("."), FILE) else { return Ok(None) };
+    bail!("{FILE}: no such file, but a similar file exists: rename {similar} to {FILE}, or pass --config {similar}")
+}
+
+/// The whole catalog, with a note on the alternative.
+pub(super) fn built_in(paths: &Paths) -> anyhow::Result<Config> {
+    let labs = discovery::locate(Path::new(".")).labs;
+    match (labs.iter().find(|file| !file.with_file_name(FILE).exists()), parent_lab(paths)) {
+        (Some(file), _) => note!(
             "using the built-in experiments, not the nodes of {0}; for those, run `labctl init --compose {0}`",
             shell_word(&file.to_string_lossy())
         ),
-        None => note!("using the built-in experiments; run `labctl init --lab` to create an editable {FILE}"),
+        (None, Some(parent)) => note!("using the built-in experiments, not {}", parent.join(FILE).display()),
+        (None, None) => note!("using the built-in experiments; run `labctl init --lab` to create an editable {FILE}"),
     }
-    Ok(Config::from_bytes(catalog::text().into(), file, &KINDS)?)
+    Ok(Config::from_bytes(catalog::text().into(), &paths.config, &KINDS)?)
+}
+
+/// The nearest parent directory with a configuration file, such as `..`, if this directory has none.
+pub(super) fn parent_lab(paths: &Paths) -> Option<PathBuf> {
+    let levels = std::env::current_dir().ok()?.ancestors().position(|folder| folder.join(FILE).is_file())?;
+    if is_configured(paths) { None } else { Some(std::iter::repeat_n("..", levels).collect()) }
 }
 
 /// Whether the user has a configuration file, or evidently meant to have one.
@@ -113,19 +139,6 @@ pub(super) fn note_unused_mapping(lab: &Path) {
     }
 }
 
-/// The current definition of an experiment, whose limits are applied to its saved runs. An invalid configuration file
-/// causes only a warning, so that it cannot prevent a report. The warning names the settings that are then `ignored`.
-pub(super) fn current_definition(paths: &Paths, name: &ExperimentName, ignored: &str) -> Option<Experiment> {
-    match Config::read(&paths.config, &KINDS) {
-        Ok(config) => lookup(&config, name).ok().flatten(),
-        Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => None,
-        Err(error) => {
-            note!("warning: the {ignored} in {} are ignored, because of an error: {error}", paths.config.display());
-            None
-        }
-    }
-}
-
 /// A file in `folder` whose name looks like a misspelling of `expected`.
 pub(super) fn similar_file(folder: &Path, expected: &str) -> Option<String> {
     let names = folder.read_dir().ok()?.flatten().filter_map(|entry| entry.file_name().into_string().ok());
@@ -183,14 +196,10 @@ pub(super) fn unknown<'n>(
 
 /// Warns about the user's experiments whose names look like a misspelling of one of the `used` names. A misspelled table
 /// defines a new experiment, so it is no error.
-pub(super) fn name_warnings<'n>(
-    config: &Config,
-    paths: &Paths,
-    used: impl Iterator<Item = &'n ExperimentName> + Clone,
-) -> Vec<String> {
+pub(super) fn name_warnings(config: &Config, paths: &Paths, used: &[&ExperimentName]) -> Vec<String> {
     let mut warnings = Vec::new();
     for name in config.experiments.keys().filter(|name| **name != config.default && catalog::find(name).is_none()) {
-        if let Some(meant) = used.clone().find(|other| is_misspelling(name.as_str(), other.as_str())) {
+        if let Some(meant) = used.iter().find(|other| is_misspelling(name.as_str(), other.as_str())) {
             warnings.push(format!(
                 "{}: the settings under `experiment.{name}` do not apply to experiment `{meant}`; check the spelling",
                 paths.config.display()
@@ -212,8 +221,8 @@ fn is_misspelling(name: &str, other: &str) -> bool {
 pub(super) fn validate(paths: &Paths) -> anyhow::Result<Exit> {
     let config = Config::read(&paths.config, &KINDS)?;
     let built_in: Vec<ExperimentName> = catalog::entries().map(|entry| entry.name).collect();
-    let names =
-        name_warnings(&config, paths, [&config.default].into_iter().chain(config.experiments.keys()).chain(&built_in));
+    let used: Vec<_> = [&config.default].into_iter().chain(config.experiments.keys()).chain(&built_in).collect();
+    let names = name_warnings(&config, paths, &used);
     let status = match config.warnings.len() + names.len() {
         0 => "no problems".to_owned(),
         warnings => count(warnings as u64, "warning"),

@@ -16,18 +16,17 @@ mod experiments;
 mod explore;
 mod heartbeat;
 mod init;
+mod lab;
 mod measure;
 mod nodes;
 mod output;
 mod own_text;
 mod probe;
 mod report;
-mod rerun;
 mod run;
 mod saved;
 mod signals;
 mod staleness;
-mod suggestion;
 mod up;
 mod wrapping;
 
@@ -85,10 +84,10 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
         Command::Measure(args) => block_on(measure::run(&cli.paths, &args, &additions.measure))?,
         Command::Advise(args) => advise::run(&cli.paths, &args),
         Command::Run(args) => block_on(run::run(&cli.paths, &args))?,
-        Command::CheckConsistency(args) => check_consistency::check_consistency(&cli.paths, &args),
+        Command::CheckConsistency(args) => lab::with(&cli.paths, |lab| check_consistency::run(lab, &args)),
         Command::CheckHistory(args) => check_history::run(&args, additions.history_time_limit),
-        Command::Staleness(args) => staleness::staleness(&cli.paths, &args),
-        Command::Report(args) => report::report(&cli.paths, &args),
+        Command::Staleness(args) => lab::with(&cli.paths, |lab| staleness::staleness(lab, &args)),
+        Command::Report(args) => lab::with(&cli.paths, |lab| report::report(lab, &args)),
         Command::Aside(args) => aside::aside(&cli.paths, &args),
         Command::Up(args) => block_on(up::up(&cli.paths, &args))?,
         Command::Drive => match remote::drive(exit::message, |text| note!("{text}"))? {},
@@ -103,7 +102,7 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
             Ok(Exit::Success)
         }
     };
-    let exit = exit.map_err(|error| container::explain(suggestion::complete_command(error, &cli.paths)))?;
+    let exit = exit.map_err(container::explain)?;
     Ok(if output::has_failed() { Exit::Machine.into() } else { exit.into() })
 }
 

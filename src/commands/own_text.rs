@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use super::experiments::similar_file;
-use super::output::note;
 use crate::commands::cli::Paths;
 use crate::data::Checksums;
 use crate::report::{Notes, NotesError, Presentation};
@@ -41,10 +40,7 @@ pub(super) fn edited_page(folder: &Path) -> Option<&'static str> {
 }
 
 /// Says where the user's edits went, and how to keep them in the report.
-pub(super) fn explain_archived_edits(paths: &Paths, archived_page: &Path) {
-    note!(
-        "your edits are in {}; to keep your own text in the report, write it in {}",
-        archived_page.display(),
-        file(paths).display()
-    );
+pub(super) fn explain_archived_edits(paths: &Paths, archived_page: &Path) -> String {
+    let (page, notes) = (archived_page.display(), file(paths));
+    format!("your edits are in {page}; to keep your own text in the report, write it in {}", notes.display())
 }

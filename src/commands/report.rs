@@ -1,17 +1,15 @@
 //! `labctl report`.
 
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{io, mem};
 
 use anyhow::Context;
 use labctl_core::programs::shell_word;
-use labctl_core::suggestion::Suggestion;
 
 use super::cover::ChosenCover;
-use super::experiments;
+use super::lab::{self, Lab};
 use super::output::{note, say, say_json};
 use super::own_text;
-use super::rerun::Rerun;
 use super::saved::{self, SavedRuns};
 use super::wrapping::columns;
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
@@ -30,51 +28,64 @@ pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
 }
 
 /// Renders the selected experiments' reports from the saved data.
-pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
-    let presentation = presentation(paths, &args.presentation)?;
-    let all = saved::load(&paths.data, args.experiment.as_ref(), |run| AnalysedRun::of(&run))?;
+pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
+    let paths = &lab.paths;
+    let presentation = presentation(lab, &args.presentation)?;
+    let mut all = saved::load(paths, args.experiment.as_ref(), |run| AnalysedRun::of(&run))?;
     all.iter().for_each(SavedRuns::warn_about_excluded);
     let _lock = lock(paths)?;
-    let (mut written, mut summaries, mut exits) = (Vec::new(), Vec::new(), Vec::new());
-    let integrity = all.iter().try_for_each(SavedRuns::check_sound);
-    let complete = all.iter().try_for_each(SavedRuns::check_complete);
-    let has_lab = all.iter().any(|saved| saved.folder.path() == paths.data);
-    for saved in all {
+    let mut reports = Vec::new();
+    for saved in &mut all {
         let is_default = saved.folder.path() == paths.data;
         let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
-        let data = saved.folder.path().to_owned();
-        let (rendered, files) = write(saved, paths, &folder, presentation.clone())?;
-        written.extend(files);
-        exits.extend(limits_exit(&rendered.answer));
-        summaries.push(summary(&rendered, paths, &data, &folder));
+        reports.push(write(saved, lab, &folder, presentation.clone(), false)?);
     }
+    let files = reports.iter().flat_map(|report| &report.files);
     match args.format {
-        Format::Json => say_json(&written.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
-        Format::Text => say!("{}", summaries.join("\n\n")),
+        Format::Json => say_json(&files.map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
+        Format::Text => say!("{}", reports.iter().map(|report| &*report.summary).collect::<Vec<_>>().join("\n\n")),
     }
-    integrity?;
-    complete?;
-    if has_lab && let Some(advice) = Rerun::find(&DataFolder::at(&paths.data), paths).and_then(|lab| lab.advice()) {
-        note!("{advice}");
+    all.iter().try_for_each(SavedRuns::check_sound)?;
+    if lab::compare(lab, &all).iter().any(|state| state.gaps.lacks_planned_run) {
+        return Ok(Exit::Incomplete);
     }
-    Ok(exits.into_iter().min().unwrap_or(Exit::Success))
+    Ok(reports.iter().filter_map(|report| report.limits).min().unwrap_or(Exit::Success))
 }
 
-/// The summary for the terminal, followed by the locations of the data and the report.
-pub(super) fn summary(rendered: &Rendered, paths: &Paths, data: &Path, report: &Path) -> String {
-    let hint = if data == paths.data { own_text::hint(paths) } else { None };
-    format!(
-        "{}\n\nReport:  {}\nDetails: {}\nData:    {}{}",
+/// A report that has been written.
+pub(super) struct Written {
+    /// The text for the terminal.
+    pub(super) summary: String,
+    pub(super) files: Vec<PathBuf>,
+    /// The exit code for unmet limits, or `None` if some W meets them all or there are no limits.
+    pub(super) limits: Option<Exit>,
+}
+
+/// The results, the locations of the data and the report, and the ways to make the lab's report one's own.
+fn summary(rendered: &Rendered, lab: &Lab, data: &Path, report: &Path, has_author: bool) -> String {
+    let mut text = format!(
+        "{}\n\nReport:  {}\nDetails: {}\nData:    {}",
         rendered.terminal_within(columns(io::stdout()).map_or(usize::MAX, usize::from)),
         report.join("report.html").display(),
         report.join("details.html").display(),
         data.display(),
-        hint.map(|hint| format!("\n{hint}")).unwrap_or_default()
-    )
+    );
+    if data == lab.paths.data {
+        if !has_author && lab.file.is_some() {
+            text += &format!(
+                "\nThe report has no author. Set `author` under `[report]` in {}.",
+                lab.paths.config.display()
+            );
+        } else if !has_author {
+            text += "\nThe report has no author. Pass your name with --author.";
+        }
+        text.extend(own_text::hint(&lab.paths).map(|hint| format!("\n{hint}")));
+    }
+    text
 }
 
 /// Loads the templates. Call this before a run, so that a syntax error does not waste it.
-pub(super) fn presentation(paths: &Paths, options: &ReportOptions) -> anyhow::Result<Presentation> {
+pub(super) fn presentation(lab: &Lab, options: &ReportOptions) -> anyhow::Result<Presentation> {
     let mut presentation = Presentation::default();
     presentation.title.clone_from(&options.title);
     let lines = &options.author_lines;
@@ -84,27 +95,29 @@ pub(super) fn presentation(paths: &Paths, options: &ReportOptions) -> anyhow::Re
         presentation.templates = Templates::load(dir).with_context(|| format!("--templates {}", dir.display()))?;
         presentation.templates_dir = Some(dir.clone());
         for name in presentation.templates.unused_files(dir) {
-            note!("{} is ignored: no built-in template has this name, and none includes it", dir.join(name).display());
+            let file = dir.join(name);
+            lab.remark(format!(
+                "{} is ignored: no built-in template has this name, and none includes it",
+                file.display()
+            ));
         }
     } else {
-        note_unused_templates(&paths.config.with_file_name("templates"));
+        remark_on_unused_templates(lab);
     }
     Ok(presentation)
 }
 
 /// `cargo run` compiles a checkout's templates in, but an installed labctl keeps those that it was built with.
-fn note_unused_templates(dir: &Path) {
+fn remark_on_unused_templates(lab: &Lab) {
+    let dir = &lab.paths.config.with_file_name("templates");
     if dir.join("outline.md").is_file() && !Templates::load(dir).is_ok_and(|found| found == Templates::default()) {
         let dir = dir.to_string_lossy();
-        note!(
-            "the templates in {dir} differ from those of this labctl; to use them, pass `--templates {}`",
-            shell_word(&dir)
-        );
+        let flag = format!("--templates {}", shell_word(&dir));
+        lab.remark(format!("the templates in {dir} differ from those of this labctl; to use them, pass `{flag}`"));
     }
 }
 
-/// Returns the exit code for unmet limits, or `None` if some W meets them all or there are no limits.
-pub(super) fn limits_exit(answer: &Answer) -> Option<Exit> {
+fn limits_exit(answer: &Answer) -> Option<Exit> {
     match answer.choice? {
         QuorumChoice::Passing { .. } => None,
         QuorumChoice::AllFail => Some(Exit::Expectation),
@@ -112,63 +125,69 @@ pub(super) fn limits_exit(answer: &Answer) -> Option<Exit> {
     }
 }
 
-/// Reads an experiment's runs. Each run is analysed and freed before the next is read, to bound memory use.
-pub(super) fn read(name: ExperimentName, folder: DataFolder) -> Result<SavedRuns<AnalysedRun>, DataError> {
-    saved::read(name, folder, |run| AnalysedRun::of(&run))
-}
-
-/// Renders and writes one experiment's report, including its comparison with other saved experiments.
+/// Renders and writes one experiment's report, including its comparison with other saved experiments. It takes the runs out
+/// of `saved`. If the command `has_archived` the earlier runs, the notice about them also covers their report.
 pub(super) fn write(
-    saved: SavedRuns<AnalysedRun>,
-    paths: &Paths,
+    saved: &mut SavedRuns<AnalysedRun>,
+    lab: &Lab,
     folder: &Path,
     mut presentation: Presentation,
-) -> anyhow::Result<(Rendered, Vec<PathBuf>)> {
+    has_archived: bool,
+) -> anyhow::Result<Written> {
+    let paths = &lab.paths;
     if saved.runs.is_empty() {
         saved.check_sound()?;
     }
-    let mut cover = ChosenCover::new(paths, &saved.name, &presentation)?;
+    let mut cover = ChosenCover::new(lab, &saved.name, &presentation)?;
     (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
     presentation.locate(folder, saved.folder.path());
     let is_default = saved.folder.path() == paths.data;
     if is_default {
         presentation.notes = own_text::read(paths, &presentation)?;
     }
-    let rounds = saved::rounds(&saved, AnalysedRun::of)?;
-    let SavedRuns { name, runs, unsound: contradicted, left_out, one_key, .. } = saved;
-    let (mut runs, impossible) = reachable(runs, |run| &run.figures);
+    let rounds = saved::rounds(saved, AnalysedRun::of)?;
+    let (mut runs, impossible) = reachable(mem::take(&mut saved.runs), |run| &run.figures);
+    let SavedRuns { name, unsound: contradicted, left_out, one_key, .. } = &*saved;
     for run in &mut runs {
-        run.set_one_key(one_key);
+        run.set_one_key(*one_key);
     }
     impossible.iter().for_each(|sentence| note!("{sentence}"));
     let notes: Vec<String> = left_out
-        .into_iter()
-        .chain(contradiction_warnings(&contradicted))
+        .iter()
+        .cloned()
+        .chain(contradiction_warnings(contradicted))
         .chain(impossible)
         .chain(old_schema_warning(&runs))
         .collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
-    let current = experiments::current_definition(paths, &name, "title, author and limits");
+    let current = lab.experiment(name);
     let extras = Extras { notes: &notes, none_lost_from: promise, today: current.as_ref() };
     let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
-    add_others(&mut all, &paths.data, &name)?;
+    add_others(&mut all, &paths.data, name)?;
     let rendered = report::render_with(all, extras, &presentation)?;
-    rendered.notes_warnings.iter().for_each(|warning| note!("warning: {warning}"));
+    rendered.notes_warnings.iter().for_each(|warning| lab.remark(format!("warning: {warning}")));
     let edited_page = if is_default { own_text::edited_page(folder) } else { None };
     let files = rendered.write(folder)?;
-    if let Some(previous) = cover.replace_templates(&name, presentation.templates_dir.as_deref()) {
-        note!("this report no longer uses `--templates {}`; pass the flag each time", shell_word(&previous));
+    if let Some(previous) = cover.replace_templates(name, presentation.templates_dir.as_deref()) {
+        lab.remark(format!(
+            "this report no longer uses `--templates {}`; pass the flag each time",
+            shell_word(&previous)
+        ));
     }
     cover.remember()?;
-    if let Some(aside) = &files.set_aside {
-        let list = paths.suggest(Suggestion::new("aside"));
-        note!("archived the previous report in {}; `{list}` shows the reason", aside.display());
-        if let Some(page) = edited_page {
-            own_text::explain_archived_edits(paths, &aside.join(page));
+    match (&files.set_aside, edited_page) {
+        (Some(aside), Some(page)) => lab.remark(own_text::explain_archived_edits(paths, &aside.join(page))),
+        (Some(aside), None) if !has_archived => {
+            lab.remark(format!("archived the previous report in {}", aside.display()))
         }
+        _ => {}
     }
-    Ok((rendered, files.paths().map(Path::to_owned).collect()))
+    Ok(Written {
+        summary: summary(&rendered, lab, saved.folder.path(), folder, presentation.author.is_some()),
+        files: files.paths().map(Path::to_owned).collect(),
+        limits: limits_exit(&rendered.answer),
+    })
 }
 
 /// Warns about runs saved with an older schema.

@@ -1,17 +1,16 @@
 //! Loads and validates the saved runs that `-e` selects.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use jiff::Timestamp;
+use labctl_core::suggestion::Suggestion;
 
+use super::experiments;
 use super::output::note;
-use crate::commands::cli::ExperimentSelection;
+use crate::commands::cli::{ExperimentSelection, Paths};
 use crate::config::ExperimentName;
 use crate::data::{
     Conditions, Contradiction, DataError, DataFolder, ExperimentTests, Manifest, OneKey, OutdatedRuns, RunData,
 };
-use crate::model::Quorum;
 
 /// The number of contradictions printed per run. The rest are only counted.
 const MAX_PRINTED: usize = 10;
@@ -40,20 +39,6 @@ pub(super) struct CheckedFiles {
 }
 
 impl<R> SavedRuns<R> {
-    /// Fails if a quorum of the experiment has no run.
-    pub(super) fn check_complete(&self) -> Result<(), DataError> {
-        let all = &self.checked;
-        let is_missing = |quorum: &&Quorum| !all.iter().any(|run| run.manifest.quorum == **quorum);
-        let wanted = all.first().into_iter().flat_map(|run| &run.manifest.config.quorums);
-        let missing: Vec<String> = wanted.filter(is_missing).map(ToString::to_string).collect();
-        if missing.is_empty() {
-            return Ok(());
-        }
-        let (list, argument, name) = (missing.join(", "), missing.join(","), &self.name);
-        let (what, command) = (format!("there is no run at W = {list}"), format!("labctl run {argument} -e {name}"));
-        Err(DataError::NoRuns { path: self.folder.path().to_owned(), what, command })
-    }
-
     /// Prints every warning about the saved runs. A report has its own warning about changed code.
     pub(super) fn warn(&self) {
         self.warn_about_excluded();
@@ -86,20 +71,14 @@ impl<R> SavedRuns<R> {
     }
 }
 
-/// Reads the runs that `-e` selects, or by default the runs stored directly in `root`. See [`read`].
+/// Reads the runs that `-e` selects, or by default the runs stored directly in the data directory. See [`read`].
 pub(super) fn load<R>(
-    root: &Path,
+    paths: &Paths,
     selection: Option<&ExperimentSelection>,
     keep: impl Fn(RunData) -> R,
 ) -> Result<Vec<SavedRuns<R>>, DataError> {
+    let root = &paths.data;
     let found = DataFolder::experiments(root)?;
-    let missing = |what: &str, selection: &str| {
-        if let Some(what) = DataFolder::at(root).elsewhere().filter(|_| selection.is_empty() || found.is_empty()) {
-            return DataError::Missing { path: root.to_owned(), what };
-        }
-        let (what, command) = (format!("there are no runs{what} here"), format!("labctl run all{selection}"));
-        DataError::NoRuns { path: root.to_owned(), what, command }
-    };
     let chosen: Vec<_> = match selection {
         None => found.iter().filter(|(_, folder)| folder.path() == root).cloned().collect(),
         Some(ExperimentSelection::All) => found.clone(),
@@ -107,7 +86,7 @@ pub(super) fn load<R>(
             let folders_of = |name: &ExperimentName| {
                 let matching: Vec<_> = found.iter().filter(|(found, _)| found == name).cloned().collect();
                 if matching.is_empty() {
-                    Err(missing(&format!(" of experiment {name}"), &format!(" -e {name}")))
+                    Err(no_runs(paths, Some(name.as_str()), found.is_empty()))
                 } else {
                     Ok(matching)
                 }
@@ -116,10 +95,28 @@ pub(super) fn load<R>(
         }
     };
     if chosen.is_empty() {
-        return Err(missing("", if selection.is_none() { "" } else { " -e all" }));
+        return Err(no_runs(paths, selection.map(|_| "all"), found.is_empty()));
     }
     chosen.iter().flat_map(|(_, folder)| folder.misnamed()).for_each(|sentence| note!("{sentence}"));
     chosen.into_iter().map(|(name, folder)| read(name, folder, &keep)).collect()
+}
+
+/// The error for a data directory without runs of the `selected` experiment. It has none of any other if it `is_empty`.
+fn no_runs(paths: &Paths, selected: Option<&str>, is_empty: bool) -> DataError {
+    let path = paths.data.clone();
+    let what = match selected {
+        None | Some("all") => "there are no runs here".to_owned(),
+        Some(name) => format!("there are no runs of experiment {name} here"),
+    };
+    match DataFolder::at(&path).elsewhere() {
+        Some(what) if selected.is_none() || is_empty => DataError::Missing { path, what },
+        // The user is in the wrong directory, where a run would start a second lab.
+        _ if experiments::parent_lab(paths).is_some() => DataError::Missing { path, what },
+        _ => {
+            let command = paths.suggest(Suggestion::new("run").arg("all").optional("-e", selected));
+            DataError::NoRuns { path, what, command: command.to_string() }
+        }
+    }
 }
 
 /// Reads and cross-checks all runs of one experiment. `keep` reduces each run before the next is read, so only one
@@ -167,16 +164,13 @@ pub(super) fn read<R>(
 /// A checked run. `Err` holds a run whose writes or manifest are contradicted.
 type Checked<R> = (CheckedFiles, Result<R, RunData>);
 
-/// Selects the runs whose conditions match the newest run, and describes the others. If no run has a timestamp, the
-/// most common conditions are used.
+/// Selects the runs that have the prevailing conditions, and describes the others.
 fn same_conditions<R>(runs: Vec<Checked<R>>) -> (Vec<Checked<R>>, Vec<String>) {
+    let chosen = Conditions::prevailing(runs.iter().map(|run| &run.0.manifest));
     let mut groups: BTreeMap<Conditions, Vec<Checked<R>>> = BTreeMap::new();
     for run in runs {
         groups.entry(Conditions::of(&run.0.manifest)).or_default().push(run);
     }
-    let started = |run: &Checked<R>| run.0.manifest.started.as_deref()?.parse::<Timestamp>().ok();
-    let rank = |runs: &[Checked<R>]| (runs.iter().filter_map(started).max(), runs.len());
-    let chosen = groups.iter().max_by_key(|(_, runs)| rank(runs)).map(|(conditions, _)| conditions.clone());
     let Some((conditions, chosen)) = chosen.and_then(|conditions| groups.remove_entry(&conditions)) else {
         return (Vec::new(), Vec::new());
     };

@@ -4,9 +4,10 @@ use anyhow::bail;
 use comfy_table::Table;
 use serde::Serialize;
 
+use super::lab::{self, Lab};
 use super::output::{say, say_json, table_of_figures};
 use super::saved::{self, SavedRuns};
-use crate::commands::cli::{Exit, Format, Paths, StalenessArgs};
+use crate::commands::cli::{Exit, Format, StalenessArgs};
 use crate::config::{ExperimentName, Reads};
 use crate::data::RunData;
 use crate::metrics::{Bounds, Need, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Withheld};
@@ -46,8 +47,8 @@ impl RunStaleness {
 }
 
 /// Prints the estimated probability of stale reads for each saved run.
-pub(super) fn staleness(paths: &Paths, args: &StalenessArgs) -> anyhow::Result<Exit> {
-    let mut all = saved::load(&paths.data, args.experiment.as_ref(), |run| figures(run, args))?;
+pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit> {
+    let mut all = saved::load(&lab.paths, args.experiment.as_ref(), |run| figures(run, args))?;
     let figures = all.iter_mut().map(|saved| saved.runs.drain(..).collect());
     let figures = figures.collect::<anyhow::Result<Vec<Vec<_>>>>()?;
     let (mut printed, mut has_table) = (Vec::new(), false);
@@ -88,8 +89,11 @@ pub(super) fn staleness(paths: &Paths, args: &StalenessArgs) -> anyhow::Result<E
     }
     all.iter().for_each(SavedRuns::warn);
     all.iter().try_for_each(SavedRuns::check_sound)?;
-    all.iter().try_for_each(SavedRuns::check_complete)?;
-    Ok(Exit::Success)
+    Ok(if lab::compare(lab, &all).iter().any(|state| state.gaps.lacks_planned_run) {
+        Exit::Incomplete
+    } else {
+        Exit::Success
+    })
 }
 
 /// Computes staleness, with the arguments overriding the experiment's read settings.

@@ -24,7 +24,7 @@ pub(super) fn fit(text: String, stream: impl AsFd) -> String {
     text.split('\n').map(|line| fit_line(line, columns.into())).collect::<Vec<_>>().join("\n")
 }
 
-fn fit_line(line: &str, columns: usize) -> String {
+pub(super) fn fit_line(line: &str, columns: usize) -> String {
     if line.chars().count() <= columns {
         return line.to_owned();
     }

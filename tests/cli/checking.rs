@@ -30,7 +30,7 @@ fn missing_quorum_is_reported_after_the_others_are_checked() {
     assert_eq!(ended.code, Some(4), "{ended:?}");
     assert!(ended.stdout.contains("W=1  "), "{}", ended.stdout);
     assert!(
-        ended.stderr.contains("there is no run at W = 3; `labctl run all --resume` creates them"),
+        ended.stderr.contains("lacks a run at W = 3") && ended.stderr.ends_with("`labctl run all --resume`\n"),
         "{}",
         ended.stderr
     );
@@ -42,7 +42,42 @@ fn the_verdict_comes_first_and_covers_every_round() {
     lab.ok(&["run", "all", "--backend", "sim", "--rounds", "3", "--no-report"]);
     let printed = lab.ok(&["check-consistency"]);
     let expected = "experiment lab (data): divergent at W = 5\nW=5  divergent: 1 of 150 follower values (3 rounds);";
-    assert!(printed.starts_with(expected), "{printed}");
+    assert!(printed.starts_with(expected) && printed.contains("\n  round "), "{printed}");
+}
+
+#[test]
+fn the_expectation_of_the_file_replaces_the_saved_one() {
+    const LAB: &str = "default = 'lab'\n[experiment.lab]\nbackend = 'sim'\nquorums = [1, 5]\n";
+    let lab = Lab::new(&format!("{LAB}expect.consistent_at = [1]"));
+    assert_eq!(lab.run(&["run", "all", "--no-report"]).code, Some(1));
+    for (file, code) in [
+        (format!("{LAB}expect.consistent_at = [5]"), 0),
+        (format!("{LAB}expect.consistent_at = [1, 5]"), 1),
+        (format!("{}expect.consistent_at = [2]", LAB.replace("1, 5", "1, 2, 5")), 4),
+        // Without a valid definition, the saved expectation applies.
+        (format!("{LAB}expect.consistent_at = [5"), 1),
+        (LAB.replace("lab", "other"), 1),
+    ] {
+        fs::write(lab.path("experiments.toml"), &file).unwrap();
+        assert_eq!(lab.run(&["check-consistency"]).code, Some(code), "{file}");
+    }
+}
+
+#[test]
+fn divergent_keys_have_the_values_of_the_dumps_and_fit_100_columns() {
+    let lab = Lab::new(
+        "default = 'lab'\n[experiment.lab]\nbackend = 'sim'\nfollowers = 40\nquorums = [1]\nworkload.keys = 12",
+    );
+    lab.ok(&["run", "1", "--no-report"]);
+    let printed = lab.ok(&["check-consistency"]);
+    assert!(printed.lines().all(|line| line.len() <= 100) && printed.ends_with("  and 2 more keys\n"), "{printed}");
+
+    let run = labctl::data::RunData::load(&lab.path("data/W1")).unwrap();
+    let values: Vec<_> = run.settled.iter().map(|(node, dump)| (node, &dump.store["k2"])).collect();
+    let leader = values[0].1;
+    let others = values.iter().filter(|(_, value)| *value != leader).map(|(node, value)| format!("{node} {value}"));
+    let row = format!("k2 leader {leader} {} k3 ", others.collect::<Vec<_>>().join(", "));
+    assert!(printed.split_whitespace().collect::<Vec<_>>().join(" ").contains(&row), "{row}\n{printed}");
 }
 
 #[test]
@@ -233,9 +268,9 @@ fn runs_with_different_settings_are_never_combined() {
     let lab = simulated();
     let ended = lab.run(&["run", "3", "--backend", "sim", "--seed", "8"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    let expected = "data/W1, data/W3 differ from those of the new runs (seed 42 instead of 8)";
+    let expected = "labctl: the earlier results (seed 42 instead of 8) were archived in data/aside.1\n";
     assert!(ended.stderr.contains(expected), "{}", ended.stderr);
-    assert!(ended.stderr.contains("moved previous results to data/aside.1 (data/W1, data/W3); "), "{}", ended.stderr);
+    assert!(lab.path("data/aside.1/W1").is_dir() && lab.path("data/aside.1/W3").is_dir());
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2, "W = 3 alone");
     // If the user mixes the runs, every command excludes one and names it.
     fs::rename(lab.path("data/aside.1/W1"), lab.path("data/W1")).unwrap();

@@ -34,6 +34,7 @@ mod reporting;
 mod resource_limits;
 mod running;
 mod second_day;
+mod sequences;
 mod simulation;
 mod spreadsheets;
 mod staleness;

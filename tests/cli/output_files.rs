@@ -41,7 +41,7 @@ fn an_edited_report_is_archived_and_survives_the_removal_of_archives() {
     let generated = lab.read("report/report.md");
     lab.edit("report/report.md", |text| text + "My conclusion.\n");
     let ended = lab.run(&["report"]);
-    assert!(ended.stderr.contains("archived the previous report in report/aside.1"), "{ended:?}");
+    assert!(ended.stderr.contains("your edits are in report/aside.1/report."), "{ended:?}");
     assert_eq!(lab.read("report/report.md"), generated);
     let removal = lab.run(&["archives", "--remove", "all"]);
     assert!(removal.stderr.contains("kept report/aside.1: it contains report.md, which"), "{removal:?}");

@@ -143,10 +143,19 @@ fn results_with_other_settings_are_archived() {
 #[test]
 fn the_command_suggested_for_missing_quorums_completes_the_data() {
     let lab = Lab::new(LAB);
-    lab.ok(&["run", "1", "--backend=sim", "--no-report", "--followers=2", "--writes=10", "--max-delay-ms=50"]);
-    let error = lab.run(&["check-consistency"]).stderr;
+    lab.ok(&[
+        "run",
+        "1",
+        "--backend=sim",
+        "--no-report",
+        "--followers=2",
+        "--writes=10",
+        "--max-delay-ms=50",
+        "--data=try",
+    ]);
+    let error = lab.run(&["check-consistency", "--data=try"]).stderr;
     let suggested = error.split('`').nth(1).unwrap().split(' ').skip(1);
     lab.ok(&suggested.chain(["--no-report"]).collect::<Vec<_>>());
-    lab.ok(&["check-consistency"]);
-    assert!(!lab.path("data/aside.1").exists(), "{error}");
+    lab.ok(&["check-consistency", "--data=try"]);
+    assert!(!lab.path("try/aside.1").exists(), "{error}");
 }

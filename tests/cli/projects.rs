@@ -38,7 +38,7 @@ fn output(lab: &Lab, script: &str, code: i32) -> String {
 #[test]
 #[ignore = "slow"]
 fn runs_of_different_code_are_never_combined_silently() {
-    const WARNING: &str = "W = 1 measured an earlier version of `node.sh`. Repeat the experiment with `labctl run all`";
+    const WARNING: &str = "W = 1 measured an earlier version of `node.sh`. Repeat the experiment with the same options";
     let lab = project();
     output(&lab, "labctl run 1,2 --no-report", 0);
     output(&lab, "echo notes >report-notes.md && touch node.sh plot.py && labctl run 1,2 --resume --no-report", 0);

@@ -42,8 +42,8 @@ fn a_drawn_seed_is_reused_by_commands_that_add_to_its_runs() {
         assert!(seed(&lab) == drawn && !lab.path("data/aside.1").exists(), "{command}");
     }
     let replaced = messages(&lab, "labctl run all");
-    assert!(seed(&lab) == 7 && replaced.contains(&format!("stop now and pass `--seed {drawn}`")), "{replaced}");
-    assert_eq!(last_command(&replaced), format!("labctl run all --seed {drawn}"));
+    let notice = format!("labctl: the earlier results (seed {drawn} instead of 7) were archived in data/aside.1\n");
+    assert!(seed(&lab) == 7 && replaced.ends_with(&notice), "{replaced}");
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn a_chosen_seed_is_named_but_not_reused() {
     let lab = lab();
     messages(&lab, "labctl run all --seed 8");
     assert!(lab.run(&["run", "--resume"]).stderr.contains("pass `--seed 8` to keep it"));
-    assert!(messages(&lab, "labctl run 2").contains("stop now and pass `--seed 8`"));
+    assert_eq!(last_command(&messages(&lab, "labctl run 2")), "labctl run all --seed 8");
     assert_eq!(seed(&lab), 7);
 }
 
@@ -60,7 +60,13 @@ fn the_last_command_completes_the_lab() {
     for (script, expected) in [
         ("labctl run 1", "labctl run all --resume"),
         ("labctl run 1,2 --seed 8", "labctl run all --seed 8 --resume"),
-        ("labctl run all --no-report; labctl run 2 --order version", "labctl run all --order version --resume"),
+        ("labctl run 1 --no-report; labctl run 2 --order version", "labctl run all --order version --resume"),
+        ("labctl run all --no-report; labctl run 2 --order version", "labctl run all"),
+        ("labctl run all --keys 2 --no-report; labctl run 2 --order version", "labctl run all --keys 2"),
+        (
+            "labctl run all --no-report; sed -i.old 's/seed = 7/seed = 9/' experiments.toml; labctl run 2",
+            "labctl run all",
+        ),
         (
             "labctl run 1 --no-report; printf '[experiment.quorum.reads]\\nat_ms = [5]' >>experiments.toml; labctl run 2",
             "labctl run all",
@@ -69,8 +75,8 @@ fn the_last_command_completes_the_lab() {
         let lab = lab();
         assert_eq!(last_command(&messages(&lab, script)), expected, "{script}");
         let completed = messages(&lab, expected);
-        assert!(!completed.contains("labctl run") && lab.path("data/integration-tests.json").exists(), "{completed}");
-        assert!(!messages(&lab, &expected.replace("all", "2")).contains("labctl run"), "{script}");
+        assert!(!completed.contains("lacks") && lab.path("data/integration-tests.json").exists(), "{completed}");
+        assert!(!messages(&lab, &expected.replace("all", "2")).contains("lacks"), "{script}");
     }
 }
 
@@ -98,12 +104,47 @@ fn ignored_edits_are_pointed_out() {
 }
 
 #[test]
-fn an_error_in_the_file_is_reported_as_costing_the_author() {
+fn an_edit_is_pointed_out_until_a_run_uses_it() {
     let lab = lab();
-    messages(&lab, "labctl run 1,2");
-    lab.edit("experiments.toml", |text| text.replace("seed = 7", "sede = 7"));
-    let warned = lab.run(&["report"]).stderr;
-    assert!(warned.contains("the title, author and limits in experiments.toml are ignored"), "{warned}");
+    messages(&lab, "labctl run all");
+    lab.edit("experiments.toml", |text| text.replace("seed = 7", "seed = 9"));
+    for command in ["check-consistency", "report"] {
+        let ended = lab.run(&[command]);
+        assert!(ended.code == Some(0) && ended.stderr.contains("the runs have seed 7 instead of 9"), "{ended:?}");
+        assert_eq!(last_command(&ended.stderr), "labctl run all");
+    }
+    let ended = lab.run(&["run", "all"]);
+    let expected = "labctl: experiments.toml was edited, so the earlier results (seed 7 instead of 9) were archived in \
+                    data/aside.1";
+    assert_eq!(ended.stderr.lines().skip(1).collect::<Vec<_>>(), [expected]);
+    assert_eq!(lab.run(&["check-consistency"]).stderr, "");
+}
+
+#[test]
+fn an_error_in_the_file_comes_last_and_keeps_the_author() {
+    let lab = lab();
+    lab.ok(&["run", "all"]);
+    let page = lab.read("report/report.md");
+    lab.edit("experiments.toml", |text| text.replace("\"Your Name\"", "“Your Name”"));
+    let ended = lab.shell("labctl report 2>&1");
+    let (_, last) = ended.stdout.rsplit_once("\nlabctl: ").unwrap();
+    assert!(ended.code == Some(0) && last.contains("because of an error: experiments.toml:"), "{ended:?}");
+    assert!(!last.contains("report.html"), "{last}");
+    assert!(page.contains("Your Name") && lab.read("report/report.md") == page);
+
+    lab.edit("experiments.toml", |text| text.replace("author = [“", "# author = [“"));
+    assert!(lab.ok(&["report"]).contains("The report has no author."));
+}
+
+#[test]
+fn a_subdirectory_names_the_file_of_its_lab() {
+    let lab = lab();
+    fs::create_dir_all(lab.path("report/figures")).unwrap();
+    for command in ["report", "check-consistency", "run all --backend sim --writes 5 --no-report"] {
+        let ended = lab.shell(&format!("cd report/figures && labctl {command}"));
+        let named = ended.stderr.ends_with("../../experiments.toml was not used; to use it, run labctl in ../..\n");
+        assert!(named && !ended.stderr.contains('`'), "{ended:?}");
+    }
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use crate::lab::{Ended, Lab, SMALL, files};
+use labctl_test_support::require;
+
+use crate::lab::{Ended, Lab, SMALL, copy, files};
 use crate::program;
 
 const PATHS: &str = r#"--config "my lab's.toml" --data 'my data' --report 'my $report'"#;
@@ -65,8 +67,29 @@ fn a_changed_configuration_is_mentioned_with_the_command() {
     expect_exit(&lab, &format!("labctl run 1 --backend sim --no-report {PATHS}"), 0);
     lab.edit("my lab's.toml", |text| text.replacen("keys = 4", "keys = 4\npacing = \"batch\"", 1));
     let incomplete = expect_exit(&lab, &format!("labctl check-consistency {PATHS}"), 4);
-    let expected = r#"now has workload.pacing = "batch" instead of "window", so a new run archives"#;
+    let expected = r#"its runs have workload.pacing = "window" instead of "batch"; to archive them"#;
     assert!(incomplete.stderr.contains(expected), "{}", incomplete.stderr);
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn the_command_for_a_discovered_project_has_every_flag_of_its_runs() {
+    require::docker();
+    let lab = Lab::new("");
+    let checkout = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+    copy(&checkout.join("examples/python-node"), &lab.path(""));
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    copy(&checkout.join("tests/golden/saved/python-node/W1"), &lab.path("data/W1"));
+    lab.edit("data/W1/manifest.json", |text| {
+        let mut manifest: serde_json::Value = serde_json::from_str(&text).unwrap();
+        manifest["experiment"] = "mine".into();
+        manifest["config"]["network"]["order"] = "version".into();
+        manifest["config"]["network"]["replication_timeout_s"] = 4.into();
+        manifest.to_string()
+    });
+    let incomplete = expect_exit(&lab, "labctl check-consistency", 4);
+    let command = suggested(&incomplete.stderr, "labctl run");
+    assert!(command.contains(" --order version") && command.contains(" --replication-timeout-s 4"), "{command}");
 }
 
 #[test]
@@ -83,9 +106,9 @@ fn the_option_for_misplaced_runs_finds_them() {
 fn the_commands_for_archives_list_and_remove_them() {
     let lab = lab(SMALL);
     let run = format!("labctl run 1 --backend sim --no-report {PATHS}");
-    let moved = expect_exit(&lab, &format!("{run} && {run} --seed 1 && {run} --seed 2"), 0);
+    expect_exit(&lab, &format!("{run} && {run} --seed 1 && {run} --seed 2"), 0);
     fs::write(lab.path("my data/aside.2/notes.txt"), "mine").unwrap();
-    let listed = expect_exit(&lab, suggested(&moved.stderr, "labctl aside"), 0);
+    let listed = expect_exit(&lab, &format!("labctl aside {PATHS}"), 0);
     let kept = expect_exit(&lab, suggested(&listed.stdout, "labctl aside"), 0);
     assert!(!lab.path("my data/aside.1").exists() && lab.path("my data/aside.2").exists());
     expect_exit(&lab, suggested(&kept.stderr, "labctl aside"), 0);

@@ -159,9 +159,8 @@ fn missing_image_is_reported_and_auto_uses_processes() {
     auto.edit("experiments.toml", |text| format!("{text}program = \"no-such-server\"\n"));
     let ended = auto.run(&["run", "1", "--backend", "auto", "--no-report"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    // The error is followed by the command that completes the saved runs.
-    let [.., line, advice] = ended.stderr.lines().collect::<Vec<_>>()[..] else { panic!("{ended:?}") };
-    assert!(line.contains(&missing) && advice.contains("to complete the report"), "{ended:?}");
+    let line = ended.stderr.lines().last().unwrap();
+    assert!(line.contains(&missing), "{ended:?}");
     let local = "; the nodes cannot run as local processes either: cannot find the program `no-such-server` in PATH";
     assert!(line.contains(local), "{line}");
 }

@@ -9,7 +9,7 @@ use labctl_core::input::without_passwords;
 use labctl_measure::Measurement;
 
 use crate::commands::cli::{Advise, Paths};
-use crate::commands::{experiments, saved};
+use crate::commands::{experiments, lab, saved};
 use crate::config::{Expect, ExperimentName};
 use crate::model::Store;
 
@@ -79,12 +79,12 @@ fn is_connection_string(argument: &str) -> bool {
 
 /// Saved runs do not record limits or zones, so those come from the current configuration.
 fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
-    let saved =
-        saved::load(directory, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
+    let paths = &Paths { data: directory.to_owned(), ..paths.clone() };
+    let saved = saved::load(paths, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
     saved.check_sound()?;
     // A majority-based system runs a larger cluster for each W, so the last run has the most followers.
     let mut experiment = saved.checked.last().context("no saved runs were found")?.manifest.config.clone();
-    if let Some(current) = experiments::current_definition(paths, &saved.name, "limits") {
+    if let Some(current) = lab::with(paths, |lab| Ok(lab.experiment(&saved.name)))? {
         (experiment.expect, experiment.network.zones) = (current.expect, current.network.zones);
     }
     let later_rounds = saved::rounds(&saved, MeasuredRun::new)?;

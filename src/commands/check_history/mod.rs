@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 
 use self::check::{Check, check_json_memory, conclude};
-use super::output::{check_output, note, say_json};
+use super::output::{check_output, say_json};
 use crate::commands::cli::{CheckHistory, Exit, Format};
 use crate::metrics::UnmetGuarantee;
 
@@ -37,6 +37,6 @@ pub(super) fn run(args: &CheckHistory, exact_time_limit: Option<Duration>) -> an
 }
 
 /// Prints why a run did not meet `expect.guarantees`.
-pub(super) fn note_unmet(UnmetGuarantee { quorum, read_quorum, result }: &UnmetGuarantee) {
-    note!("W = {quorum}, R = {read_quorum}: the expected guarantee {} was {}", result.guarantee, result.verdict());
+pub(super) fn describe_unmet(UnmetGuarantee { quorum, read_quorum, result }: &UnmetGuarantee) -> String {
+    format!("W = {quorum}, R = {read_quorum}: the expected guarantee {} was {}", result.guarantee, result.verdict())
 }

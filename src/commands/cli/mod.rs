@@ -33,6 +33,7 @@ pub use self::measure::{DatabaseUrl, Measure};
 pub use self::overrides::OverrideArgs;
 pub use self::predict::Explore;
 pub use self::report::ReportOptions;
+pub(super) use self::runs::is_drawn;
 pub use self::runs::{
     Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
 };

@@ -4,6 +4,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
 
@@ -78,10 +79,19 @@ pub struct Run {
     pub format: Format,
 }
 
+/// The seed that `--seed random` drew. [`Run`] is a released type, so it cannot have a field for this.
+static DRAWN_SEED: AtomicU64 = AtomicU64::new(u64::MAX);
+
+pub(in crate::commands) fn is_drawn(seed: u64) -> bool {
+    DRAWN_SEED.load(Ordering::Relaxed) == seed
+}
+
 /// Parses a seed, or draws one from the operating system's entropy.
 fn seed(text: &str) -> Result<u64, String> {
     if text == "random" {
-        return Ok(RandomState::new().hash_one(()) % RANDOM_SEEDS);
+        let seed = RandomState::new().hash_one(()) % RANDOM_SEEDS;
+        DRAWN_SEED.store(seed, Ordering::Relaxed);
+        return Ok(seed);
     }
     let seed = text.parse().ok().filter(|seed| *seed <= MAX_SEED);
     seed.ok_or_else(|| format!("must be `random` or a whole number from 0 to {MAX_SEED}"))

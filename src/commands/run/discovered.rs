@@ -11,6 +11,7 @@ use crate::commands::experiments;
 use crate::commands::output::{note, say};
 use crate::commands::signals::Activity;
 use crate::config::{Config, Overrides};
+use crate::report::number::list_of_choices;
 
 /// The Compose files that the command may use instead of the configuration or the catalog.
 pub(super) fn candidates(paths: &Paths, args: &Run) -> Located {
@@ -35,16 +36,16 @@ pub(super) fn lab(candidates: &Located, args: &Run) -> anyhow::Result<Option<Pat
 }
 
 /// Says whose node the command uses, if the user may have expected one of the `candidates`.
-pub(super) fn note_built_in_node(candidates: &Located) {
+pub(super) fn built_in_node(candidates: &Located) -> Option<String> {
     let files = if candidates.labs.is_empty() { &candidates.others } else { &candidates.labs };
-    if candidates.labs.len() != 1 && !files.is_empty() {
-        let names: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
-        note!(
-            "this experiment measures labctl's built-in node, not the services of {}; to measure your own node, select \
-             its file with `labctl init --compose FILE`",
-            names.join(" or ")
-        );
+    if candidates.labs.len() == 1 || files.is_empty() {
+        return None;
     }
+    Some(format!(
+        "this experiment measures labctl's built-in node, not the services of {}; to measure your own node, select its \
+         file with `labctl init --compose FILE`",
+        list_of_choices(files.iter().map(|file| file.display()))
+    ))
 }
 
 /// The output of `--dry-run`, which must not start the nodes.

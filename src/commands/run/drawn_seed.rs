@@ -3,9 +3,8 @@
 use labctl_core::input::read_file;
 use labctl_run::execute::Plan;
 
-use crate::commands::cli::{QuorumSelection, Run};
+use crate::commands::cli::{QuorumSelection, Run, is_drawn};
 use crate::commands::output::{note, write_file};
-use crate::data::command_line;
 
 /// The file next to an experiment's runs that contains the seed.
 const FILE: &str = ".drawn-seed";
@@ -15,10 +14,10 @@ const MAX_BYTES: u64 = 100;
 pub(super) fn reuse(plan: &mut Plan, args: &Run) {
     let adds_to_runs = match args.seed {
         None => args.resume || matches!(args.quorums, Some(QuorumSelection::Some(_))),
-        Some(_) => args.resume && draws_seed(&command_line()),
+        Some(seed) => args.resume && is_drawn(seed),
     };
     if adds_to_runs && let Some(seed) = saved(plan) {
-        note!("continuing with `--seed {seed}`, which was drawn for the saved runs of experiment {}", plan.name);
+        note!("seed {seed}, which was drawn for the saved runs of experiment {}", plan.name);
         plan.experiment.seed = seed;
     }
 }
@@ -30,20 +29,17 @@ fn saved(plan: &Plan) -> Option<u64> {
     let is_remembered = read_file(&data.path().join(FILE), MAX_BYTES)
         .is_ok_and(|bytes| bytes.trim_ascii() == seed.to_string().as_bytes());
     // Runs of labctl 0.5.0 and earlier have only their command line, which a simulation omits.
-    (is_remembered || runs.iter().any(|run| draws_seed(&run.argv))).then_some(seed)
+    (is_remembered || runs.iter().any(|run| run.argv.join(" ").replace('=', " ").contains("--seed random")))
+        .then_some(seed)
 }
 
 /// Saves the plan's seed if this command drew it, and has saved a run with it.
 pub(super) fn remember(plan: &Plan) -> anyhow::Result<()> {
     let seed = plan.experiment.seed;
     match &plan.data {
-        Some(data) if draws_seed(&command_line()) && data.manifests().iter().any(|run| run.seed == seed) => {
+        Some(data) if is_drawn(seed) && data.manifests().iter().any(|run| run.seed == seed) => {
             write_file(&data.path().join(FILE), format!("{seed}\n").as_bytes())
         }
         _ => Ok(()),
     }
-}
-
-fn draws_seed(argv: &[String]) -> bool {
-    argv.windows(2).any(|pair| pair == ["--seed", "random"] || pair[1] == "--seed=random")
 }

@@ -2,7 +2,6 @@
 
 mod discovered;
 mod drawn_seed;
-mod ending;
 mod list;
 mod plan;
 mod progress;
@@ -11,6 +10,7 @@ mod terminal;
 mod unused_compose;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::Context;
 use labctl_core::suggestion::Suggestion;
@@ -19,20 +19,28 @@ use labctl_run::machine;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use self::ending::Ending;
-use self::terminal::{RoundResult, Terminal};
+use self::terminal::{Archived, Outcome, RoundResult, Terminal};
 use super::cover::ChosenCover;
+use super::lab::{self, Lab};
 use super::output::{self, note, say, say_json};
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat, own_text, report};
+use super::{experiments, heartbeat, own_text, report, saved};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::config::{Config, ExperimentName};
 use crate::data::DataFolder;
-use crate::report::Presentation;
+use crate::lab::Results;
+use crate::report::{AnalysedRun, Presentation};
 
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
+    let lab = Arc::new(Lab::new(paths, experiments::read_file(paths)?));
+    let result = run_plans(&lab, args).await;
+    lab.close(result)
+}
+
+async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
+    let paths = &lab.paths;
     let activity = Activity::new("exiting");
     let _heartbeat = heartbeat::start();
     let candidates = discovered::candidates(paths, args);
@@ -42,7 +50,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
             let cancel = signals::cancel_on_signal(activity.clone())?;
             (discovered::config(&file, &activity, &cancel).await?, Some(cancel))
         }
-        None => (experiments::read(paths)?, None),
+        None => (lab.file.clone().map_or_else(|| experiments::built_in(paths), Ok)?, None),
     };
     if args.list {
         list::print(&config, paths, args.format)?;
@@ -53,18 +61,18 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     for plan in &plans {
         output::hide(plan.experiment.system.settings.secrets());
         plan::warn_of_impossible_quorums(plan);
+        lab.remark_on_similar_names(&plan.name);
     }
-    unused_compose::note_edit(&paths.config, &plans);
-    let presentation = report::presentation(paths, &args.presentation)?;
-    let lab = plans.iter().find(|plan| plan.name == config.default);
-    if !args.no_report && lab.is_some() {
+    let presentation = report::presentation(lab, &args.presentation)?;
+    let default_plan = plans.iter().find(|plan| plan.name == config.default);
+    let unused = [unused_compose::edit(paths, &plans), unused_compose::own_project(paths, default_plan)];
+    unused.into_iter().flatten().chain(discovered::built_in_node(&candidates)).for_each(|line| lab.remark(line));
+    if !args.no_report && default_plan.is_some() {
         // This refuses oversized notes early. The report reads them again, because they may be edited during the run.
         own_text::read(paths, &presentation)?;
     }
     if args.dry_run {
         print_schedule(&schedule, &config, paths, args)?;
-        discovered::note_built_in_node(&candidates);
-        unused_compose::note_own_project(paths, lab);
         return Ok(Exit::Success);
     }
 
@@ -75,8 +83,11 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     let _data_lock = DataFolder::lock(&paths.data)?;
     check_folders(&plans, &config, paths, args)?;
     let _report_lock = if args.no_report { None } else { Some(report::lock(paths)?) };
-    for plan in &plans {
-        remember_cover(&plan.name, paths, &presentation)?;
+    if presentation.title.is_some() || presentation.author.is_some() {
+        // These flags must outlast an interruption and `--no-report`.
+        for plan in &plans {
+            ChosenCover::new(lab, &plan.name, &presentation)?.remember()?;
+        }
     }
     if let Some(seed) = args.seed
         && plans.iter().any(|plan| plan.experiment.seed == seed)
@@ -88,54 +99,40 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         None => signals::cancel_on_signal(activity.clone())?,
     };
 
-    let ending = lab.map(|plan| Ending::before_run(plan, paths));
-    let result = run_and_report(&schedule, &config, paths, args, &presentation, &activity, &cancel).await;
-    let remembered = plans.iter().try_for_each(drawn_seed::remember);
-    let result = result.and_then(|exit| remembered.map(|()| exit));
-    if result.is_ok() {
-        if args.format == Format::Text && plans.len() > 1 {
-            let folders = plans.iter().filter_map(|plan| plan.data.as_ref());
-            let compare = folders.fold(Suggestion::new("compare"), |command, data| command.arg(data.path().display()));
-            say!("\nCompare the experiments: {compare}");
-        }
-        discovered::note_built_in_node(&candidates);
-        unused_compose::note_own_project(paths, lab);
+    let earlier = default_plan.and_then(|_| lab::results(lab, &DataFolder::at(&paths.data)));
+    let mut terminal = Terminal::new(lab, args, &activity);
+    let result = schedule.run(&mut terminal, &cancel).await;
+    let mut outcome = terminal.into_outcome();
+    let result = result.and(plans.iter().try_for_each(drawn_seed::remember));
+
+    // Each report compares its experiment with the others, so the reports follow all runs.
+    activity.set("finishing the report");
+    let reported = write_reports(&schedule, &config, lab, args, &presentation, &mut outcome).await;
+    let result = result.and(reported).and_then(|()| conclude(&outcome.rounds, &plans, args, &cancel));
+    for Archived { name, difference, path } in &outcome.archives {
+        let is_edit =
+            *name == config.default && lab.file.is_some() && earlier.as_ref().is_some_and(Results::predates_edit);
+        let cause = if is_edit { format!("{} was edited, so ", paths.config.display()) } else { String::new() };
+        lab.remark(format!("{cause}the earlier results ({difference}) were archived in {}", path.display()));
     }
-    match ending {
-        Some(ending) => ending.finish(result),
+    match default_plan {
+        Some(plan) => lab::end_run(lab, plan, earlier.as_ref(), outcome.saved.contains(&plan.name), result),
         None => result,
     }
 }
 
-async fn run_and_report(
-    schedule: &Schedule,
-    config: &Config,
-    paths: &Paths,
-    args: &Run,
-    presentation: &Presentation,
-    activity: &Activity,
-    cancel: &CancellationToken,
-) -> anyhow::Result<Exit> {
-    let mut terminal = Terminal::new(paths, args, activity);
-    let mut result = schedule.run(&mut terminal, cancel).await;
-    let mut rounds = terminal.into_finished_rounds();
-
-    // Each report compares its experiment with the others, so the reports follow all runs.
-    activity.set("finishing the report");
-    for (round, done) in schedule.rounds().zip(&mut rounds) {
-        if !args.no_report && round.number == round.plan.rounds {
-            let name = &round.plan.name;
-            let written = write_report(name, config, paths, args.format, presentation, done).await;
-            result = result.and(written.with_context(|| format!("experiment {name}")));
-        }
-    }
-    result?;
+/// Prints the results that cover all experiments, and returns the exit code.
+fn conclude(rounds: &[RoundResult], plans: &[Plan], args: &Run, cancel: &CancellationToken) -> anyhow::Result<Exit> {
     // An interruption during the reports takes effect only now that they are complete.
     if cancel.is_cancelled() {
         return Err(ClusterError::Interrupted.into());
     }
     if args.format == Format::Json {
         say_json(&rounds)?;
+    } else if plans.len() > 1 {
+        let folders = plans.iter().filter_map(|plan| plan.data.as_ref());
+        let compare = folders.fold(Suggestion::new("compare"), |command, data| command.arg(data.path().display()));
+        say!("\nCompare the experiments: {compare}");
     }
     if rounds.iter().any(RoundResult::has_missed_expectations) {
         return Ok(Exit::Expectation);
@@ -179,41 +176,41 @@ fn check_folder(folder: &Path, what: &str) -> anyhow::Result<()> {
         .with_context(|| format!("{}: cannot write {what} here", folder.display()))
 }
 
-/// Saves `--title` and `--author`, so that they outlast an interruption or `--no-report`.
-fn remember_cover(name: &ExperimentName, paths: &Paths, presentation: &Presentation) -> anyhow::Result<()> {
-    if presentation.title.is_some() || presentation.author.is_some() {
-        ChosenCover::new(paths, name, presentation)?.remember()?;
-    }
-    Ok(())
-}
-
-/// Writes and prints the report of a finished experiment.
-async fn write_report(
-    name: &ExperimentName,
+/// Writes and prints the report of each finished experiment. One that fails does not prevent the others.
+async fn write_reports(
+    schedule: &Schedule,
     config: &Config,
-    paths: &Paths,
-    format: Format,
+    lab: &Arc<Lab>,
+    args: &Run,
     presentation: &Presentation,
-    last_round: &mut RoundResult,
+    outcome: &mut Outcome,
 ) -> anyhow::Result<()> {
-    let data = DataFolder::for_experiment(&paths.data, name, &config.default);
-    let folder = report_folder(name, config, paths);
-    let name = name.clone();
-    let paths = paths.clone();
-    let presentation = presentation.clone();
-    // Rendering has its own thread, so that signals are still handled.
-    let rendering = spawn_blocking(move || {
-        let saved = report::read(name, data.clone())?;
-        saved.warn_about_excluded();
-        let integrity = saved.check_sound();
-        let (rendered, written) = report::write(saved, &paths, &folder, presentation)?;
-        anyhow::Ok((report::summary(&rendered, &paths, data.path(), &folder), rendered.answer, written, integrity))
-    });
-    let (summary, answer, written, integrity) = rendering.await.context("rendering the report")??;
-    last_round.written.extend(written);
-    last_round.limits = report::limits_exit(&answer);
-    if format == Format::Text {
-        say!("\n{summary}");
+    let mut result = Ok(());
+    for (round, done) in schedule.rounds().zip(&mut outcome.rounds) {
+        if args.no_report || round.number < round.plan.rounds {
+            continue;
+        }
+        let name = round.plan.name.clone();
+        let data = DataFolder::for_experiment(&lab.paths.data, &name, &config.default);
+        let folder = report_folder(&name, config, &lab.paths);
+        let has_archived = outcome.archives.iter().any(|archive| archive.name == name);
+        let lab = Arc::clone(lab);
+        let presentation = presentation.clone();
+        // Rendering has its own thread, so that signals are still handled.
+        let rendering = spawn_blocking(move || {
+            let mut saved = saved::read(name, data, |run| AnalysedRun::of(&run))?;
+            saved.warn_about_excluded();
+            anyhow::Ok((report::write(&mut saved, &lab, &folder, presentation, has_archived)?, saved.check_sound()))
+        });
+        let reported = rendering.await.context("rendering the report")?.and_then(|(written, integrity)| {
+            done.written.extend(written.files);
+            done.limits = written.limits;
+            if args.format == Format::Text {
+                say!("\n{}", written.summary);
+            }
+            Ok(integrity?)
+        });
+        result = result.and(reported.with_context(|| format!("experiment {}", round.plan.name)));
     }
-    Ok(integrity?)
+    result
 }

@@ -24,9 +24,6 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
         let warnings = config.warnings.iter();
         output::warn(paths, warnings.filter(|warning| selected.iter().any(|(name, _)| *name == warning.experiment)));
     }
-    for warning in experiments::name_warnings(config, paths, selected.iter().map(|(name, _)| name)) {
-        note!("warning: {warning}");
-    }
     let mut plans = Vec::new();
     for (name, mut experiment) in selected {
         if overrides != Overrides::default() {

@@ -1,6 +1,6 @@
 //! Prints the progress, results and warnings of the run loop, and collects the results for `--format json`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use labctl_core::suggestion::Suggestion;
@@ -12,8 +12,9 @@ use super::progress::{Bar, result_line};
 use super::{plan, quick_build};
 use crate::clusters::Backend;
 use crate::commands::check_consistency::{missed_expectation, timed_out_messages};
-use crate::commands::check_history::note_unmet;
-use crate::commands::cli::{Exit, Format, Paths, Run};
+use crate::commands::check_history::describe_unmet;
+use crate::commands::cli::{Exit, Format, Run};
+use crate::commands::lab::Lab;
 use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
 use crate::config::ExperimentName;
@@ -58,26 +59,42 @@ impl RoundResult {
     }
 }
 
+/// What the run loop has done, even if it failed.
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub(super) rounds: Vec<RoundResult>,
+    /// The experiments of which a run was saved or kept.
+    pub(super) saved: BTreeSet<ExperimentName>,
+    pub(super) archives: Vec<Archived>,
+}
+
+/// Earlier results that the runs of the experiment `name` have replaced.
+pub(super) struct Archived {
+    pub(super) name: ExperimentName,
+    pub(super) difference: String,
+    pub(super) path: PathBuf,
+}
+
 pub(super) struct Terminal<'a> {
-    paths: &'a Paths,
+    lab: &'a Lab,
     args: &'a Run,
     activity: &'a Activity,
     current: Option<RoundResult>,
-    finished: Vec<RoundResult>,
+    outcome: Outcome,
 }
 
 impl<'a> Terminal<'a> {
-    pub(super) fn new(paths: &'a Paths, args: &'a Run, activity: &'a Activity) -> Self {
-        Self { paths, args, activity, current: None, finished: Vec::new() }
+    pub(super) fn new(lab: &'a Lab, args: &'a Run, activity: &'a Activity) -> Self {
+        Self { lab, args, activity, current: None, outcome: Outcome::default() }
     }
 
-    pub(super) fn into_finished_rounds(self) -> Vec<RoundResult> {
-        self.finished
+    pub(super) fn into_outcome(self) -> Outcome {
+        self.outcome
     }
 
     /// The command that inspects the round's nodes.
     fn probe(&self, round: &Round) -> Suggestion {
-        self.paths.suggest(Suggestion::new("probe").arg(&round.plan.name).optional("--backend", self.args.backend))
+        self.lab.paths.suggest(Suggestion::new("probe").arg(&round.plan.name).optional("--backend", self.args.backend))
     }
 }
 
@@ -124,12 +141,13 @@ impl Observer for Terminal<'_> {
     }
 
     fn archived(&mut self, difference: &str, archive: &Path) {
-        let list = self.paths.suggest(Suggestion::new("aside"));
-        note!("moved previous results to {} ({difference}); `{list}` lists the archives", archive.display());
+        let Some(name) = self.current.as_ref().map(|round| round.experiment.clone()) else { return };
+        self.outcome.archives.push(Archived { name, difference: difference.to_owned(), path: archive.to_owned() });
     }
 
     fn run_finished(&mut self, _: &Round, run: FinishedRun) {
         let Some(result) = &mut self.current else { return };
+        self.outcome.saved.insert(result.experiment.clone());
         let quorum = run.data.manifest.quorum;
         if let Some(text) = not_empty(&run.data.manifest.held_before) {
             note!("W = {quorum}: {text}");
@@ -154,7 +172,7 @@ impl Observer for Terminal<'_> {
         if NothingWritten::of(&data).is_some() {
             result.nothing_written.push(quorum.get());
         }
-        if !check_expectations(&data, &consistency) {
+        if !check_expectations(self.lab, &data, &consistency) {
             result.expectations_missed.push(quorum.get());
         }
         if let Some(path) = run.path {
@@ -175,25 +193,27 @@ impl Observer for Terminal<'_> {
             say!("{}", test_lines(tests));
         }
         if !result.nothing_written.is_empty() {
-            note!("no write succeeded: `{}` shows one write and how its response is interpreted", self.probe(round));
+            let probe = self.probe(round);
+            self.lab
+                .remark(format!("no write succeeded: `{probe}` shows one write and how its response is interpreted"));
         }
         result.integration_tests = tests;
-        self.finished.push(result);
+        self.outcome.rounds.push(result);
     }
 }
 
 /// Reports each expectation that the run missed, and returns whether it met all of them.
-fn check_expectations(run: &RunData, consistency: &RunConsistency) -> bool {
+fn check_expectations(lab: &Lab, run: &RunData, consistency: &RunConsistency) -> bool {
     let quorum = run.manifest.quorum;
     let has_diverged =
         run.manifest.config.expect.consistent_at.contains(&quorum) && consistency.verdict != Verdict::Consistent;
     if has_diverged {
         let outcome = missed_expectation(&Convergence::of_run(run, consistency), timed_out_messages(run));
-        note!("the followers were expected to match the leader at W = {quorum}, but {outcome}");
+        lab.remark(format!("the followers were expected to match the leader at W = {quorum}, but {outcome}"));
     }
     let unmet = UnmetGuarantee::find(run);
     for guarantee in &unmet {
-        note_unmet(guarantee);
+        lab.remark(describe_unmet(guarantee));
     }
     !has_diverged && unmet.is_empty()
 }

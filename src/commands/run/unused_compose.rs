@@ -9,7 +9,6 @@ use labctl_run::discovery;
 use labctl_run::execute::Plan;
 
 use crate::commands::cli::Paths;
-use crate::commands::output::note;
 
 /// Only the repository's own file contains this variable.
 const MARKER: &str = "LABNODE_IMAGE";
@@ -21,35 +20,35 @@ const UNEDITED: [&str; 2] = [
     "8e5332451543d1a047743349fe6e6a1508223d9416e3d134a9f714a8600df834",
 ];
 
-pub(super) fn note_edit(config: &Path, plans: &[Plan]) {
-    let file = config.with_file_name("docker-compose.yml");
+pub(super) fn edit(paths: &Paths, plans: &[Plan]) -> Option<String> {
+    let file = paths.config.with_file_name("docker-compose.yml");
     let uses_labnode = plans.iter().any(|plan| plan.experiment.system.kind.as_str() == SystemName::LABNODE);
-    if uses_labnode && fs::read_to_string(&file).is_ok_and(|text| is_edited(&text)) {
-        note!(
-            "{} was edited, but `labctl run` does not use it; make the change in {}",
-            file.display(),
-            config.display()
-        );
+    if !uses_labnode || !is_edited(&fs::read_to_string(&file).ok()?) {
+        return None;
     }
+    Some(format!(
+        "{} was edited, but labctl does not use it; make the change in {}",
+        file.display(),
+        paths.config.display()
+    ))
 }
 
 /// Says that the configuration's default experiment, `lab`, measures labnode although the user has nodes of their own.
-pub(super) fn note_own_project(paths: &Paths, lab: Option<&Plan>) {
+pub(super) fn own_project(paths: &Paths, lab: Option<&Plan>) -> Option<String> {
     let uses_labnode = lab.is_some_and(|plan| plan.experiment.system.kind.as_str() == SystemName::LABNODE);
     let is_checkout =
         fs::read_to_string(paths.config.with_file_name("docker-compose.yml")).is_ok_and(|text| text.contains(MARKER));
     if !uses_labnode || is_checkout || !paths.config.exists() {
-        return;
+        return None;
     }
     let folder = paths.config.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
-    if let Some(file) = discovery::locate(folder).labs.first() {
-        note!(
-            "{} selects labctl's built-in node, not the nodes of {}; to measure those, replace it with `{}`",
-            paths.config.display(),
-            file.display(),
-            paths.suggest(Suggestion::new("init").flag("--force").path("--compose", file))
-        );
-    }
+    let file = discovery::locate(folder).labs.into_iter().next()?;
+    Some(format!(
+        "{} selects labctl's built-in node, not the nodes of {}; to measure those, replace it with `{}`",
+        paths.config.display(),
+        file.display(),
+        paths.suggest(Suggestion::new("init").flag("--force").path("--compose", &file))
+    ))
 }
 
 fn is_edited(text: &str) -> bool {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use serde_json::Value;
 
 use super::Manifest;
@@ -59,6 +60,26 @@ impl Conditions {
     /// The conditions of a saved run.
     pub fn of(manifest: &Manifest) -> Self {
         Self::new(&manifest.config, &manifest.backend.name, manifest.node_sha256.clone())
+    }
+
+    /// The conditions of the newest run or, if no run has a timestamp, the most common conditions.
+    #[doc(hidden)]
+    pub fn prevailing<'a>(runs: impl IntoIterator<Item = &'a Manifest>) -> Option<Self> {
+        let mut ranks: BTreeMap<Self, (Option<Timestamp>, usize)> = BTreeMap::new();
+        for run in runs {
+            let (newest, count) = ranks.entry(Self::of(run)).or_default();
+            *newest = (*newest).max(run.started.as_deref().and_then(|started| started.parse().ok()));
+            *count += 1;
+        }
+        ranks.into_iter().max_by_key(|(_, rank)| *rank).map(|(conditions, _)| conditions)
+    }
+
+    /// Like [`Self::difference`], for the settings alone. The backend and the environment are ignored.
+    #[doc(hidden)]
+    pub fn setting_difference(ours: &Experiment, theirs: &Experiment) -> Option<String> {
+        let [ours, theirs] =
+            [ours, theirs].map(|side| Self { variables: BTreeMap::new(), ..Self::new(side, "", None) });
+        if ours == theirs { None } else { Some(ours.difference(&theirs)) }
     }
 
     /// Whether the conditions are equal apart from the seed, which differs between rounds.

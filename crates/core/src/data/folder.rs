@@ -26,6 +26,11 @@ pub struct DataFolder {
 }
 
 impl DataFolder {
+    /// The file next to the lab's runs that lists the flags with which they were made. A simulation records no command
+    /// line, and a setting that differs from the configuration's may come from a flag or from an earlier configuration.
+    #[doc(hidden)]
+    pub const FLAGS_FILE: &str = ".flags";
+
     pub fn at(path: impl Into<PathBuf>) -> Self {
         Self { path: path.into() }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
-use super::aside::{ArchiveRequest, next_archive_path};
+use super::aside::ArchiveRequest;
 use super::conditions::Conditions;
 use super::own_files::foreign_in_run;
 use super::write::archive_reason;
@@ -26,8 +26,6 @@ pub struct Placement {
     incompatible: Vec<(PathBuf, String)>,
     /// Whether the integration tests belong to those runs, and are archived with them.
     has_other_tests: bool,
-    /// The seed of the existing runs, if nothing else distinguishes them from the new runs.
-    other_seed: Option<u64>,
 }
 
 impl Placement {
@@ -46,7 +44,6 @@ impl Placement {
             kept: Vec::new(),
             incompatible: Vec::new(),
             has_other_tests: false,
-            other_seed: other_seed(folder, name, conditions),
         };
         for path in quorums.iter().map(|quorum| folder.run(*quorum)) {
             if foreign_in_run(&path)?.is_none() || resume {
@@ -105,7 +102,7 @@ impl Placement {
         Ok(())
     }
 
-    /// The notices to show before the runs start.
+    /// The notices to show before the runs start. Runs with other conditions get theirs when they have been archived.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if !self.replaced.is_empty() {
@@ -114,28 +111,14 @@ impl Placement {
         for (path, why) in &self.kept {
             notes.push(format!("{} {why}; it will be archived when the new run finishes", path.display()));
         }
-        for difference in self.differences() {
-            let matching = self.incompatible.iter().filter(|(_, other)| other == difference);
-            let paths: Vec<PathBuf> = matching.map(|(path, _)| path.clone()).collect();
-            notes.push(format!(
-                "the conditions of {} differ from those of the new runs ({difference}); these results will be \
-                 archived in {} when the first new run finishes",
-                list(&paths),
-                next_archive_path(&self.folder).display(),
-            ));
-        }
-        if !self.incompatible.is_empty() {
-            let seed = self.other_seed.map(|seed| format!("`--seed {seed}`, or ")).unwrap_or_default();
-            notes.push(format!(
-                "to keep the existing results and their report, stop now and pass {seed}other folders to both --data and \
-                 --report"
-            ));
-        }
         notes
     }
 
-    fn differences(&self) -> BTreeSet<&String> {
-        self.incompatible.iter().map(|(_, difference)| difference).collect_btree()
+    /// How the conditions of the runs to archive differ from the new ones.
+    #[doc(hidden)]
+    pub fn difference(&self) -> String {
+        let distinct: BTreeSet<&str> = self.incompatible.iter().map(|(_, text)| text.as_str()).collect_btree();
+        distinct.into_iter().collect::<Vec<_>>().join("; ")
     }
 
     /// Moves all runs with different conditions into one archive. Returns their former paths and the archive's path, or
@@ -144,23 +127,20 @@ impl Placement {
         if self.incompatible.is_empty() {
             return Ok(None);
         }
-        let differences = self.differences().into_iter().cloned().collect::<Vec<_>>().join("; ");
         let paths: Vec<PathBuf> = self.incompatible.iter().map(|(path, _)| path.clone()).collect();
         let mut names: Vec<PathBuf> =
             paths.iter().filter_map(|path| Some(path.strip_prefix(&self.folder).ok()?.to_owned())).collect();
-        let what = format!("{}: {differences}", list(&names));
+        let what = format!("{}: {}", list(&names), self.difference());
         if self.has_other_tests {
             names.push(own_files::TESTS_FILE.into());
+        }
+        if self.folder.join(DataFolder::FLAGS_FILE).is_file() {
+            names.push(DataFolder::FLAGS_FILE.into());
         }
         let to = ArchiveRequest { folder: &self.folder, names: &names, is_own: true, what: &what }.set_aside()?;
         self.incompatible.clear();
         Ok(Some((list(&paths), to)))
     }
-}
-
-fn other_seed(folder: &DataFolder, name: &ExperimentName, conditions: &Conditions) -> Option<u64> {
-    let run = folder.manifests().into_iter().next()?;
-    (run.experiment == *name && Conditions::of(&run).differ_only_in_seed(conditions)).then_some(run.seed)
 }
 
 /// How the saved run at `path` differs from the new runs, which are in round 1 if `round` is a later one. An unreadable

@@ -60,7 +60,7 @@ impl fmt::Display for OutdatedRuns {
         write!(
             f,
             "The runs were not made with the same code, so their results may not be comparable. {} measured an earlier \
-             version of {}. Repeat the experiment with `labctl run all` and the same options.",
+             version of {}. Repeat the experiment with the same options.",
             self.quorums(),
             self.files()
         )

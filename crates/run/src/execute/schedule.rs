@@ -250,7 +250,8 @@ fn save_run<O: Observer>(
     if let (Some(path), Some(placement)) = (&path, placement) {
         // Earlier results are archived only after the new run has been written completely.
         let staged = data.stage(path)?;
-        if let Some((difference, archive)) = placement.set_unlike_aside()? {
+        let difference = placement.difference();
+        if let Some((_, archive)) = placement.set_unlike_aside()? {
             observer.archived(&difference, &archive);
         }
         if let Some(archive) = staged.put_in_place()? {

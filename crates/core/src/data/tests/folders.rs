@@ -172,7 +172,11 @@ fn runs_with_different_conditions_are_archived() {
     };
     let mut placement = survey(&[quorum(1), quorum(2), quorum(3)]);
     let notes = placement.notes().join("\n").replace(&format!("{}/", folder.path().display()), "");
-    insta::assert_snapshot!(notes);
+    assert_eq!(notes, "W1 will be replaced as each new run finishes");
+    assert_eq!(
+        placement.difference(),
+        "another node binary; seed 7 instead of 42; workload.writes = 50 instead of 100"
+    );
     let (_, to) = placement.set_unlike_aside().unwrap().unwrap();
     assert_eq!(to, folder.path().join("aside.1"));
     assert_eq!(names_in(folder.path()), ["W1", "W6", "aside.1", "rounds"]);

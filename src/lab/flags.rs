@@ -1,0 +1,101 @@
+//! The only list of the settings that have a flag of `labctl run`.
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use crate::config::{Experiment, ExperimentName, Overrides};
+use crate::model::Quorum;
+use crate::systems::KINDS;
+
+/// An experiment of the file, with the flags that bring it as close to the settings of a run as flags can.
+pub(crate) struct Planned {
+    pub flags: Vec<(&'static str, String)>,
+    pub experiment: Experiment,
+}
+
+impl Planned {
+    /// `run` has the settings of the run at `quorum`. There are no flags if they would conflict with `defined`.
+    pub(crate) fn new(name: &ExperimentName, defined: &Experiment, run: &Experiment, quorum: Quorum) -> Self {
+        let (from, to) = (&defined.network, &run.network);
+        let mut flags = Flags(Vec::new());
+        flags.add("--backend", defined.backend, run.backend);
+        flags.add("--seed", defined.seed, run.seed);
+        let overrides = Overrides {
+            followers: flags.add("--followers", defined.at(quorum).followers, run.followers),
+            writes: flags.add("--writes", defined.workload.writes, run.workload.writes),
+            concurrency: flags.add("--concurrency", defined.workload.concurrency, run.workload.concurrency),
+            keys: flags.add("--keys", defined.workload.keys, run.workload.keys),
+            order: flags.add("--order", from.order, to.order),
+            link: flags.add("--link", defined.link_order(), run.link_order()),
+            min_delay: flags.add_delay("--min-delay-ms", defined, run, |(min_ms, _)| min_ms),
+            max_delay: flags.add_delay("--max-delay-ms", defined, run, |(_, max_ms)| max_ms),
+            replication_timeout: flags
+                .add("--replication-timeout-s", from.replication_timeout_s, to.replication_timeout_s)
+                .map(|timeout| timeout.duration()),
+            request_timeout: flags
+                .add("--request-timeout-s", from.global_request_timeout_s, to.global_request_timeout_s)
+                .map(|timeout| timeout.duration()),
+            ..Overrides::default()
+        };
+        match overrides.apply(name, defined.clone(), &KINDS) {
+            Ok((changed, _)) => {
+                Self { flags: flags.0, experiment: Experiment { seed: run.seed, backend: run.backend, ..changed } }
+            }
+            Err(_) => Self { flags: Vec::new(), experiment: defined.clone() },
+        }
+    }
+}
+
+struct Flags(Vec<(&'static str, String)>);
+
+impl Flags {
+    /// Adds the flag and returns its value, unless the setting already has that value.
+    fn add<T: PartialEq + Display>(&mut self, flag: &'static str, defined: T, wanted: T) -> Option<T> {
+        if defined == wanted {
+            return None;
+        }
+        self.0.push((flag, wanted.to_string()));
+        Some(wanted)
+    }
+
+    /// Adds one bound of a uniform delay. Flags cannot select any other delay.
+    fn add_delay(
+        &mut self,
+        flag: &'static str,
+        defined: &Experiment,
+        run: &Experiment,
+        bound: fn((f64, f64)) -> f64,
+    ) -> Option<Duration> {
+        let [defined_ms, wanted_ms] = [defined, run].map(|experiment| {
+            let delay = &experiment.network.delay;
+            delay.as_uniform_ms().filter(|_| delay.extra().is_zero()).map(bound)
+        });
+        let delay_ms = self.add(flag, defined_ms.unwrap_or(f64::INFINITY), wanted_ms?)?;
+        Some(Duration::from_secs_f64(delay_ms / 1e3))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Args as _;
+
+    use super::*;
+    use crate::commands::cli::OverrideArgs;
+    use crate::config::Config;
+
+    #[test]
+    fn every_override_has_its_flag_and_restores_its_setting() {
+        let text = "[experiment.e]\nseed = 1\nbackend = 'sim'\nfollowers = 2\n\
+                    workload = { writes = 7, concurrency = 3, keys = 2 }\n\
+                    [experiment.e.network]\nmin_delay_ms = 0.3\nmax_delay_ms = 7.1\nreplication_timeout_s = 2.3\n\
+                    global_request_timeout_s = 4.1\norder = 'version'\nlink = 'ordered'";
+        let config = Config::from_bytes(text.into(), "file".as_ref(), &KINDS).unwrap();
+        let run = &config.experiments[&config.default];
+        let planned = Planned::new(&config.default, &Experiment::default(), run, Quorum::constant(1));
+        assert_eq!(planned.experiment, *run);
+        for argument in OverrideArgs::augment_args(clap::Command::new("run")).get_arguments() {
+            let flag = format!("--{}", argument.get_long().unwrap());
+            assert!(planned.flags.iter().any(|(listed, _)| *listed == flag), "{flag}");
+        }
+    }
+}

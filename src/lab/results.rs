@@ -1,0 +1,123 @@
+//! Reads the facts about saved runs on which the state of the lab depends.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::Context;
+use labctl_core::input::{MIB, read_file};
+use labctl_core::output;
+use labctl_run::execute::{Plan, Schedule};
+
+use super::flags::Planned;
+use crate::config::{Experiment, ExperimentName};
+use crate::data::{Conditions, DataFolder, ExperimentTests, Manifest};
+use crate::model::Quorum;
+
+/// An experiment as `labctl run` would measure it without flags, and the arguments that select it.
+#[derive(Clone)]
+pub(crate) struct Definition {
+    pub experiment: Experiment,
+    /// The value of `-e`, if it is needed.
+    pub name: Option<ExperimentName>,
+    /// The value of `--data`.
+    pub data: PathBuf,
+}
+
+/// The saved runs of one experiment that a report would show.
+pub(crate) struct Results {
+    pub folder: DataFolder,
+    pub first: Manifest,
+    pub runs: Vec<Manifest>,
+    pub rounds: u32,
+    /// The quorums of the last round.
+    last_round: Vec<Quorum>,
+    pub has_tests: bool,
+    /// `None` if no command would save a run of this experiment here.
+    pub rerun: Option<(Definition, Planned)>,
+    /// Whether `--resume` would keep the runs.
+    pub can_resume: bool,
+    given_flags: Vec<String>,
+}
+
+impl Results {
+    /// Returns `None` if the folder has no readable run.
+    pub(crate) fn read(folder: &DataFolder, define: impl Fn(&Manifest) -> Option<Definition>) -> Option<Self> {
+        let mut runs = folder.manifests();
+        let conditions = Conditions::prevailing(&runs)?;
+        runs.retain(|run| Conditions::of(run) == conditions);
+        let mut first = runs.first()?.clone();
+        first.set_project(None);
+        let tests = ExperimentTests::read(folder).ok().flatten();
+        let has_tests = Manifest::newest_tests(&runs).is_some()
+            || tests.is_some_and(|tests| runs.iter().any(|run| tests.apply_to_run(run)));
+        let rounds = folder.rounds().ok()?.last().map_or(1, DataFolder::round_number);
+        let last_round = folder.round(rounds).runs().ok()?.into_iter().map(|(quorum, _)| quorum).collect();
+        let rerun = define(&first).map(|defined| {
+            let planned = Planned::new(&first.experiment, &defined.experiment, &first.config, first.quorum);
+            (defined, planned)
+        });
+        let can_resume = rerun.as_ref().is_some_and(|(_, planned)| can_resume(&first, planned, folder, rounds));
+        // Runs of labctl 0.5.1 and earlier have only their command line.
+        let given_flags = match read_file(&folder.path().join(DataFolder::FLAGS_FILE), MIB) {
+            Ok(bytes) => String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect(),
+            Err(_) => first.argv.iter().filter_map(|word| word.split('=').next()).map(str::to_owned).collect(),
+        };
+        Some(Self {
+            folder: folder.clone(),
+            first,
+            runs,
+            rounds,
+            last_round,
+            has_tests,
+            rerun,
+            can_resume,
+            given_flags,
+        })
+    }
+
+    pub(crate) fn planned(&self) -> Option<&Planned> {
+        self.rerun.as_ref().map(|(_, planned)| planned)
+    }
+
+    /// Whether `round` has runs at all these quorums. A later round is evidence that it has.
+    pub(crate) fn has_runs(&self, round: u32, quorums: &[Quorum]) -> bool {
+        self.rounds > round || (self.rounds == round && quorums.iter().all(|quorum| self.last_round.contains(quorum)))
+    }
+
+    pub(crate) fn was_given(&self, flag: &str) -> bool {
+        self.given_flags.iter().any(|given| given == flag)
+    }
+
+    /// The settings of the runs that no flag can restore, as in `workload.pacing = "batch" instead of "window"`.
+    pub(crate) fn lost_settings(&self) -> Option<String> {
+        Conditions::setting_difference(&self.first.config, &self.planned()?.experiment)
+    }
+
+    /// Whether the file has changed in a setting of the runs that no flag had replaced.
+    pub(crate) fn predates_edit(&self) -> bool {
+        let mut flags = self.planned().into_iter().flat_map(|planned| &planned.flags);
+        flags.any(|(flag, _)| !self.was_given(flag)) || self.lost_settings().is_some()
+    }
+}
+
+fn can_resume(first: &Manifest, planned: &Planned, folder: &DataFolder, rounds: u32) -> bool {
+    let mut plan = Plan::new(first.experiment.clone(), planned.experiment.clone());
+    plan.data = Some(folder.clone());
+    plan.rounds = rounds;
+    plan.resume = true;
+    // The executable of another release is another node.
+    (first.node_sha256.is_none() || first.labctl_version == env!("CARGO_PKG_VERSION"))
+        && Schedule::new(&[plan]).is_ok_and(|all| all.rounds().all(|round| round.check_saved_runs().is_ok()))
+}
+
+/// Records the flags of a command that has saved a run in `folder`.
+pub(crate) fn remember_flags(folder: &DataFolder, planned: &Planned) -> anyhow::Result<()> {
+    let path = folder.path().join(DataFolder::FLAGS_FILE);
+    let lines: String = planned.flags.iter().map(|(flag, _)| format!("{flag}\n")).collect();
+    if !lines.is_empty() {
+        output::write(&path, lines.as_bytes())?;
+    } else if path.exists() {
+        fs::remove_file(&path).with_context(|| path.display().to_string())?;
+    }
+    Ok(())
+}
