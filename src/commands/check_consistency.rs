@@ -8,7 +8,7 @@ use super::check_history::describe_unmet;
 use super::lab::{self, Lab};
 use super::output::{note, say, say_json};
 use super::saved::{self, SavedRuns};
-use super::wrapping::{columns, fit_line};
+use super::wrapping::{GLUE, columns, fit_line};
 use crate::commands::cli::{CheckConsistency, Exit, Format};
 use crate::config::ExperimentName;
 use crate::data::{Contradiction, Manifest, ReplicationOutcome, RunData};
@@ -206,9 +206,9 @@ fn sentence(run: &CheckedRun) -> String {
         _ => "the state at the last acknowledgement is unknown".to_owned(),
     };
     let expected = match (run.expected_consistent, run.expectation_held) {
-        (false, _) => "",
-        (true, true) => "; as expected",
-        (true, false) => "; expected consistent",
+        (false, _) => String::new(),
+        (true, true) => format!("; as{GLUE}expected"),
+        (true, false) => format!("; expected{GLUE}consistent"),
     };
     let lost = run.survival.lost.filter(|lost| lost.upper > 0).map_or_else(String::new, |lost| {
         let acknowledged = run.survival.acknowledged;

@@ -11,7 +11,7 @@ use crate::commands::cli::definition;
 const MIN_COLUMNS: u16 = 40;
 const HANGING_INDENT: usize = 2;
 /// Stands for a space at which a line must not be broken.
-const GLUE: &str = "\0";
+pub(super) const GLUE: &str = "\0";
 
 /// The width of a terminal, or `None` for a file or a pipe.
 pub(super) fn columns(stream: impl AsFd) -> Option<u16> {
@@ -26,7 +26,7 @@ pub(super) fn fit(text: String, stream: impl AsFd) -> String {
 
 pub(super) fn fit_line(line: &str, columns: usize) -> String {
     if line.chars().count() <= columns {
-        return line.to_owned();
+        return line.replace(GLUE, " ");
     }
     let (indent, text) = line.split_at(line.len() - line.trim_start().len());
     let text = glue_commands(text);

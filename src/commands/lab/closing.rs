@@ -47,7 +47,8 @@ fn command(paths: &Paths, remedy: &Remedy) -> Suggestion {
 fn lacks(gaps: &Gaps) -> String {
     let mut parts = Vec::new();
     if !gaps.missing.is_empty() {
-        parts.push(format!("a run at W = {}", listed(&gaps.missing)));
+        let runs = if gaps.missing.len() == 1 { "a run" } else { "runs" };
+        parts.push(format!("{runs} at W = {}", listed(&gaps.missing)));
     }
     parts.extend(gaps.damaged.filter(|w| !gaps.missing.contains(w)).map(|w| format!("a file of the run at W = {w}")));
     parts.extend(gaps.outdated.iter().map(|quorums| format!("a run of the newest code at {quorums}")));
