@@ -1,18 +1,14 @@
 //! The list of checks.
 
-use futures_util::future::BoxFuture;
 use labctl_core::config::{CheckName, Experiment};
 use labctl_core::model::{Distribution, Quorum};
 use labctl_run::discovery::Scope;
 
 use crate::candidate::shorten_delay;
-use crate::finding::Checked;
 use crate::rules::delay::{can_set_minimum, measured_delay};
-use crate::rules::{client, concurrency, quorum, replication, workload};
-use crate::test_cluster::{End, Subject, TestCluster};
+use crate::rules::{Part, client, concurrency, quorum, replication};
+use crate::test_cluster::{End, TestCluster};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
-
-pub(crate) type Rule = for<'a> fn(&'a Subject<'a>) -> BoxFuture<'a, Checked>;
 
 /// A write quorum, relative to the number of followers N.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,7 +104,7 @@ pub struct Check {
     /// is judged at a lower W, so that the fault is charged once.
     pub(crate) requires_writes: bool,
     /// The parts of the check, which must all pass. The grader can replace the nodes between two parts.
-    pub(crate) rules: &'static [Rule],
+    pub(crate) parts: &'static [Part],
 }
 
 impl Check {
@@ -156,9 +152,8 @@ impl Check {
 
     /// Runs the check once, at the cluster's W.
     pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
-        let subject = Subject { cluster, stored_in_time: None };
-        for rule in self.rules {
-            if let Err(finding) = rule(&subject).await {
+        for part in self.parts {
+            if let Err(finding) = part.run(cluster, &mut None).await {
                 return finding.into();
             }
         }
@@ -189,7 +184,7 @@ pub(crate) const PRECONDITION: Check = Check {
     needs: Scope::Requests,
     prerequisite: None,
     requires_writes: false,
-    rules: &[|cluster| Box::pin(client::serves_writes(cluster))],
+    parts: &[Part::Rule(|cluster| Box::pin(client::serves_writes(cluster)))],
 };
 
 /// All checks, in the order in which they are reported.
@@ -197,13 +192,13 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::ReadAfterWrite,
         title: "The leader returns the value that it acknowledged",
-        rules: &[|cluster| Box::pin(client::read_after_write(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(client::read_after_write(cluster)))],
         ..PRECONDITION
     },
     Check {
         name: CheckName::UnknownKey,
         title: "An unwritten key is reported as not found",
-        rules: &[|cluster| Box::pin(client::unknown_key(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(client::unknown_key(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -212,7 +207,7 @@ pub const CHECKS: &[Check] = &[
         delays: Delays::Long,
         reads_followers: true,
         needs: Scope::Everything,
-        rules: &[|cluster| Box::pin(replication::replication(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(replication::replication(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -223,10 +218,10 @@ pub const CHECKS: &[Check] = &[
         prerequisite: Some(CheckName::AtOnce),
         impact: Impact::Disturbed,
         requires_writes: true,
-        rules: &[
-            |cluster| Box::pin(workload::writes_succeed(cluster)),
-            |cluster| Box::pin(quorum::not_late(cluster, End::First)),
-            |cluster| Box::pin(quorum::not_late(cluster, End::Last)),
+        parts: &[
+            Part::Workload(|workload| workload.writes_succeed),
+            Part::Rule(|cluster| Box::pin(quorum::not_late(cluster, End::First))),
+            Part::Rule(|cluster| Box::pin(quorum::not_late(cluster, End::Last))),
         ],
         ..PRECONDITION
     },
@@ -238,9 +233,9 @@ pub const CHECKS: &[Check] = &[
         reads_followers: true,
         needs: Scope::Everything,
         impact: Impact::Disturbed,
-        rules: &[
-            |cluster| Box::pin(concurrency::at_once(cluster)),
-            |cluster| Box::pin(concurrency::replicates_without(cluster, End::Last)),
+        parts: &[
+            Part::Rule(|cluster| Box::pin(concurrency::at_once(cluster))),
+            Part::Rule(|cluster| Box::pin(concurrency::replicates_without(cluster, End::Last))),
         ],
         ..PRECONDITION
     },
@@ -249,14 +244,14 @@ pub const CHECKS: &[Check] = &[
         title: "A client that disconnects mid-write does not affect others",
         needs: Scope::Everything,
         prerequisite: Some(CheckName::ReadAfterWrite),
-        rules: &[|cluster| Box::pin(client::hang_up(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(client::hang_up(cluster)))],
         ..PRECONDITION
     },
     Check {
         name: CheckName::OneLeader,
         title: "A follower rejects or forwards client writes",
         needs: Scope::Everything,
-        rules: &[|cluster| Box::pin(client::one_leader(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(client::one_leader(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -264,7 +259,7 @@ pub const CHECKS: &[Check] = &[
         title: "Empty, long and non-ASCII values are stored unchanged",
         is_required: false,
         prerequisite: Some(CheckName::ReadAfterWrite),
-        rules: &[|cluster| Box::pin(client::values(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(client::values(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -272,7 +267,7 @@ pub const CHECKS: &[Check] = &[
         title: "Keys can contain special characters",
         is_required: false,
         prerequisite: Some(CheckName::ReadAfterWrite),
-        rules: &[|cluster| Box::pin(client::keys(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(client::keys(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -283,7 +278,7 @@ pub const CHECKS: &[Check] = &[
         reads_followers: true,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::Replication),
-        rules: &[|cluster| Box::pin(replication::one_key(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(replication::one_key(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -295,7 +290,7 @@ pub const CHECKS: &[Check] = &[
         prerequisite: Some(CheckName::AtOnce),
         coverage: Coverage::Extremes,
         delays: Delays::Measured,
-        rules: &[|cluster| Box::pin(concurrency::side_by_side(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(concurrency::side_by_side(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -306,9 +301,9 @@ pub const CHECKS: &[Check] = &[
         prerequisite: Some(CheckName::NotLate),
         impact: Impact::Disturbed,
         requires_writes: true,
-        rules: &[
-            |cluster| Box::pin(quorum::slow_follower(cluster, End::First)),
-            |cluster| Box::pin(quorum::slow_follower(cluster, End::Last)),
+        parts: &[
+            Part::Rule(|cluster| Box::pin(quorum::slow_follower(cluster, End::First))),
+            Part::Rule(|cluster| Box::pin(quorum::slow_follower(cluster, End::Last))),
         ],
         ..PRECONDITION
     },
@@ -320,9 +315,9 @@ pub const CHECKS: &[Check] = &[
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotLate),
         requires_writes: true,
-        rules: &[
-            |cluster| Box::pin(quorum::spare_follower(cluster, End::First)),
-            |cluster| Box::pin(quorum::spare_follower(cluster, End::Last)),
+        parts: &[
+            Part::Rule(|cluster| Box::pin(quorum::spare_follower(cluster, End::First))),
+            Part::Rule(|cluster| Box::pin(quorum::spare_follower(cluster, End::Last))),
         ],
         ..PRECONDITION
     },
@@ -333,10 +328,10 @@ pub const CHECKS: &[Check] = &[
         coverage: Coverage::Every,
         needs: Scope::Everything,
         impact: Impact::Disturbed,
-        rules: &[
-            |cluster| Box::pin(quorum::not_early(cluster, End::Last)),
-            |cluster| Box::pin(quorum::not_early(cluster, End::First)),
-            |cluster| Box::pin(workload::stored_before_response(cluster)),
+        parts: &[
+            Part::Rule(|cluster| Box::pin(quorum::not_early(cluster, End::Last))),
+            Part::Rule(|cluster| Box::pin(quorum::not_early(cluster, End::First))),
+            Part::Workload(|workload| workload.stored_in_time),
         ],
         ..PRECONDITION
     },
@@ -347,9 +342,9 @@ pub const CHECKS: &[Check] = &[
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotEarly),
         impact: Impact::Disturbed,
-        rules: &[
-            |cluster| Box::pin(quorum::no_quorum(cluster, End::First)),
-            |cluster| Box::pin(quorum::no_quorum(cluster, End::Last)),
+        parts: &[
+            Part::Rule(|cluster| Box::pin(quorum::no_quorum(cluster, End::First))),
+            Part::Rule(|cluster| Box::pin(quorum::no_quorum(cluster, End::Last))),
         ],
         ..PRECONDITION
     },
@@ -360,7 +355,7 @@ pub const CHECKS: &[Check] = &[
         impact: Impact::Destroyed,
         reads_followers: true,
         needs: Scope::Everything,
-        rules: &[|cluster| Box::pin(replication::own_copies(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(replication::own_copies(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -369,7 +364,7 @@ pub const CHECKS: &[Check] = &[
         at: CheckedQuorum::TooMany,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotEarly),
-        rules: &[|cluster| Box::pin(quorum::impossible_quorum(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(quorum::impossible_quorum(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -378,7 +373,7 @@ pub const CHECKS: &[Check] = &[
         is_required: false,
         at: CheckedQuorum::TooMany,
         needs: Scope::Everything,
-        rules: &[|cluster| Box::pin(quorum::quick_refusal(cluster))],
+        parts: &[Part::Rule(|cluster| Box::pin(quorum::quick_refusal(cluster)))],
         ..PRECONDITION
     },
 ];

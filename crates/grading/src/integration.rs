@@ -18,13 +18,13 @@ use labctl_run::systems::system_of;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use crate::checks::{CheckedQuorum, Rule};
+use crate::checks::CheckedQuorum;
 use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
-use crate::rules::{client, quorum, readable, replication};
+use crate::rules::{Part, Rule, client, quorum, readable, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
-use crate::test_cluster::{End, NodeControl, Subject, TestCluster, list};
+use crate::test_cluster::{End, NodeControl, TestCluster, list};
 use crate::verdict::CheckVerdict;
 
 /// A mapping may pass the seed to a node that reads it as a 32-bit integer.
@@ -203,7 +203,7 @@ impl<'a> IntegrationRun<'a> {
             return Ok(OneKey::Inconclusive);
         }
         let Some(cluster) = &mut self.cluster else { return Ok(OneKey::Inconclusive) };
-        let check = cluster.run(|cluster| Box::pin(converges(cluster)));
+        let check = cluster.run(Part::Rule(|cluster| Box::pin(converges(cluster))));
         let result = self.cancel.run_until_cancelled(check).await.ok_or(ClusterError::Interrupted)?;
         let Err(finding) = result else { return Ok(OneKey::Converged) };
         self.stop_cluster().await?;
@@ -262,7 +262,8 @@ impl<'a> IntegrationRun<'a> {
                 }
             }
         };
-        let result = self.cancel.run_until_cancelled(cluster.run(test.rule)).await.ok_or(ClusterError::Interrupted)?;
+        let check = cluster.run(Part::Rule(test.rule));
+        let result = self.cancel.run_until_cancelled(check).await.ok_or(ClusterError::Interrupted)?;
         if result.is_ok() {
             return Ok(result);
         }
@@ -280,10 +281,7 @@ impl<'a> IntegrationRun<'a> {
     async fn simulate(&self, rule: Rule, settings: &Experiment, quorum: Quorum) -> anyhow::Result<Checked> {
         let (name, settings) = (self.name.clone(), settings.clone());
         let simulation = spawn_blocking(move || {
-            let test = async |nodes: &SimulatedNodes| {
-                let cluster = &simulated_cluster(nodes, &settings, quorum);
-                rule(&Subject { cluster, stored_in_time: None }).await
-            };
+            let test = async |nodes: &SimulatedNodes| rule(&simulated_cluster(nodes, &settings, quorum)).await;
             SimulatedNodes::ask(&name, &settings, quorum, |_, _, transport| transport, test)
         });
         Ok(simulation.await??)

@@ -1,6 +1,5 @@
 //! Starts real nodes at one W and runs checks on them.
 
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
@@ -18,10 +17,11 @@ use labctl_run::systems::{Clock, system_of};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::checks::Rule;
 use crate::finding::{Checked, Finding};
+use crate::rules::Part;
+use crate::rules::workload::Workload;
 use crate::startup::{is_port_conflict, truncate_lines};
-use crate::test_cluster::{NodeControl, Subject, TestCluster};
+use crate::test_cluster::{NodeControl, TestCluster};
 
 const CHECK_TIMEOUT: Duration = Duration::from_mins(2);
 
@@ -33,7 +33,7 @@ pub(crate) struct LiveCluster {
     acks_unseen: bool,
     /// Carried from one check to the next, so that no key is written twice.
     written: u64,
-    stored_in_time: Mutex<Option<Checked>>,
+    workload: Option<Workload>,
     /// Whether the nodes served discovery or a workload first. That may have damaged them, so only a pass counts.
     pub(crate) is_used: bool,
 }
@@ -78,23 +78,14 @@ impl LiveCluster {
         let nodes = system.nodes(&experiment, quorum);
         let stop_signal = nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal;
         let injector = FaultInjector { cluster, session, cancel: cancel.clone(), stop_signal, restart };
-        Ok(Self {
-            experiment,
-            quorum,
-            injector,
-            clock,
-            acks_unseen,
-            written: 0,
-            stored_in_time: Mutex::default(),
-            is_used,
-        })
+        Ok(Self { experiment, quorum, injector, clock, acks_unseen, written: 0, workload: None, is_used })
     }
 
     pub(crate) fn matches(&self, experiment: &Experiment) -> bool {
         self.experiment == *experiment
     }
 
-    pub(crate) async fn run(&mut self, rule: Rule) -> Checked {
+    pub(crate) async fn run(&mut self, part: Part) -> Checked {
         let cluster = TestCluster {
             session: self.injector.session.as_ref(),
             experiment: &self.experiment,
@@ -106,8 +97,7 @@ impl LiveCluster {
             written: AtomicU64::new(self.written),
             has_shown: AtomicBool::new(false),
         };
-        let subject = Subject { cluster: &cluster, stored_in_time: Some(&self.stored_in_time) };
-        let result = timeout(CHECK_TIMEOUT, rule(&subject)).await.unwrap_or_else(|_elapsed| {
+        let result = timeout(CHECK_TIMEOUT, part.run(&cluster, &mut self.workload)).await.unwrap_or_else(|_elapsed| {
             let got = format!("the check did not finish in {} s", CHECK_TIMEOUT.as_secs());
             Err(Finding::suspected(format!("requests at W = {}", self.quorum), got, "nodes must respond to requests"))
         });

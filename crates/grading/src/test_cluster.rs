@@ -1,7 +1,5 @@
 //! A running cluster as the checks see it, and the steps that they share.
 
-use std::ops::Deref;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -67,22 +65,6 @@ pub struct TestCluster<'a> {
     pub written: AtomicU64,
     /// Whether any follower has returned a written value.
     pub has_shown: AtomicBool,
-}
-
-/// A cluster, and a result that one check leaves for another on the same nodes.
-pub(crate) struct Subject<'a> {
-    pub(crate) cluster: &'a TestCluster<'a>,
-    /// Whether W followers had stored each write of the workload. `not-late` sends those writes, and `not-early`
-    /// takes the result. `None` if only one check uses the nodes.
-    pub(crate) stored_in_time: Option<&'a Mutex<Option<Checked>>>,
-}
-
-impl<'a> Deref for Subject<'a> {
-    type Target = TestCluster<'a>;
-
-    fn deref(&self) -> &Self::Target {
-        self.cluster
-    }
 }
 
 impl TestCluster<'_> {

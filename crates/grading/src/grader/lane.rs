@@ -9,9 +9,10 @@ use labctl_run::nodes::{SharedCluster, are_independent, choose_backend};
 use labctl_run::systems::system_of;
 
 use super::state::GradingRun;
-use crate::checks::{Check, CheckedQuorum, Coverage, Delays, Impact, Rule};
+use crate::checks::{Check, CheckedQuorum, Coverage, Delays, Impact};
 use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::live_cluster::LiveCluster;
+use crate::rules::Part;
 use crate::rules::client::accepts_a_write;
 use crate::schedule::Overlap;
 use crate::startup::diagnose;
@@ -183,8 +184,8 @@ impl<'a> Lane<'a> {
             return Ok(Err(finding));
         }
         let mut result = Ok(());
-        for rule in check.rules {
-            result = self.attempt_part(check, *rule, setup).await?;
+        for part in check.parts {
+            result = self.attempt_part(check, *part, setup).await?;
             if result.is_err() {
                 break;
             }
@@ -202,7 +203,7 @@ impl<'a> Lane<'a> {
     }
 
     /// If earlier use of the nodes may have caused a failure, the result is that of new nodes.
-    async fn attempt_part(&mut self, check: &Check, rule: Rule, setup: Setup) -> anyhow::Result<Checked> {
+    async fn attempt_part(&mut self, check: &Check, part: Part, setup: Setup) -> anyhow::Result<Checked> {
         match self.ensure_cluster(setup).await? {
             Ok(()) => {}
             Err(finding) if !finding.is_failure() || self.is_blocked => return Ok(Err(finding)),
@@ -211,7 +212,7 @@ impl<'a> Lane<'a> {
             Err(finding) if check.requires_writes || setup.quorum.get() == 1 => return Ok(Err(finding)),
             Err(finding) => return Ok(Err(finding.in_preparation())),
         }
-        let result = self.run_rule(rule).await;
+        let result = self.run_part(part).await;
         if matches!(result, Ok(()) | Err(Finding::DoesNotApply(_))) {
             self.is_disturbed |= check.impact != Impact::None;
             return Ok(result);
@@ -219,19 +220,19 @@ impl<'a> Lane<'a> {
         let is_used = self.cluster.as_ref().is_some_and(|cluster| cluster.is_used);
         if is_used || (self.is_disturbed && !matches!(result, Err(Finding::Proven(_)))) {
             self.retire_cluster();
-            return Box::pin(self.attempt_part(check, rule, setup)).await;
+            return Box::pin(self.attempt_part(check, part, setup)).await;
         }
         // Correct nodes fail some advisory checks, and can still serve the next check.
         let may_be_intact = self.is_unscored(check) && check.at == CheckedQuorum::One;
-        if !may_be_intact || self.run_rule(|cluster| Box::pin(accepts_a_write(cluster))).await.is_err() {
+        if !may_be_intact || self.run_part(Part::Rule(|cluster| Box::pin(accepts_a_write(cluster)))).await.is_err() {
             self.retire_cluster();
         }
         Ok(result)
     }
 
-    async fn run_rule(&mut self, rule: Rule) -> Checked {
+    async fn run_part(&mut self, part: Part) -> Checked {
         let (Some(cluster), stop) = (&mut self.cluster, &self.run.stop) else { return out_of_time() };
-        let result = stop.run_until_cancelled(cluster.run(rule)).await;
+        let result = stop.run_until_cancelled(cluster.run(part)).await;
         result.filter(|_| !stop.is_cancelled()).unwrap_or_else(out_of_time)
     }
 

@@ -5,12 +5,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use labctl_core::model::ignore_poison;
 use labctl_run::systems::PlannedWrite;
 
 use super::stored::{self, LONE_WRITES, Miss, WRITERS, find_miss};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{Subject, TestCluster};
+use crate::test_cluster::TestCluster;
 
 /// The writes to each key at W = N. They are enough to take a version from one digit to two.
 const WRITES_PER_KEY: usize = 12;
@@ -30,37 +29,19 @@ struct Response {
     miss: Option<Miss>,
 }
 
-/// No write fails, unless load or a queue may have made it time out.
-pub(crate) async fn writes_succeed(subject: &Subject<'_>) -> Checked {
-    let (responses, stored_in_time) = run(subject, subject.stored_in_time.is_some()).await?;
-    if let Some(shared) = subject.stored_in_time {
-        *ignore_poison(shared.lock()) = Some(stored_in_time);
-    }
-    let failures = unexplained_failures(&responses, |latency| subject.may_have_timed_out(latency));
-    let Some(&first) = failures.first() else { return Ok(()) };
-    let finding = first.clone().edit(|broken| {
-        broken.sent = format!("{} writes at W = {}, {WRITERS} at a time", responses.len(), subject.quorum);
-        broken.got = format!("{} of them failed, for example with: {}", failures.len(), broken.got);
-    });
-    Err(finding.hint(
-        "other writes succeed, so the leader may miscount acknowledgements that arrive together, by counting one per \
-         wake-up or by testing acks == W instead of acks >= W; or concurrent writes share a counter or a connection",
-    ))
+/// The results of one run of the workload.
+#[derive(Clone)]
+pub(crate) struct Workload {
+    /// No write fails, unless load or a queue may have made it time out.
+    pub(crate) writes_succeed: Checked,
+    /// W followers hold each write when it succeeds.
+    pub(crate) stored_in_time: Checked,
 }
 
-/// W followers hold each write when it succeeds.
-pub(crate) async fn stored_before_response(subject: &Subject<'_>) -> Checked {
-    let known = subject.stored_in_time.and_then(|shared| ignore_poison(shared.lock()).take());
-    match known {
-        Some(result) => result,
-        None => run(subject, true).await?.1,
-    }
-}
-
-/// Returns the responses to the concurrent writes, and, if `reads` is set, whether W followers had stored each success.
-async fn run(cluster: &TestCluster<'_>, reads: bool) -> Checked<(Vec<Response>, Checked)> {
+/// Fails if no write succeeds at this W.
+pub(crate) async fn run(cluster: &TestCluster<'_>) -> Checked<Workload> {
     let (control, _) = cluster.control_write().await?;
-    let reads = reads && !cluster.acks_unseen;
+    let reads = !cluster.acks_unseen;
     let lone_miss = if reads { find_miss(cluster, control, false).await } else { None };
     let reads = reads && lone_miss.is_none();
     let writes = if cluster.needs_all_followers() { WRITES_PER_KEY } else { NEW_KEYS };
@@ -85,7 +66,20 @@ async fn run(cluster: &TestCluster<'_>, reads: bool) -> Checked<(Vec<Response>, 
         Some(miss) => Err(stored::alone(cluster, &miss)),
         None => stored::judge(cluster, misses).await,
     };
-    Ok((responses, stored_in_time))
+    Ok(Workload { writes_succeed: judge_failures(cluster, &responses), stored_in_time })
+}
+
+fn judge_failures(cluster: &TestCluster<'_>, responses: &[Response]) -> Checked {
+    let failures = unexplained_failures(responses, |latency| cluster.may_have_timed_out(latency));
+    let Some(&first) = failures.first() else { return Ok(()) };
+    let finding = first.clone().edit(|broken| {
+        broken.sent = format!("{} writes at W = {}, {WRITERS} at a time", responses.len(), cluster.quorum);
+        broken.got = format!("{} of them failed, for example with: {}", failures.len(), broken.got);
+    });
+    Err(finding.hint(
+        "other writes succeed, so the leader may miscount acknowledgements that arrive together, by counting one per \
+         wake-up or by testing acks == W instead of acks >= W; or concurrent writes share a counter or a connection",
+    ))
 }
 
 /// Writes in turn, and returns the last write and the responses. If `reads` is set, it reads the followers after each
