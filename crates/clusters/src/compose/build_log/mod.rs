@@ -99,8 +99,9 @@ const MISSING_INPUTS: &[&str] = &[
     "copy failed",
     "add failed",
 ];
-/// Parts of the paths of installed packages, whose files may have the same names as the project's.
-const PACKAGE_PATHS: &[&str] = &["-packages/", "node_modules/", "/registry/", "@v", "/tmp/", "/usr/include/"];
+/// Parts of the paths of installed packages and toolchains, whose files may have the same names as the project's.
+const PACKAGE_PATHS: &[&str] =
+    &["-packages/", "node_modules/", "/registry/", "@v", "/tmp/", "/usr/include/", "/local/go/"];
 const MAX_QUOTED_CHARS: usize = 400;
 
 /// `is_submitted` returns whether the project has a file with the given name, in any directory.
@@ -201,40 +202,53 @@ fn error_in_submitted_code<'a>(step: &[&'a str], is_submitted: &dyn Fn(&str) -> 
     None
 }
 
-/// The file in which a compiler or interpreter reports an error on line `index` of the output.
+/// The file in which a compiler or interpreter reports an error on line `index` of the output. A stack frame and a
+/// compiler's report of its own crash also name a file, but do not count.
 fn file_with_error<'a>(output: &[&'a str], index: usize) -> Option<&'a str> {
     let line = output[index];
+    if mentions(line, &["internal compiler error"]) {
+        return None;
+    }
     if line.starts_with("error:") || line.starts_with("error[") {
         // rustc gives the position on the next line.
-        return file_of_position(output.get(index + 1)?.strip_prefix("--> ")?);
+        return Some(Position::parse(output.get(index + 1)?.strip_prefix("--> ")?)?.file);
     }
     // An error page in place of JSON can also cause JavaScript's SyntaxError.
     if mentions(line, &["syntaxerror: ", "indentationerror: ", "taberror: "]) && !line.contains("JSON") {
         // Python and Node.js give the position a few lines earlier.
         let mut earlier = output[..index].iter().rev();
-        return earlier.find_map(|line| match line.strip_prefix("File \"") {
+        return earlier.find_map(|line| match line.trim_start_matches(['*', ' ']).strip_prefix("File \"") {
             Some(rest) => rest.split('"').next(),
-            None => file_of_position(line),
+            None => Some(Position::parse(line)?.file),
         });
     }
     // Maven and Kotlin put the severity first.
     if let Some(rest) = line.strip_prefix("[ERROR] ").or(line.strip_prefix("e: file://")) {
-        return file_of_position(rest);
+        return Some(Position::parse(rest)?.file);
     }
-    let file = file_of_position(line)?;
-    // Go prints no severity, and also gives the position of an import whose download failed.
-    let is_go_error = file.ends_with(".go") && !line.contains("://") && !line.contains("@v");
-    if is_go_error || [" error: ", ": error "].iter().any(|severity| line.contains(severity)) {
-        Some(file)
-    } else {
-        None
-    }
+    let Position { file, numbers, message } = Position::parse(line)?;
+    // Go prints `FILE:LINE:COLUMN: ` without a severity, also for an import whose download failed.
+    let is_go_error =
+        file.ends_with(".go") && numbers.matches(':').count() == 2 && !line.contains("://") && !line.contains("@v");
+    let has_severity = message.trim_start_matches("fatal ").starts_with("error");
+    if numbers.ends_with(':') && (is_go_error || has_severity) { Some(file) } else { None }
 }
 
-/// The file in a line that starts with `FILE:LINE`, `FILE(LINE` or `FILE:[LINE`.
-fn file_of_position(line: &str) -> Option<&str> {
-    let (file, rest) = line.split_once([':', '('])?;
-    if rest.trim_start_matches('[').starts_with(|c: char| c.is_ascii_digit()) { Some(file) } else { None }
+/// A line that starts with `FILE:LINE`, `FILE(LINE` or `FILE:[LINE`.
+struct Position<'a> {
+    file: &'a str,
+    /// For example, `3:5:` or `3,5):`.
+    numbers: &'a str,
+    message: &'a str,
+}
+
+impl<'a> Position<'a> {
+    fn parse(line: &'a str) -> Option<Self> {
+        let (file, rest) = line.split_once([':', '('])?;
+        let (numbers, message) = rest.split_once(' ').unwrap_or((rest, ""));
+        let has_line = numbers.trim_start_matches('[').starts_with(|c: char| c.is_ascii_digit());
+        if has_line { Some(Self { file, numbers, message }) } else { None }
+    }
 }
 
 /// The line that reports a missing file, if the Dockerfile expects that file from the project.

@@ -27,6 +27,7 @@ fn diagnose(log: &str) -> BuildFault<'_> {
         "node.js",
         "node.py",
         "node.c",
+        "node.cpp",
         "lib.rs",
         "setup.py",
     ];
@@ -96,10 +97,11 @@ fn a_compile_error_is_the_projects_fault_even_if_it_mentions_the_network() {
             ("npm run build", "src/node.ts(3,5): error TS2304: Cannot find name 'ECONNRESET'."),
             ("gradle jar", "e: file:///a/Node.kt:3:5 Unresolved reference: w"),
             ("make", "node.c:3:5: error: 'ETIMEDOUT' undeclared"),
+            ("make", "node.c:3:10: fatal error: absent.h: No such file or directory"),
             ("node --check node.js", "/a/node.js:3\nlog('timed out'\nSyntaxError: missing ) after argument list"),
             (
                 "python -m compileall .",
-                "File \"./node.py\", line 3\nlog('timed out'\nSyntaxError: '(' was never closed",
+                "***   File \"./node.py\", line 3\nlog('timed out'\nSyntaxError: '(' was never closed",
             ),
             ("pip install -r a.txt", "ERROR: Could not open requirements file: No such file or directory: 'a.txt'"),
             (
@@ -121,8 +123,30 @@ fn a_compile_error_in_a_package_is_no_evidence() {
         "warning: unused variable\n --> src/lib.rs:3:5\nerror: linker `cc` not found",
         "src/_speedups.c:3:10: fatal error: Python.h: No such file or directory",
         "/go/pkg/mod/example.org/mux@v1.0.0/main.go:9:2: undefined: slices",
+        "/usr/local/go/src/cmd/go/main.go:9:2: undefined: slices",
         "node_modules/kv/node.ts(3,5): error TS1005: ';' expected.",
         "File \"/a/node.py\", line 1\nFile \"/tmp/pip-install-1/kv/setup.py\", line 3\nSyntaxError: invalid syntax",
+    ] {
+        for log in logs("./build.sh", output) {
+            assert!(matches!(diagnose(&log), BuildFault::Unknown(_)), "{log}");
+        }
+    }
+}
+
+/// The output is from Go 1.26, GCC 12, rustc 1.95, javac 17, Node.js 20 and Python 3.11.
+#[test]
+fn a_crash_of_the_toolchain_is_no_evidence() {
+    for output in [
+        "SIGSEGV: segmentation violation\nmain.main()\n\tcmd/go/main.go:219 +0xed6 fp=0x18c3d5b87f48 pc=0xa3c1b6",
+        "./main.go:3:6: internal compiler error: 'main': open main.main,1.html: not a directory",
+        "node.cpp:2:20: internal compiler error: Aborted",
+        "node.c:1:2: warning: #warning socket error: timed [-Wcpp]\n\
+         gcc: internal compiler error: Segmentation fault signal terminated program cc1",
+        "error: internal compiler error[E0425]: cannot find value `w` in this scope\n --> src/lib.rs:1:12",
+        "error: rustc interrupted by SIGSEGV, printing backtrace\n\n/lib/x86_64-linux-gnu/libc.so.6(+0x3c050)",
+        "java.lang.StackOverflowError\n\tat java.base/java.lang.StringBuilder.setLength(StringBuilder.java:91)",
+        "----- JavaScript stack trace -----\n\n1: /a/node.js:1:9",
+        "Fatal Python error: Segmentation fault\n\n  File \"/a/node.py\", line 1 in <module>",
     ] {
         for log in logs("./build.sh", output) {
             assert!(matches!(diagnose(&log), BuildFault::Unknown(_)), "{log}");
