@@ -200,7 +200,8 @@ fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
     say!("{}", table_of_words(["check", "verdict", "requirement"], rows));
     for issue in report.issues() {
         say!("\n{}", issue.heading());
-        issue.cause.lines(&report.repeat).into_iter().chain(issue.also_affects()).for_each(|line| say!("  {line}"));
+        let lines = issue.cause.lines_for_students(&report.repeat, marking);
+        lines.into_iter().chain(issue.also_affects()).for_each(|line| say!("  {line}"));
     }
     grade.remarks().iter().for_each(|remark| say!("\nnote: {remark}"));
     if let Some(line) = grade.commit_line() {

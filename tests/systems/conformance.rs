@@ -85,6 +85,20 @@ fn a_node_that_does_not_start_fails_even_if_only_advisory_checks_are_selected() 
 
 #[test]
 #[ignore = "needs python"]
+fn hidden_reasons_are_on_neither_stream() {
+    for (hidden, is_shown) in [("no-quorum", true), ("replication", false)] {
+        let lab = Lab::new(&format!("{CONFIG}[conformance]\nhide_reasons = ['{hidden}']\n"));
+        submit(&lab, "anna", "unreadable");
+        let ended = conformance(&lab, "--in anna --only replication --write csv=teacher.csv");
+        for stream in [&ended.stdout, &ended.stderr] {
+            assert_eq!([stream.contains("rule: "), !stream.contains("has hidden")], [is_shown; 2], "{ended:?}");
+        }
+        assert!(lab.read("teacher.csv").contains("rule: "));
+    }
+}
+
+#[test]
+#[ignore = "needs python"]
 fn faults_of_the_submission_fail_instead_of_going_unjudged() {
     let lab = Lab::new(CONFIG);
     for mode in ["cancels", "deadlocks", "hangs", "rejects-all", "unreadable"] {

@@ -241,6 +241,21 @@ impl CheckReport {
         }
     }
 
+    pub(crate) fn is_hidden(&self, marking: &Marking) -> bool {
+        self.failure().is_some() && marking.hide_reasons.contains(&self.check)
+    }
+
+    /// Like [`Self::lines`], unless the teacher has hidden the details. A platform may show any output to the student.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lines_for_students(&self, repeat: &str, marking: &Marking) -> Vec<String> {
+        if self.is_hidden(marking) {
+            vec!["Your teacher has hidden the details.".to_owned()]
+        } else {
+            self.lines(repeat)
+        }
+    }
+
     /// For example, `failed 2 of 3 times`. Empty if the check did not fail.
     #[must_use]
     pub fn times(&self) -> String {

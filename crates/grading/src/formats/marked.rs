@@ -26,23 +26,15 @@ impl<'a> MarkedNodes<'a> {
         if check.applies() { self.marking.points(check.check, check.is_required) } else { 0 }
     }
 
-    fn is_hidden(self, check: &CheckReport) -> bool {
-        check.failure().is_some() && self.marking.hide_reasons.contains(&check.check)
-    }
-
     /// The full explanation of a verdict for students, unless the teacher has hidden it.
     pub(super) fn explanation(self, node: &NodeReport, check: &CheckReport) -> String {
-        if self.is_hidden(check) {
-            "Your teacher has hidden the details.".to_owned()
-        } else {
-            check.lines(&command_for_author(&node.repeat)).join("\n")
-        }
+        check.lines_for_students(&command_for_author(&node.repeat), self.marking).join("\n")
     }
 
     /// The feedback for formats that have one entry per check. It refers to the root cause if that is shown elsewhere.
     pub(super) fn output(self, node: &NodeReport, check: &CheckReport) -> String {
         let cause = node.root_cause(check);
-        if check.failure().is_some() && cause != check && self.worth(cause) > 0 && !self.is_hidden(cause) {
+        if check.failure().is_some() && cause != check && self.worth(cause) > 0 && !cause.is_hidden(self.marking) {
             return format!("This probably has the same cause as \"{}\". Fix that first.", cause.title);
         }
         truncated(&self.explanation(node, check), MAX_OUTPUT_CHARS)

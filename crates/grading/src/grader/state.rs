@@ -54,7 +54,7 @@ impl<'a> GradingRun<'a> {
         let advisory = if report.is_required { "" } else { " (advisory)" };
         let mut lines = vec![format!("{}: {}{advisory}", report.check, report.verdict.word())];
         if report.failure().is_some() {
-            lines.extend(report.lines(&self.candidate.command));
+            lines.extend(report.lines_for_students(&self.candidate.command, &self.candidate.marking));
         }
         self.notify(&lines.join("\n  "));
     }
