@@ -56,7 +56,7 @@ pub(super) struct HttpSession {
 pub(super) struct Done<T> {
     pub(super) explained: Explained,
     sent: ExchangeResult,
-    result: Result<T, String>,
+    pub(super) result: Result<T, String>,
 }
 
 impl<T> Done<T> {

@@ -10,7 +10,7 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use super::client::Limits;
 use super::judge::Entries;
 use super::request::Exchange;
-use super::send::{DUMP, HttpSession, SMALL};
+use super::send::{DUMP, Done, HttpSession, SMALL};
 use super::settings::{DumpOf, DumpRules, ReadRules, State};
 use crate::delays::Quiet;
 use crate::explained::Explained;
@@ -60,8 +60,7 @@ impl HttpSession {
         }
     }
 
-    /// Reads a key. The assignment gives the read request only to the leader, so the followers' dumps replace it once a
-    /// dump has shown a key that the read does not return.
+    /// Reads a key. The assignment gives the read request only to the leader, so followers may need their dumps instead.
     async fn read_key(&self, rules: &ReadRules, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
         let may_need_dump =
             !node.is_leader() && self.settings.state == State::Keys && self.followers_serve_reads.get() != Some(&true);
@@ -76,21 +75,20 @@ impl HttpSession {
         if self.reads_from_dumps() {
             return dumped;
         }
-        let done = self.send_read(rules, node, key).await;
-        let has_responded = done.explained.status.is_some();
+        let read = self.send_read(rules, node, key).await;
         // A server error is a failure of the read request, not its absence.
-        if done.explained.status.is_some_and(|status| status >= 500) {
-            return done.into_result();
+        if read.explained.status.is_some_and(|status| status >= 500) {
+            return read.into_result();
         }
-        let (serves_reads, found) = match (dumped, done.into_result()) {
-            (Err(_), Ok(Some(read))) => (true, read),
-            (Ok(Some(dumped)), Ok(Some(read))) if read.value == dumped.value => (true, read),
-            (Ok(Some(dumped)), Ok(None) | Err(_)) if has_responded => (false, dumped),
-            (Ok(dumped @ Some(_)), _) | (Ok(dumped), Err(_)) => return Ok(dumped),
-            (_, read) => return read,
-        };
-        self.followers_serve_reads.get_or_init(|| serves_reads);
-        Ok(Some(found))
+        let serves_reads = serves_reads(&dumped, &read);
+        if let Some(serves_reads) = serves_reads {
+            self.followers_serve_reads.get_or_init(|| serves_reads);
+        }
+        match dumped {
+            Ok(Some(_)) if serves_reads != Some(true) => dumped,
+            Ok(None) => read.into_result().or(dumped),
+            _ => read.into_result(),
+        }
     }
 
     /// Sends W to the nodes, if the system sets it by request.
@@ -120,6 +118,19 @@ impl HttpSession {
             }
         }
     }
+}
+
+/// Whether followers serve the read request, if a follower's dump and its read of the same key show that.
+fn serves_reads(dumped: &Result<Option<Found>, SessionError>, read: &Done<Option<Found>>) -> Option<bool> {
+    let Ok(Some(found)) = &read.result else {
+        let has_responded = read.explained.status.is_some();
+        return if has_responded && matches!(dumped, Ok(Some(_))) { Some(false) } else { None };
+    };
+    let is_confirmed = match dumped {
+        Ok(dumped) => dumped.as_ref().is_some_and(|dumped| dumped.value == found.value),
+        Err(_) => true,
+    };
+    if is_confirmed { Some(true) } else { None }
 }
 
 impl Session for HttpSession {
