@@ -19,6 +19,7 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
         &[
             "former_names",
             "collections",
+            "paths",
             "platform",
             "programs",
             "suggestion",

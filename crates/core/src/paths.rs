@@ -1,4 +1,4 @@
-//! Makes paths absolute or relative.
+//! Makes paths absolute or relative, and lists them.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -7,6 +7,12 @@ pub fn relative_path(from: &Path, to: &Path) -> PathBuf {
     let shared = from.iter().zip(to).take_while(|(a, b)| a == b).count();
     let up = from.components().skip(shared).map(|_| Component::ParentDir);
     up.chain(to.components().skip(shared)).collect()
+}
+
+/// Joins paths with commas, for a message.
+#[doc(hidden)]
+pub fn list(paths: &[PathBuf]) -> String {
+    labctl_text::list(paths.iter().map(|path| path.display()))
 }
 
 /// Makes a path absolute and follows the symbolic links in the part that exists.

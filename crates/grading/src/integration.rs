@@ -15,6 +15,7 @@ use labctl_run::nodes::{SharedCluster, are_independent};
 use labctl_run::sim::SimulatedNodes;
 use labctl_run::start::formation::Formation;
 use labctl_run::systems::system_of;
+use labctl_text::list;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +25,7 @@ use crate::live_cluster::LiveCluster;
 use crate::rules::{Part, Rule, client, quorum, readable, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
-use crate::test_cluster::{End, NodeControl, TestCluster, list};
+use crate::test_cluster::{End, NodeControl, TestCluster};
 use crate::verdict::CheckVerdict;
 
 /// A mapping may pass the seed to a node that reads it as a 32-bit integer.

@@ -7,7 +7,7 @@ use futures_util::future::{BoxFuture, try_join_all};
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
 use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
-use labctl_text::truncated;
+use labctl_text::{list, truncated};
 use rand::RngExt as _;
 
 use crate::finding::{Checked, Finding};
@@ -270,11 +270,6 @@ impl TestCluster<'_> {
         let resumed = self.power.apply_all(nodes, NodeAction::Thaw).await.map_err(Finding::NotJudged);
         result.and_then(|value| resumed.map(|()| value))
     }
-}
-
-/// For example, `f1, f2`.
-pub(crate) fn list(nodes: &[NodeId]) -> String {
-    nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
 /// Escapes and truncates a value for use in a message.

@@ -6,6 +6,7 @@ compile_error!(
     "labctl does not run natively on Windows: run `docker build -t labctl .` as README.md describes, or use WSL 2"
 );
 
+use std::fmt::Display;
 use std::path::Path;
 
 /// Formats a path for a message. Below the current directory it is relative, and so also valid outside a container.
@@ -33,6 +34,11 @@ pub fn grouped(number: u64) -> String {
 pub fn count(number: u64, noun: &str) -> String {
     let s = if number == 1 { "" } else { "s" };
     format!("{} {noun}{s}", grouped(number))
+}
+
+/// Joins items with commas: `f1, f2`.
+pub fn list(items: impl IntoIterator<Item = impl Display>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
 /// The first `max_chars` characters of `text`, followed by `...` if the text continues.

@@ -57,7 +57,7 @@ pub(super) fn check(path: &str, experiment: &Experiment, problems: &mut Problems
     }
     check_limits(experiment, &mut report);
     for (index, expected) in expect.consistent_at.iter().enumerate().filter(|(_, w)| !quorums.contains(w)) {
-        let known = quorums.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let known = labctl_text::list(quorums);
         let message = format!(": each value must be among quorums ({known}), not {expected}");
         report(&format!("expect.consistent_at[{index}]"), &["quorums"], &message);
     }

@@ -1,6 +1,8 @@
 //! Handles the ways in which editors and other tools alter text files: encodings, Git LFS pointers, and the invisible
 //! or look-alike characters that come from word processors and web pages.
 
+use crate::input::Encoding;
+
 /// Returns an error message if the content is a Git LFS pointer rather than the file itself.
 pub fn refuse_pointer(content: &[u8]) -> Option<&'static str> {
     // The Git LFS specification requires this first line.
@@ -15,27 +17,17 @@ pub fn refuse_pointer(content: &[u8]) -> Option<&'static str> {
 pub fn decode(content: &[u8]) -> Result<String, (usize, &'static str)> {
     let text = match utf_16(content) {
         Some(units) => String::from_utf16(&units).map_err(|_| (1, "invalid UTF-16; save the file as UTF-8"))?,
-        None => {
-            let text = str::from_utf8(content).map_err(|error| {
-                let before = &content[..error.valid_up_to()];
-                (before.iter().filter(|byte| **byte == b'\n').count() + 1, "not UTF-8; save the file as UTF-8")
-            })?;
-            text.strip_prefix('\u{feff}').unwrap_or(text).to_owned()
-        }
+        None => String::from_utf8(content.to_vec()).map_err(|error| {
+            let before = &content[..error.utf8_error().valid_up_to()];
+            (before.iter().filter(|byte| **byte == b'\n').count() + 1, "not UTF-8; save the file as UTF-8")
+        })?,
     };
-    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+    Ok(text.strip_prefix('\u{feff}').unwrap_or(&text).replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// Returns the code units after any byte-order mark, or `None` if the content is not UTF-16. Without a mark, UTF-16 is
-/// recognized by the zero byte in its first character.
-pub(super) fn utf_16(content: &[u8]) -> Option<Vec<u16>> {
-    let (unit, content): (fn([u8; 2]) -> u16, _) = match content {
-        [0xff, 0xfe, rest @ ..] => (u16::from_le_bytes, rest),
-        [0xfe, 0xff, rest @ ..] => (u16::from_be_bytes, rest),
-        [1..=255, 0, ..] => (u16::from_le_bytes, content),
-        [0, 1..=255, ..] => (u16::from_be_bytes, content),
-        _ => return None,
-    };
+/// Returns the code units, or `None` if the content is not UTF-16.
+fn utf_16(content: &[u8]) -> Option<Vec<u16>> {
+    let Encoding::Utf16(unit) = Encoding::detect(content) else { return None };
     Some(content.chunks(2).map(|pair| unit([pair[0], pair.get(1).copied().unwrap_or_default()])).collect())
 }
 

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::DataError;
 use crate::config::refuse_pointer;
-use crate::input::MIB;
+use crate::input::{Encoding, MIB};
 use crate::model::{Columns, Keys};
 
 /// The separators that spreadsheets use. No column name contains one.
@@ -49,7 +49,7 @@ fn open(path: &Path) -> Result<File, DataError> {
     let mut beginning = Vec::new();
     file.by_ref().take(POINTER_BYTES).read_to_end(&mut beginning).map_err(io)?;
     file.rewind().map_err(io)?;
-    if matches!(beginning[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
+    if let Encoding::Utf16(_) = Encoding::detect(&beginning) {
         return Err(invalid(path, 1, "the file is UTF-16; save it as UTF-8"));
     }
     refuse_pointer(&beginning).map_or(Ok(file), |refusal| Err(invalid(path, 1, refusal)))

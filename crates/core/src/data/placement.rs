@@ -13,6 +13,7 @@ use super::{DataError, DataFolder, ExperimentTests, Manifest, own_files, read};
 use crate::collections::CollectBTree as _;
 use crate::config::ExperimentName;
 use crate::model::Quorum;
+use crate::paths::list;
 
 /// The plan for existing runs in the output directory.
 #[derive(Debug, PartialEq, Eq)]
@@ -155,8 +156,4 @@ fn difference_of(manifest: &Manifest, round: u32, name: &ExperimentName, conditi
     }
     Some(Conditions::of(manifest).in_first_round(round, conditions).difference(conditions))
         .filter(|difference| !difference.is_empty())
-}
-
-fn list(paths: &[PathBuf]) -> String {
-    paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")
 }

@@ -47,7 +47,7 @@ impl OutdatedRuns {
 
     /// For example, `W = 1, 2`.
     pub fn quorums(&self) -> String {
-        format!("W = {}", self.quorums.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+        format!("W = {}", labctl_text::list(&self.quorums))
     }
 
     pub fn files(&self) -> String {

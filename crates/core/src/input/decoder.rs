@@ -10,14 +10,15 @@ const CHUNK_BYTES: u64 = 64 * 1024;
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
 #[derive(Clone, Copy)]
-enum Encoding {
+pub(crate) enum Encoding {
     /// Bytes that are not valid UTF-8 are read as Windows-1252, which Excel writes by default.
     Utf8,
     Utf16(fn([u8; 2]) -> u16),
 }
 
 impl Encoding {
-    fn detect(start: &[u8]) -> Self {
+    /// Without a byte-order mark, UTF-16 is recognized by the zero byte in its first character.
+    pub(crate) fn detect(start: &[u8]) -> Self {
         match start {
             [0xff, 0xfe, ..] | [1..=255, 0, ..] => Self::Utf16(u16::from_le_bytes),
             [0xfe, 0xff, ..] | [0, 1..=255, ..] => Self::Utf16(u16::from_be_bytes),

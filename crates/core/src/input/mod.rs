@@ -16,6 +16,7 @@ mod tests;
 
 pub(crate) use credentials::{Credential, credentials};
 pub use credentials::{is_secret_name, without_passwords};
+pub(crate) use decoder::Encoding;
 pub use decoder::decode_text;
 pub use excerpt::excerpt;
 pub use file::{MIB, read_file, read_limited};

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::ensure;
 use labctl_core::data::{DataError, Lock};
 use labctl_core::model::sha256;
 use labctl_core::output::{is_stream, remove_stale_files, target_of};
+use labctl_core::paths::resolve;
 
 use super::{NODE_PLACEHOLDER, OutputFile};
 
@@ -18,7 +19,8 @@ pub(super) fn targets(outputs: &[OutputFile]) -> anyhow::Result<Vec<PathBuf>> {
     let mut formats = BTreeMap::new();
     for output in outputs.iter().filter(|output| !is_stream(output.path())) {
         let (path, format) = (output.path(), output.format.name);
-        let other = formats.insert(resolve(&target_of(path)?), format).unwrap_or(format);
+        let target = target_of(path)?;
+        let other = formats.insert(resolve(&target).unwrap_or(target), format).unwrap_or(format);
         ensure!(
             other == format,
             "--write: {other} and {format} have the same file, {}; choose another",
@@ -26,15 +28,6 @@ pub(super) fn targets(outputs: &[OutputFile]) -> anyhow::Result<Vec<PathBuf>> {
         );
     }
     Ok(formats.into_keys().collect())
-}
-
-/// Resolves the part of an absolute path that exists.
-fn resolve(path: &Path) -> PathBuf {
-    match (path.canonicalize(), path.parent(), path.file_name()) {
-        (Ok(path), _, _) => path,
-        (Err(_), Some(folder), Some(name)) => resolve(folder).join(name),
-        (Err(_), _, _) => path.to_owned(),
-    }
 }
 
 /// Locks all outputs or none. A file is replaced by renaming, so its lock is a separate, hidden file next to it.

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use futures_util::future::{Either, join, join_all, select};
 use labctl_core::model::NodeId;
+use labctl_text::list;
 
 use super::delay::{PARALLEL_RULE, SEQUENTIAL, can_set_minimum, delays_follow_the_range, uniform_range_ms};
 use super::readable::followers_are_readable;
 use super::replication::replicated_write;
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{End, TestCluster, list};
+use crate::test_cluster::{End, TestCluster};
 
 pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
 const BURST_WRITES: u32 = 12;

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
 use labctl_core::model::{NodeAction, NodeId};
+use labctl_text::list;
 
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{DECISIVE_LEAD, End, TestCluster, list};
+use crate::test_cluster::{DECISIVE_LEAD, End, TestCluster};
 
 pub(crate) const NOT_LATE: &str =
     "the leader must respond as soon as W followers have acknowledged, without waiting for the others";

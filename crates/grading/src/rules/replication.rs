@@ -7,10 +7,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
+use labctl_text::list;
 
 use super::readable::followers_are_readable;
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{TestCluster, list};
+use crate::test_cluster::TestCluster;
 
 const WRITES: usize = 12;
 /// The writes that show whether writes are lost only if they overlap.

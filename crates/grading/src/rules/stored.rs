@@ -1,9 +1,10 @@
 //! Finds and explains acknowledged writes that fewer than W followers hold.
 
 use labctl_run::systems::PlannedWrite;
+use labctl_text::list;
 
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{TestCluster, list};
+use crate::test_cluster::TestCluster;
 
 const RULE: &str = "W followers must have stored a write before the leader reports success";
 pub(super) const WRITERS: usize = 10;

@@ -1,7 +1,10 @@
 //! Interprets the output of `INFO`.
 
+use std::collections::BTreeMap;
+
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::excerpt;
+use labctl_core::model::store::{info_field, info_replicas};
 
 use super::description::Description;
 use crate::client::Positions;
@@ -21,7 +24,7 @@ struct ReplicaLine {
 
 impl Info {
     fn field(&self, name: &str) -> Option<&str> {
-        self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+        info_field(&self.0, name)
     }
 
     fn mode(&self) -> Option<&str> {
@@ -62,7 +65,7 @@ impl Info {
 
     /// Replicas behind NAT can share an address. They are then numbered in the order in which they connected.
     fn replicas(&self) -> Vec<ReplicaLine> {
-        let mut replicas: Vec<_> = self.0.lines().filter_map(parse_replica).collect();
+        let mut replicas: Vec<_> = info_replicas(&self.0).filter_map(|fields| parse_replica(&fields)).collect();
         for index in (0..replicas.len()).rev() {
             let earlier = replicas[..index].iter().filter(|other| other.address == replicas[index].address).count();
             if earlier > 0 {
@@ -73,9 +76,8 @@ impl Info {
     }
 }
 
-fn parse_replica(line: &str) -> Option<ReplicaLine> {
-    let (_, fields) = line.strip_prefix("slave")?.split_once(':')?;
-    let field = |name: &str| fields.split(',').find_map(|field| field.strip_prefix(name)?.strip_prefix('='));
+fn parse_replica(fields: &BTreeMap<&str, &str>) -> Option<ReplicaLine> {
+    let field = |name: &str| fields.get(name).copied();
     // A replica can announce any text as its address.
     let host = field("ip")?.replace(|c: char| !c.is_ascii_alphanumeric() && !".:-".contains(c), "_");
     let exclusion = match (field("port")?, field("state")?) {

@@ -11,6 +11,7 @@ use super::services::{Nodes, Role, has_nodes, with_role};
 use super::variables::{Variables, text_of};
 use crate::mapping::Compose;
 use labctl_clusters::{ProjectReader, Service, default_compose_file};
+use labctl_core::paths::list;
 
 /// The deepest level of subdirectories that is searched, and the most directories per level.
 const MAX_DEPTH: usize = 5;
@@ -122,10 +123,6 @@ pub fn packed_submission(folder: &Path) -> Option<Incomplete> {
     let missing =
         format!("the project in {} has not been unpacked; there is only {}", folder.display(), list(&archives));
     Some(Incomplete::new(missing, "unpack the archive there"))
-}
-
-fn list(files: &[PathBuf]) -> String {
-    files.iter().map(|file| file.display().to_string()).collect::<Vec<_>>().join(", ")
 }
 
 fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located {

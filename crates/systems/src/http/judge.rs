@@ -201,8 +201,7 @@ fn status_rule(key: &'static str, exchange: &Exchange, code: u16) -> Rule {
 }
 
 fn list(statuses: &[Status]) -> String {
-    let all = statuses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-    if all.is_empty() { "any".to_owned() } else { all }
+    if statuses.is_empty() { "any".to_owned() } else { labctl_text::list(statuses) }
 }
 
 fn rule(key: &'static str, written: &str, gave: Result<String, String>) -> Rule {

@@ -6,12 +6,11 @@ use std::sync::Mutex;
 use crate::session::LogPosition;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ignore_poison;
+use labctl_core::model::store::{info_field, info_replicas};
 
 /// The fields of `INFO server` and `INFO replication`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Info {
-    fields: BTreeMap<String, String>,
-}
+pub(super) struct Info(pub(super) String);
 
 /// A replica as reported by the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,14 +32,8 @@ impl Replica {
 }
 
 impl Info {
-    /// Parses `name:value` lines, ignoring `# Section` headings.
-    pub(super) fn parse(text: &str) -> Self {
-        let fields = text.lines().filter_map(|line| line.trim_end().split_once(':'));
-        Self { fields: fields.map(|(name, value)| (name.to_owned(), value.to_owned())).collect_btree() }
-    }
-
     pub(super) fn get(&self, name: &str) -> Option<&str> {
-        self.fields.get(name).map(String::as_str)
+        info_field(&self.0, name)
     }
 
     /// The product and its version, e.g. `Redis 7.0.15` or `Valkey 8.0.1`.
@@ -78,15 +71,11 @@ impl Info {
 
     /// The leader's replicas, by the names that they announce.
     pub(super) fn replicas(&self) -> BTreeMap<String, Replica> {
-        // Only `slave0`, `slave1` and so on parse as replicas; fields such as `slave_read_only` are skipped.
-        let lines = self.fields.iter().filter(|(name, _)| name.starts_with("slave"));
-        lines.filter_map(|(_, line)| replica(line)).collect_btree()
+        info_replicas(&self.0).filter_map(|fields| replica(&fields)).collect_btree()
     }
 }
 
-/// Parses `ip=f1,port=6379,state=online,offset=42,lag=0`.
-fn replica(line: &str) -> Option<(String, Replica)> {
-    let parts: BTreeMap<&str, &str> = line.split(',').filter_map(|part| part.split_once('=')).collect_btree();
+fn replica(parts: &BTreeMap<&str, &str>) -> Option<(String, Replica)> {
     let number = |name| parts.get(name).and_then(|text| text.parse::<u64>().ok());
     let replica =
         Replica { is_online: parts.get("state") == Some(&"online"), offset: number("offset")?, lag_s: number("lag") };
@@ -136,7 +125,7 @@ mod tests {
 
     #[test]
     fn leader_offset_and_replicas_are_parsed() {
-        let info = Info::parse(LEADER);
+        let info = Info(LEADER.into());
         assert_eq!(info.version().as_deref(), Some("Redis 7.0.15"));
         assert_eq!(info.log_end(), Some(126));
         let replicas = info.replicas();
@@ -156,24 +145,23 @@ mod tests {
 
     #[test]
     fn link_status_is_parsed() {
-        assert!(Info::parse("role:slave\r\nmaster_link_status:up\r\n").is_linked());
-        assert!(!Info::parse("role:slave\r\nmaster_link_status:down\r\n").is_linked());
+        assert!(Info("role:slave\r\nmaster_link_status:up\r\n".into()).is_linked());
+        assert!(!Info("role:slave\r\nmaster_link_status:down\r\n".into()).is_linked());
     }
 
     #[test]
     fn the_valkey_version_takes_precedence() {
         assert_eq!(
-            Info::parse("redis_version:7.2.4\r\nvalkey_version:8.0.1\r\n").version().as_deref(),
+            Info("redis_version:7.2.4\r\nvalkey_version:8.0.1\r\n".into()).version().as_deref(),
             Some("Valkey 8.0.1")
         );
-        assert_eq!(Info::parse("PONG").version(), None);
+        assert_eq!(Info("PONG".into()).version(), None);
     }
 
     #[test]
     fn a_newer_replication_id_outranks_a_higher_offset() {
-        let replica = |id: &str, offset: u64| {
-            Info::parse(&format!("role:slave\r\nmaster_replid:{id}\r\nslave_repl_offset:{offset}\r\n"))
-        };
+        let replica =
+            |id: &str, offset: u64| Info(format!("role:slave\r\nmaster_replid:{id}\r\nslave_repl_offset:{offset}\r\n"));
         let logs = LeaderLogs::default();
         logs.note("a");
         logs.note("a");
@@ -187,6 +175,6 @@ mod tests {
         assert!(logs.position(&replica("c", 0)) > logs.position(&synchronised));
         // A replica has its own ID until it first synchronizes.
         assert_eq!(logs.position(&replica("d", 1)), Some(LogPosition::default()));
-        assert_eq!(logs.position(&Info::parse("role:slave\r\nslave_repl_offset:5\r\n")), None);
+        assert_eq!(logs.position(&Info("role:slave\r\nslave_repl_offset:5\r\n".into())), None);
     }
 }

@@ -123,7 +123,7 @@ impl RedisSession {
     }
 
     async fn info(&self, node: NodeId) -> Result<Info, SessionError> {
-        Ok(Info::parse(&self.query::<String>(node, &cmd("INFO")).await?))
+        Ok(Info(self.query::<String>(node, &cmd("INFO")).await?))
     }
 
     async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {

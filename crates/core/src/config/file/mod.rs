@@ -15,13 +15,13 @@ use super::marking::Marking;
 use super::misplaced::report_misplaced_keys;
 use super::problem::{ConfigError, Problem, Warning};
 use super::reader::{Fields, Problems, ReadFile, Size};
-use super::saved_text::{refuse_pointer, utf_16};
+use super::saved_text::refuse_pointer;
 use super::setting::Setting as _;
 use super::system::SystemConfig;
 use super::system_tables::{SystemKinds, SystemTables};
 use super::workload::{Workload, WriteCount};
 use super::{checks, saved_text};
-use crate::input::{self, MIB};
+use crate::input::{self, Encoding, MIB};
 use crate::model::{ExperimentName, Followers, LinkOrder, SystemName};
 
 /// The newest `schema` of `experiments.toml` that this labctl reads.
@@ -103,8 +103,8 @@ fn text(content: Vec<u8>) -> Result<String, Problem> {
     if let Some(refusal) = refuse_pointer(&content) {
         return Err(Problem::at(&String::from_utf8_lossy(&content), 0..0, refusal));
     }
-    if let Some(units) = utf_16(&content) {
-        let text = String::from_utf16_lossy(&units);
+    if let Encoding::Utf16(_) = Encoding::detect(&content) {
+        let text = input::decode_text(&content);
         return Err(Problem::at(&text, 0..0, "the file must be UTF-8 text, but it is UTF-16; save it as UTF-8"));
     }
     String::from_utf8(content).map_err(|error| {

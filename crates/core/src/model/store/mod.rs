@@ -18,6 +18,8 @@ use std::str::FromStr;
 
 pub use self::definition::{AskedQuorum, Instructions, SettingRequest, Step, StoreModel, Target};
 pub use self::postgres::{check_standby_name, quote_standby_name};
+#[doc(hidden)]
+pub use self::redis::{info_field, info_replicas};
 pub use self::rules::Rules;
 use super::accepted::{Accepted, either};
 
