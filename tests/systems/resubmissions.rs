@@ -95,48 +95,38 @@ fn a_grade_names_the_commit_of_a_repository() {
     assert_eq!([&grade["commit"], &grade["earlier_versions"][0]["commit"]], [&second, &first]);
 }
 
-/// A class whose only student has one lab in `lab4`, with the grade and the runs that labctl 0.5.0 saved.
-fn course_of_0_5_0() -> Lab {
+/// A class with the grades and runs that a release saved: 0.5.0 is `eaa73efe`, and 0.5.1 is `fda93041`.
+fn course_of(release: &str) -> Lab {
     require::docker();
     let lab = Lab::new("");
-    copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/eaa73efe"), &lab.path(""));
+    copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release), &lab.path(""));
     lab
+}
+
+/// Resumes after `edit`, and returns the grade book. Without an engine, changes are noted, but not graded.
+fn resume_after(lab: &Lab, edit: &str) -> String {
+    let resume = format!("labctl conformance --class subs --resume --only read-after-write,unknown-key {OUTPUTS}");
+    shell(lab, &format!("(cd subs/anna/lab4; {edit}); DOCKER_HOST=unix://$PWD/no-engine {resume}"));
+    lab.read("grades.csv")
 }
 
 #[test]
 #[ignore = "needs docker"]
-fn a_grade_of_0_5_0_stays_until_the_nodes_change() {
-    // Without an engine, a resubmission is noted, but not graded.
-    let resume = format!(
-        "export DOCKER_HOST=unix://$PWD/no-engine; labctl conformance --class subs --resume --only read-after-write,unknown-key {OUTPUTS}"
-    );
-    let outside = "echo >>lab5/main.py; echo >>lab4/plot.py; echo {} >lab4/app/results.json";
-    for (edit, changed) in [
-        ("echo >>lab4/.env", "`lab4/.env`"),
-        ("echo >>lab4/app/config.json", "`lab4/app/config.json`"),
-        ("echo 'services: {}' >lab4/compose.override.yml", "`lab4/compose.override.yml`"),
-    ] {
-        let lab = course_of_0_5_0();
-        for edit in ["true", outside] {
-            let resumed = shell(&lab, &format!("(cd subs/anna; {edit}); {resume}"));
-            assert!(resumed.code == Some(0) && resumed.stderr.is_empty(), "{edit}: {resumed:?}");
-            assert!(
-                lab.read("grades.csv").contains("passes,10,10") && !lab.read("grades.csv").contains("resubmission")
-            );
-        }
-        shell(&lab, &format!("(cd subs/anna; {edit}); {resume}"));
-        assert!(lab.read("grades.csv").contains(&format!("resubmission: {changed} changed")), "{edit}");
+fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_changed() {
+    for release in ["eaa73efe"] {
+        // This release selects files that the earlier one did not, so the grade awaits a regrading.
+        let lab = course_of(release);
+        let book = resume_after(&lab, "true");
+        assert!(book.contains("\"anna\",passes,10,10,100,\"earlier result kept"), "{book}");
+        let book = resume_after(&lab, "echo >>app/node.py");
+        assert!(book.contains("resubmission: `lab4/app/node.py` changed"), "{book}");
     }
-
-    let lab = course_of_0_5_0();
-    shell(&lab, &format!("touch subs/anna/lab4/app/forgotten.py; {resume}"));
-    assert!(lab.read("grades.csv").contains("resubmission: `lab4/app/forgotten.py` changed"));
 }
 
 #[test]
 #[ignore = "needs docker and python"]
 fn runs_of_0_5_0_are_combined_with_new_runs_of_the_same_nodes() {
-    let lab = course_of_0_5_0();
+    let lab = course_of("eaa73efe");
     let modules = ["concurrent.futures.thread", "encodings.idna", "http.server", "json", "random", "urllib.request"];
     build_image("image-from-python", &[&["labctl-released-python"][..], &modules].concat());
     let in_lab = |script: &str| shell(&lab, &format!("cd subs/anna/lab4; {script}"));

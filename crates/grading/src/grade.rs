@@ -16,7 +16,7 @@ use labctl_text::count;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
-use crate::version::{Checkout, Version};
+use crate::version::{Checkout, Difference, Version};
 
 pub(crate) const PENDING: &str = "not graded yet";
 const NOT_REPEATED: &str = "not yet checked on the new version";
@@ -185,24 +185,15 @@ impl Grade {
         }
     }
 
-    /// Requests new verdicts if the code in `checkout` may differ from the graded code.
-    pub(crate) fn compare_with(&mut self, checkout: &Checkout) {
-        let changed_files = self.version.outdated_files(checkout);
-        if !changed_files.is_empty() {
-            self.resubmit(changed_files);
-        } else if self.version.may_have_other_settings(checkout) {
-            self.reopen_all();
-        } else {
-            self.version.upgrade(checkout);
+    /// Requests new verdicts for all checks if the code may differ from the graded code.
+    pub(crate) fn reopen_after(&mut self, difference: Difference) {
+        if difference == Difference::None || !self.has_verdicts() {
+            return;
         }
-    }
-
-    /// Requests new verdicts for all checks because these files have changed. Does nothing if there are none.
-    pub(crate) fn resubmit(&mut self, changed_files: BTreeSet<String>) {
-        if !changed_files.is_empty() && self.has_verdicts() {
-            self.changed_files = changed_files;
-            self.reopen_all();
+        if let Difference::Files(files) = difference {
+            self.changed_files = files;
         }
+        self.reopen_all();
     }
 
     pub(crate) fn reopen_all(&mut self) {
@@ -214,12 +205,12 @@ impl Grade {
     /// Merges newer results for the same student.
     pub(crate) fn record(&mut self, newer: Self) {
         let has_verdicts = newer.has_verdicts();
-        let changed_files = self.version.changed_files(&newer.version);
-        if has_verdicts && self.has_verdicts() && !changed_files.is_empty() {
-            self.changed_files = changed_files;
-            self.archive_verdicts();
-        } else {
-            self.resubmit(changed_files);
+        match self.version.compare(&newer.version) {
+            Difference::Files(files) if has_verdicts && self.has_verdicts() => {
+                self.changed_files = files;
+                self.archive_verdicts();
+            }
+            difference => self.reopen_after(difference),
         }
         if has_verdicts {
             self.notes = newer.notes;
@@ -270,6 +261,7 @@ impl Grade {
 #[cfg(test)]
 mod tests {
     use labctl_core::model::Fingerprint;
+    use labctl_run::sources::SELECTION;
 
     use super::*;
     use crate::CHECKS;
@@ -298,7 +290,8 @@ mod tests {
 
     fn of_version(code: &str, verdicts: &[(CheckName, CheckVerdict)]) -> Grade {
         let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), code.to_owned())].into()));
-        Grade { version: Version { fingerprint, commit: Some(code.to_owned()), dirty: false }, ..grade(verdicts) }
+        let version = Version { fingerprint, selection: Some(SELECTION), commit: Some(code.to_owned()), dirty: false };
+        Grade { version, ..grade(verdicts) }
     }
 
     const BOTH_PASS: [(CheckName, CheckVerdict); 2] =
@@ -326,6 +319,24 @@ mod tests {
 
         merged.record(of_version("b", &BOTH_PASS[1..]));
         assert!(merged.is_final(&marking) && merged.earlier_versions.len() == 1);
+    }
+
+    #[test]
+    fn a_file_that_an_earlier_release_did_not_select_is_no_resubmission() {
+        for (selection, code, expected) in [
+            (None, "a", "earlier result kept for 1 of 2 checks (not graded yet)"),
+            (None, "b", "resubmission: `node.py` changed after an earlier grading"),
+            (Some(SELECTION), "a", "resubmission: `store/config.yaml` changed after an earlier grading"),
+        ] {
+            let mut merged = of_version("a", &BOTH_PASS);
+            merged.version.selection = selection;
+            let mut newer = of_version(code, &BOTH_PASS[..1]);
+            let files = ["node.py", "store/config.yaml"].map(|file| (file.to_owned(), code.to_owned()));
+            newer.version.fingerprint = Some(Fingerprint::new(files.into()));
+            merged.record(newer);
+            assert_eq!(merged.remarks(), [expected]);
+            assert!(merged.awaits(CheckName::NotEarly));
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use labctl_core::model::Fingerprint;
 use labctl_run::machine::commit_of;
-use labctl_run::sources::{Sources, is_in_legacy_fingerprint};
+use labctl_run::sources::{SELECTION, Sources};
 use serde::{Deserialize, Serialize};
 
 use crate::candidate::{Assignment, compose_file};
@@ -15,6 +15,9 @@ use crate::candidate::{Assignment, compose_file};
 pub(crate) struct Version {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) fingerprint: Option<Fingerprint>,
+    /// The [`SELECTION`] that chose the fingerprint's files. labctl 0.5.1 and earlier recorded none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) selection: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) commit: Option<String>,
     /// Whether tracked files differed from the commit. Only labctl 0.5.0 recorded this.
@@ -22,45 +25,39 @@ pub(crate) struct Version {
     pub(crate) dirty: bool,
 }
 
+/// How the code differs from a graded version. A commit that changes no file of the nodes is no difference.
+#[derive(PartialEq, Eq)]
+pub(crate) enum Difference {
+    /// The code is the same, or a version is unknown.
+    None,
+    /// Another release selected other files, and the student may have added or edited those.
+    Possible,
+    Files(BTreeSet<String>),
+}
+
 impl Version {
-    /// Empty if either version is unknown. A commit that changes no file of the nodes is not a new version.
-    pub(crate) fn changed_files(&self, newer: &Self) -> BTreeSet<String> {
-        let both = self.fingerprint.as_ref().zip(newer.fingerprint.as_ref());
-        self.only_recorded(both.map(|(ours, theirs)| ours.changed_files(theirs)).unwrap_or_default())
+    pub(crate) fn compare(&self, newer: &Self) -> Difference {
+        let (Some(graded), Some(current)) = (&self.fingerprint, &newer.fingerprint) else { return Difference::None };
+        self.classify(graded.changed_files(current), current)
     }
 
-    /// Like [`Self::changed_files`], for code that has not run yet.
-    pub(crate) fn outdated_files(&self, checkout: &Checkout) -> BTreeSet<String> {
-        let outdated = self.fingerprint.as_ref().map(|graded| graded.outdated_files(&checkout.sources.fingerprint));
-        self.only_recorded(outdated.unwrap_or_default())
+    /// Like [`Self::compare`], for code that has not run yet.
+    pub(crate) fn compare_with_checkout(&self, checkout: &Checkout) -> Difference {
+        let (Some(graded), current) = (&self.fingerprint, &checkout.sources.fingerprint) else {
+            return Difference::None;
+        };
+        self.classify(graded.outdated_files(current), current)
     }
 
-    /// Whether the submission has a new commit, and settings that this version's fingerprint does not cover.
-    pub(crate) fn may_have_other_settings(&self, checkout: &Checkout) -> bool {
-        let has_new_commit = self.commit.as_ref().zip(checkout.commit.as_ref()).is_some_and(|(old, new)| old != new);
-        let has_settings = !checkout.sources.fingerprint.files().iter().all(|file| is_in_legacy_fingerprint(file));
-        self.is_legacy() && has_new_commit && has_settings
-    }
-
-    /// Replaces a fingerprint of labctl 0.5.0 with that of the unchanged `checkout`, so that later changes of settings count.
-    pub(crate) fn upgrade(&mut self, checkout: &Checkout) {
-        if let Some(graded) = &mut self.fingerprint
-            && graded.is_legacy()
-        {
-            *graded = checkout.sources.fingerprint.clone().with_output_of(graded);
+    /// Between two selections, only a file that both have can prove a change.
+    fn classify(&self, mut differing: BTreeSet<String>, current: &Fingerprint) -> Difference {
+        if differing.is_empty() {
+            return Difference::None;
         }
-    }
-
-    fn is_legacy(&self) -> bool {
-        self.fingerprint.as_ref().is_some_and(Fingerprint::is_legacy)
-    }
-
-    /// Drops the files that this version's fingerprint would lack even if they had existed.
-    fn only_recorded(&self, mut files: BTreeSet<String>) -> BTreeSet<String> {
-        if self.is_legacy() {
-            files.retain(|file| is_in_legacy_fingerprint(file));
+        if self.selection != Some(SELECTION) {
+            differing.retain(|file| self.fingerprint.iter().chain([current]).all(|each| each.has(file)));
         }
-        files
+        if differing.is_empty() { Difference::Possible } else { Difference::Files(differing) }
     }
 }
 
@@ -102,6 +99,7 @@ impl Checkout {
     pub(crate) fn version(&self, is_isolated: bool) -> Version {
         Version {
             fingerprint: Some(self.sources.after_running(is_isolated)),
+            selection: Some(SELECTION),
             commit: self.commit.clone(),
             dirty: false,
         }

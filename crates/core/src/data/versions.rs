@@ -9,8 +9,7 @@ use crate::model::{Fingerprint, Quorum, file_list};
 /// Keeps the `changed` files that the `earlier` run had. That run worked without any other, such as a plotting script. A new
 /// override file is kept too, because Compose applies it although no other file names it.
 pub fn without_added_files(mut changed: BTreeSet<String>, earlier: &Fingerprint) -> BTreeSet<String> {
-    let files = earlier.files();
-    changed.retain(|name| files.contains(name) || name.contains("compose.override."));
+    changed.retain(|name| earlier.has(name) || name.contains("compose.override."));
     changed
 }
 

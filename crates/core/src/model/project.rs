@@ -62,17 +62,9 @@ impl Fingerprint {
         Self { folders: Some(folders), ..self }
     }
 
-    /// Whether labctl 0.5.0 selected the files.
     #[doc(hidden)]
-    pub const fn is_legacy(&self) -> bool {
-        self.folders.is_none()
-    }
-
-    /// This fingerprint, for nodes that are expected to write the same files as in an `earlier` run.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_output_of(self, earlier: &Self) -> Self {
-        Self { folders: self.folders, ..Self::with_written(self.files, earlier.written.clone()) }
+    pub fn has(&self, file: &str) -> bool {
+        self.files.contains_key(file)
     }
 
     pub fn sha256(&self) -> &str {
@@ -115,7 +107,7 @@ impl Fingerprint {
     /// Omits the files that only the wider search of labctl 0.5.0 found.
     fn comparable_files<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a String> {
         self.files.keys().filter(|name| match &other.folders {
-            Some(folders) if self.is_legacy() => folders.iter().any(|folder| is_within(name, folder)),
+            Some(folders) if self.folders.is_none() => folders.iter().any(|folder| is_within(name, folder)),
             _ => true,
         })
     }

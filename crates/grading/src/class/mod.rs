@@ -182,7 +182,9 @@ impl Class<'_> {
             return;
         }
         match self.fetch(&submission.source, self.grader.cancel).await {
-            Ok((folder, _clone)) => grade.compare_with(&self.checkout(submission, &folder)),
+            Ok((folder, _clone)) => {
+                grade.reopen_after(grade.version.compare_with_checkout(&self.checkout(submission, &folder)))
+            }
             Err(_) if self.grader.cancel.is_cancelled() => {}
             Err(error) => (self.grader.notify)(&format!(
                 "warning: cannot check whether {} has changed the submission: {error:#}",

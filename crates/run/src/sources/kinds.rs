@@ -46,12 +46,6 @@ pub(super) fn is_skipped(name: &str) -> bool {
     name.starts_with('.') || GENERATED.contains(&name)
 }
 
-/// Whether labctl 0.5.0 recorded the file at this path within a project.
-pub fn is_in_legacy_fingerprint(path: &str) -> bool {
-    let mut parts = path.rsplit('/');
-    parts.next().is_some_and(is_source) && !parts.any(is_skipped)
-}
-
 pub(super) fn name_of(path: &Path) -> &str {
     path.file_name().and_then(OsStr::to_str).unwrap_or_default()
 }

@@ -19,8 +19,11 @@ use labctl_core::model::{ContainerSpec, Fingerprint, Hosting, Quorum};
 use labctl_core::paths::{relative_path, resolve};
 use labctl_systems::System;
 
-pub use self::kinds::is_in_legacy_fingerprint;
 use self::kinds::{is_setting, is_skipped, is_source, name_of, named_files};
+
+/// Numbers the rules that select a submission's files. Increase it whenever they change.
+#[doc(hidden)]
+pub const SELECTION: u32 = 1;
 
 const MAX_FILES: usize = 1_000;
 /// Ends the search early if the project's directory is something as large as a home directory. Saved runs count towards this

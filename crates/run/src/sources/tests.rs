@@ -22,8 +22,6 @@ fn a_run_lists_the_users_files_without_dependencies_or_secrets() {
     }
     std::os::unix::fs::symlink(project.path(), project.path().join("loop")).unwrap();
     assert_eq!(of_run(project.path()).files(), own);
-    assert!(own.into_iter().all(is_in_legacy_fingerprint));
-    assert!(![".env", "build/main.go", "Containerfile"].into_iter().any(is_in_legacy_fingerprint));
 }
 
 #[test]
