@@ -1,15 +1,15 @@
 //! Asks Compose for the configuration of a user's project, with its override files, includes and variables applied.
 
 use std::collections::BTreeMap;
-use std::env;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{env, fs};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::user_hosts::{addresses, host_names, is_generated_name};
-use super::user_inputs::ProjectInputs;
+use super::user_inputs::{ProjectInputs, entries};
 use super::user_services::Service;
 use super::yaml;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
@@ -193,7 +193,23 @@ impl ProjectReader {
     pub fn inputs(&self, file: &Path) -> Option<ProjectInputs> {
         let file = std::path::absolute(file).ok()?;
         let config = read_config(&self.call(&file).env("COMPOSE_PROFILES", "*"), &self.cancel).ok()?;
-        Some(ProjectInputs::new(&config, merged_files(&file), default_folder(&file).or(file.parent())?))
+        let folder = default_folder(&file).or(file.parent())?;
+        Some(ProjectInputs::new(&config, &merged_files(&file), folder, &|texts, variables| {
+            self.interpolate(texts, variables, folder)
+        }))
+    }
+
+    /// Has Compose interpolate `texts`, as the command of a service. `compose config` omits the paths that it has read.
+    fn interpolate(&self, texts: &[String], variables: &[PathBuf], folder: &Path) -> Option<Vec<String>> {
+        let project = json!({ "services": { "paths": { "image": "none", "command": texts } } });
+        fs::write(self.docker.file("paths.yml"), project.to_string()).ok()?;
+        let mut call = self.docker.compose_with_env_file(CONFIG_LIMIT).dir(self.docker.folder()).env("PWD", folder);
+        for variables in variables.iter().filter(|variables| variables.is_file()) {
+            call = call.args([Path::new("--env-file"), variables]);
+        }
+        let config = read_config(&call.args(["-p", "labctl-paths", "-f", "paths.yml", "config"]), &self.cancel).ok()?;
+        let words = entries(&config["services"]["paths"]["command"]);
+        Some(words.filter_map(Value::as_str).map(|text| text.replace("$$", "$")).collect())
     }
 
     fn call(&self, file: &Path) -> Call {
@@ -235,10 +251,6 @@ fn with_service_names(table: &Value) -> Vec<Service> {
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
-    use serde_json::json;
-
     use super::*;
 
     #[test]

@@ -10,7 +10,7 @@ use super::yaml;
 use labctl_core::input::{MIB, read_file};
 
 /// Ends a chain of Compose files that include each other.
-const MAX_COMPOSE_FILES: usize = 50;
+const MAX_RECIPES: usize = 100;
 
 /// All paths are absolute. Some may not exist.
 #[doc(hidden)]
@@ -18,7 +18,7 @@ const MAX_COMPOSE_FILES: usize = 50;
 pub struct ProjectInputs {
     /// The Compose files and Dockerfiles.
     pub recipes: BTreeSet<PathBuf>,
-    /// `.env` and each `env_file`.
+    /// `.env`, each `env_file`, and the files of `secrets`.
     pub variables: BTreeSet<PathBuf>,
     /// The build contexts.
     pub contexts: BTreeSet<PathBuf>,
@@ -26,9 +26,45 @@ pub struct ProjectInputs {
     pub mounts: BTreeSet<PathBuf>,
 }
 
+/// Replaces the variables in texts with their values from a list of files. A later file takes precedence.
+type Interpolate<'a> = &'a dyn Fn(&[String], &[PathBuf]) -> Option<Vec<String>>;
+
+/// The base directory and the variables for the paths in a Compose file.
+#[derive(Clone)]
+struct Scope<'a> {
+    folder: PathBuf,
+    variables: Vec<PathBuf>,
+    interpolate: Interpolate<'a>,
+}
+
+impl Scope<'_> {
+    /// Accepts paths, tables with a `path`, and lists of those.
+    fn paths<'v>(&self, values: impl IntoIterator<Item = &'v Value>) -> Vec<PathBuf> {
+        let mut texts: Vec<String> = values.into_iter().flat_map(named_paths).collect();
+        if texts.iter().any(|text| text.contains('$')) {
+            texts = (self.interpolate)(&texts, &self.variables).unwrap_or(texts);
+        }
+        texts.iter().map(|text| self.folder.join(text)).collect()
+    }
+
+    /// The scope of files that Compose merges, whose paths are all relative to the first file.
+    fn of(&self, files: &[PathBuf]) -> Self {
+        let folder = files.first().and_then(|file| file.parent()).unwrap_or(&self.folder);
+        Self { folder: folder.to_owned(), ..self.clone() }
+    }
+
+    /// The scope of the `files` that an entry of `include` names.
+    fn of_include(&self, include: &Value, files: &[PathBuf]) -> Self {
+        let folder = self.paths([&include["project_directory"]]).pop().unwrap_or(self.of(files).folder);
+        let variables =
+            [vec![folder.join(".env")], self.paths([&include["env_file"]]), self.variables.clone()].concat();
+        Self { folder, variables, ..*self }
+    }
+}
+
 impl ProjectInputs {
     /// `config` is the output of `compose config` for `compose_files`, in the project directory `folder`.
-    pub(super) fn new(config: &Value, compose_files: Vec<PathBuf>, folder: &Path) -> Self {
+    pub(super) fn new(config: &Value, compose_files: &[PathBuf], folder: &Path, interpolate: Interpolate<'_>) -> Self {
         let mut inputs = Self::default();
         for service in entries(&config["services"]) {
             if let Some(context) = build_context(service) {
@@ -39,23 +75,30 @@ impl ProjectInputs {
             inputs.mounts.extend(entries(&service["volumes"]).filter_map(BindMount::parse).map(|mount| mount.source));
         }
         inputs.mounts.extend(entries(&config["configs"]).filter_map(|config| local_path(&config["file"])));
-        inputs.variables.insert(folder.join(".env"));
-        inputs.add_compose_files(compose_files);
+        inputs.variables.extend(entries(&config["secrets"]).filter_map(|secret| local_path(&secret["file"])));
+        let scope =
+            Scope { folder: folder.to_owned(), variables: vec![folder.join(".env")], interpolate }.of(compose_files);
+        inputs.add_compose_files(compose_files, &scope);
         inputs
     }
 
     /// Adds Compose files and the files that they name, because `compose config` prints only the contents of those.
-    fn add_compose_files(&mut self, mut files: Vec<PathBuf>) {
-        for _ in 0..MAX_COMPOSE_FILES {
-            let Some(file) = files.pop() else { return };
-            let Some(content) = parse(&file) else { continue };
-            files.extend(named_paths(&content["include"], &file));
-            for service in entries(&content["services"]) {
-                self.variables.extend(named_paths(&service["env_file"], &file));
-                files.extend(named_paths(&service["extends"]["file"], &file));
+    fn add_compose_files(&mut self, files: &[PathBuf], scope: &Scope<'_>) {
+        self.variables.extend(scope.variables.clone());
+        for file in files {
+            let Some(content) = parse(file) else { continue };
+            if self.recipes.len() >= MAX_RECIPES || !self.recipes.insert(file.clone()) {
+                continue;
             }
-            self.recipes.insert(file);
-            files.retain(|file| !self.recipes.contains(file));
+            self.variables.extend(scope.paths(entries(&content["services"]).map(|service| &service["env_file"])));
+            for base in scope.paths(entries(&content["services"]).map(|service| &service["extends"]["file"])).chunks(1)
+            {
+                self.add_compose_files(base, &scope.of(base));
+            }
+            for include in entries(&content["include"]) {
+                let included = scope.paths([include]);
+                self.add_compose_files(&included, &scope.of_include(include, &included));
+            }
         }
     }
 }
@@ -79,12 +122,11 @@ fn parse(file: &Path) -> Option<Value> {
     Some(yaml::parse(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}')).unwrap_or_default())
 }
 
-/// Accepts a path, a table with a `path`, or a list of those. Paths are relative to `compose_file`.
-fn named_paths(value: &Value, compose_file: &Path) -> Vec<PathBuf> {
+fn named_paths(value: &Value) -> Vec<String> {
     match value {
-        Value::String(path) => vec![compose_file.with_file_name(path)],
-        Value::Array(items) => items.iter().flat_map(|item| named_paths(item, compose_file)).collect(),
-        Value::Object(_) => named_paths(&value["path"], compose_file),
+        Value::String(path) => vec![path.clone()],
+        Value::Array(items) => items.iter().flat_map(named_paths).collect(),
+        Value::Object(_) => named_paths(&value["path"]),
         _ => Vec::new(),
     }
 }
@@ -101,22 +143,28 @@ mod tests {
     fn inputs_come_from_the_resolved_configuration_and_from_the_files_that_it_omits() {
         let folder = tempfile::tempdir().unwrap();
         let folder = folder.path();
-        let main =
-            "\u{feff}include: [{path: [db.yml]}]\r\nservices:\r\n  a: {extends: {file: base.yml}, env_file: a.vars}";
+        let main = "\u{feff}include: [{path: [db.yml], env_file: c.vars, project_directory: db}]\r\nservices:\r\n  a: {extends: {file: base.yml}, env_file: a.vars}";
         fs::write(folder.join("compose.yml"), main).unwrap();
         fs::write(folder.join("base.yml"), "services: {b: {env_file: [{path: b.vars}]}}").unwrap();
-        fs::write(folder.join("db.yml"), "include: [compose.yml]").unwrap();
+        fs::write(
+            folder.join("db.yml"),
+            "{include: [FOLDER/compose.yml], services: {d: {env_file: d.vars}}}"
+                .replace("FOLDER", folder.to_str().unwrap()),
+        )
+        .unwrap();
         let config = json!({
             "services": {
                 "a": { "build": { "context": "/p/$$a", "additional_contexts": { "x": "/p/x", "y": "service:b" } } },
                 "b": { "build": { "context": "https://example.org/b.git" }, "volumes": ["/p/src:/src:ro", "db:/db"] },
             },
             "configs": { "peers": { "file": "/p/peers.json" } },
+            "secrets": { "token": { "file": "/p/token" } },
         });
-        let inputs = ProjectInputs::new(&config, vec![folder.join("compose.yml"), folder.join("absent.yml")], folder);
+        let inputs =
+            ProjectInputs::new(&config, &[folder.join("compose.yml"), folder.join("absent.yml")], folder, &|_, _| None);
         let paths = |names: &str| names.split(' ').map(|name| folder.join(name)).collect::<BTreeSet<_>>();
         assert_eq!(inputs.recipes, paths("compose.yml base.yml db.yml /p/$a/Dockerfile"));
-        assert_eq!(inputs.variables, paths(".env a.vars b.vars"));
+        assert_eq!(inputs.variables, paths(".env a.vars b.vars c.vars db/.env db/d.vars /p/token"));
         assert_eq!(inputs.contexts, paths("/p/$a /p/x"));
         assert_eq!(inputs.mounts, paths("/p/src /p/peers.json"));
     }

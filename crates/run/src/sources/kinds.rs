@@ -27,23 +27,31 @@ const BUILD_FILES: &[&str] = &[
 ];
 /// The extensions of notes, images, logs and backups. Such a file may be named after a Dockerfile.
 const DOCUMENTS: &[&str] = &["bak", "gif", "jpeg", "jpg", "log", "md", "orig", "pdf", "png", "svg", "txt", "webp"];
-/// Directories of dependencies, build output and archive metadata.
-const GENERATED: &[&str] =
-    &["__MACOSX", "__pycache__", "build", "dist", "env", "node_modules", "obj", "target", "vendor", "venv"];
+/// The extensions of other files that programs write.
+const OUTPUTS: &[&str] = &["csv", "db", "html", "jsonl", "pid", "sqlite"];
+/// Directories of dependencies and archive metadata.
+const DEPENDENCIES: &[&str] = &["__MACOSX", "__pycache__", "node_modules", "venv"];
+/// Directories of build output if they are beside a build file. Elsewhere, they may be packages of the project.
+const BUILT: &[&str] = &["build", "dist", "obj", "target", "vendor"];
 
 /// The extensions of settings and lock files, other than JSON.
 const SETTINGS: &[&str] =
     &["cfg", "conf", "dockerignore", "env", "ini", "lock", "properties", "sum", "toml", "yaml", "yml"];
 /// Parts of the path of a JSON file with settings. Tools read such files even if no code names them.
 const SETTINGS_WORDS: &[&str] = &["config", "package", "setting"];
-/// Directories and JSON files with these names contain results, even if the code names them.
-const RESULT_WORDS: &[&str] = &[
-    "data", "db", "dump", "latency", "log", "metric", "output", "report", "result", "stat", "state", "store", "summary",
-];
+/// Directories, and JSON and text files, with these names contain results, even if the code names them.
+const RESULT_WORDS: &[&str] =
+    &["data", "dump", "latency", "log", "metric", "output", "report", "result", "stat", "summary"];
 
-/// Whether the search skips a directory with this name.
-pub(super) fn is_skipped(name: &str) -> bool {
-    name.starts_with('.') || GENERATED.contains(&name)
+/// Whether the search skips a directory. `is_top` is whether it is directly in a build context or beside a build file.
+pub(super) fn is_skipped(folder: &Path, is_top: bool) -> bool {
+    let name = name_of(folder);
+    let is_python_environment = folder.join("pyvenv.cfg").exists() || folder.join("conda-meta").exists();
+    name.starts_with('.') || DEPENDENCIES.contains(&name) || is_top && BUILT.contains(&name) || is_python_environment
+}
+
+pub(super) fn is_build_file(name: &str) -> bool {
+    BUILD_FILES.contains(&name) || is_dockerfile(name) || matches!(extension(name).as_str(), "csproj" | "kts")
 }
 
 pub(super) fn name_of(path: &Path) -> &str {
@@ -52,8 +60,8 @@ pub(super) fn name_of(path: &Path) -> &str {
 
 pub(super) fn is_source(name: &str) -> bool {
     let is_compose = name.to_lowercase().contains("compose") && matches!(extension(name).as_str(), "yml" | "yaml");
-    let is_code = BUILD_FILES.contains(&name) || EXTENSIONS.contains(&extension(name).as_str());
-    !name.starts_with('.') && (is_compose || is_dockerfile(name) || is_code)
+    let is_code = is_build_file(name) || EXTENSIONS.contains(&extension(name).as_str());
+    !name.starts_with('.') && (is_compose || is_code)
 }
 
 fn is_dockerfile(name: &str) -> bool {
@@ -64,19 +72,24 @@ fn extension(name: &str) -> String {
     name.rsplit_once('.').map_or("", |(_, extension)| extension).to_lowercase()
 }
 
-/// The possible file names in `sources`: every word of a Dockerfile, and the names of JSON files elsewhere.
+/// The possible file names in `sources`: every word of a Dockerfile, and elsewhere the words that look like an input file.
 pub(super) fn named_files<'a>(sources: impl Iterator<Item = &'a PathBuf>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for source in sources {
         let bytes = read_file(source, MIB).unwrap_or_default();
         let names_any_file = is_dockerfile(name_of(source));
         for word in String::from_utf8_lossy(&bytes).split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)) {
-            if names_any_file || word.ends_with(".json") {
+            if names_any_file || may_be_input(word) {
                 names.insert(word.to_owned());
             }
         }
     }
     names
+}
+
+fn may_be_input(name: &str) -> bool {
+    let extension = extension(name);
+    extension == "txt" || name.contains('.') && !DOCUMENTS.iter().chain(OUTPUTS).any(|other| *other == extension)
 }
 
 /// Whether the nodes or their build may read the file at this path within the project. `named` is from [`named_files`].
@@ -91,10 +104,10 @@ pub(super) fn is_setting(path: &Path, named: &BTreeSet<String>) -> bool {
         return true;
     }
     let is_result = folders.split('/').any(is_result_word)
-        || is_json && lowercase.split(|c: char| !c.is_alphabetic()).any(is_result_word);
-    let is_labctls = name == "experiments.toml" || name == "recipe.toml";
+        || (is_json || extension(name) == "txt") && lowercase.split(|c: char| !c.is_alphabetic()).any(is_result_word);
+    let is_labctls = ["experiments.toml", "recipe.toml", ".lock"].contains(&name);
     let has_format = SETTINGS.contains(&extension(name).as_str()) || name.starts_with(".env.");
-    !is_result && !is_labctls && (has_format || named.contains(name))
+    !is_labctls && (has_format || !is_result && named.contains(name))
 }
 
 fn is_result_word(word: &str) -> bool {

@@ -19,7 +19,7 @@ use labctl_core::model::{ContainerSpec, Fingerprint, Hosting, Quorum};
 use labctl_core::paths::{relative_path, resolve};
 use labctl_systems::System;
 
-use self::kinds::{is_setting, is_skipped, is_source, name_of, named_files};
+use self::kinds::{is_build_file, is_setting, is_skipped, is_source, name_of, named_files};
 
 /// Numbers the rules that select a submission's files. Increase it whenever they change.
 #[doc(hidden)]
@@ -55,8 +55,8 @@ impl Sources {
     pub fn of_submission(folder: &Path, compose_file: Option<&Path>, mapping_file: Option<PathBuf>) -> Self {
         let base = resolve(folder).unwrap_or_default();
         let inputs = compose_file.and_then(compose_inputs).unwrap_or_else(|| whole_directory(&base));
-        let files = inputs.recipes.into_iter().chain(inputs.variables).chain(mapping_file);
-        let files = within(&base, files);
+        let mounts = inputs.mounts.iter().cloned();
+        let files = within(&base, inputs.recipes.into_iter().chain(inputs.variables).chain(mounts).chain(mapping_file));
         let roots = within(&base, inputs.contexts.into_iter().chain(inputs.mounts));
         Self::read(Search { base, files, roots, includes_settings: true })
     }
@@ -156,14 +156,16 @@ impl Search {
             if temporary.as_ref() == Some(&folder) || !visited.insert(folder.clone()) {
                 continue;
             }
-            let mut entries: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
+            let mut entries: Vec<_> = fs::read_dir(&folder).into_iter().flatten().flatten().collect();
             entries.sort_by_key(fs::DirEntry::file_name);
+            let is_top =
+                self.roots.contains(&folder) || entries.iter().any(|entry| is_build_file(name_of(&entry.path())));
             for entry in entries {
                 let Ok(kind) = entry.file_type() else { continue };
                 let path = entry.path();
                 if kind.is_file() {
                     files.push(path);
-                } else if kind.is_dir() && !is_skipped(name_of(&path)) && !path.join("pyvenv.cfg").exists() {
+                } else if kind.is_dir() && !is_skipped(&path, is_top) {
                     folders.push_back(path);
                 }
             }

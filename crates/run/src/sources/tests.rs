@@ -14,10 +14,11 @@ fn of_run(folder: &Path) -> Fingerprint {
 #[test]
 fn a_run_lists_the_users_files_without_dependencies_or_secrets() {
     let project = tempfile::tempdir().unwrap();
-    let own = ["Dockerfile.leader", "app/main.py", "compose.yaml", "requirements.txt"];
+    let own = ["Dockerfile.leader", "app/go.mod", "app/pkg/build/a.go", "app/pkg/env/env.go", "compose.yaml"];
+    let built = ["app/vendor/a.go", "dist/a.js", "env/conda-meta/history", "env/lib/a.py"];
     let other = [".env", ".git/hook.sh", "data/W1/f1.json", "node_modules/a.js", "py3/pyvenv.cfg", "py3/lib/a.py"];
     let notes = ["report-notes.md", "images/Dockerfile.PNG", "Dockerfile.log", "Dockerfile~", "compose.png"];
-    for name in own.iter().chain(&other).chain(&notes) {
+    for name in own.iter().chain(&built).chain(&other).chain(&notes) {
         write(project.path(), name, "");
     }
     std::os::unix::fs::symlink(project.path(), project.path().join("loop")).unwrap();
@@ -42,15 +43,17 @@ fn the_fingerprint_depends_only_on_the_names_and_text_of_the_files() {
 fn a_grade_covers_settings_but_no_results() {
     let project = tempfile::tempdir().unwrap();
     let settings = ".dockerignore .env .env.local appsettings.Development.json config/cluster.json data/config.json \
-                    entrypoint go.sum kv-store/peers.json node.toml resources/application.properties store.yaml";
+                    entrypoint go.sum kv-store/peers.json node.toml resources/application.properties store.yaml \
+                    store/config.yaml store/peers.json data/node.ini db/schema.sql followers.txt";
     let results = "README.md data/W1/leader.json dumps/leader.json experiments.toml latency_results.json plot.png \
-                   report/recipe.toml report/summary.json results/run.yaml w3_f1.json writes.csv";
+                   report/recipe.toml report/summary.json data/.lock results.txt w3_f1.json writes.csv";
     for name in settings.split(' ').chain(results.split(' ')) {
         write(project.path(), name, "");
     }
     write(project.path(), "Dockerfile", "COPY entrypoint /");
     write(project.path(), "node.py", "open('peers.json'), save('leader.json', 'latency_results.json', 'writes.csv')");
-    let expected: BTreeSet<&str> = settings.split(' ').chain(["Dockerfile", "node.py"]).collect_btree();
+    write(project.path(), "store.py", "open('schema.sql', 'followers.txt'), save('results.txt', 'plot.png')");
+    let expected: BTreeSet<&str> = settings.split(' ').chain(["Dockerfile", "node.py", "store.py"]).collect_btree();
     assert_eq!(Sources::of_submission(project.path(), None, None).fingerprint.files(), Vec::from_iter(expected));
 }
 
