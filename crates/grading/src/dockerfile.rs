@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use labctl_core::config::SystemConfig;
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::text_of;
 
 use crate::candidate::is_clutter;
 use crate::mapping::setting;
@@ -27,10 +27,10 @@ pub(crate) fn limitation(system: &SystemConfig) -> Option<&'static str> {
     let named = |part: &'static str| files.iter().filter(move |path| name_contains(path, part));
     if named("dockerfile").any(|path| *path != dockerfile) {
         Some("the submission has other Dockerfiles")
-    } else if named("compose").any(|path| sets_commands(&text(path))) {
+    } else if named("compose").any(|path| sets_commands(&text_of(path))) {
         Some("the Compose file sets the nodes' commands")
     } else {
-        has_build_step(&text(&dockerfile)).then_some("the Dockerfile has a build step")
+        has_build_step(&text_of(&dockerfile)).then_some("the Dockerfile has a build step")
     }
 }
 
@@ -43,17 +43,12 @@ fn name_contains(path: &Path, part: &str) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().to_lowercase().contains(part))
 }
 
-fn text(file: &Path) -> String {
-    let bytes = file.is_file().then(|| read_file(file, MIB).ok()).flatten().unwrap_or_default();
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
 fn sets_commands(compose: &str) -> bool {
     compose.contains("command:") || compose.contains("entrypoint:")
 }
 
 fn has_build_step(dockerfile: &str) -> bool {
-    let joined = dockerfile.to_lowercase().replace('\r', "").replace("\\\n", " ");
+    let joined = dockerfile.to_lowercase().replace("\\\n", " ");
     let scripts = joined.lines().filter_map(|line| line.trim_start().strip_prefix("run "));
     let mut commands = scripts.flat_map(|script| script.split("&&")).map(str::trim_start);
     commands.any(|command| !SETUP_COMMANDS.iter().any(|setup| command.starts_with(setup)))

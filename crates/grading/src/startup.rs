@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project, network_error};
 use labctl_core::config::Experiment;
-use labctl_core::input::{MIB, decode_text, read_file};
+use labctl_core::input::text_of;
 use labctl_core::model::Quorum;
 use labctl_run::discovery::packed_submission;
 use labctl_run::start::StartTimeout;
@@ -109,9 +109,8 @@ fn is_dependency(module: &str, folders: &[&Path]) -> bool {
     let normalize = |text: &str| text.to_lowercase().replace('_', "-");
     let package = normalize(module.split(['.', '/']).next().unwrap_or_default());
     let declares = |manifest: PathBuf| {
-        let bytes = manifest.is_file().then(|| read_file(&manifest, MIB).ok()).flatten().unwrap_or_default();
         // PowerShell saves the output of `pip freeze` as UTF-16.
-        let text = normalize(&decode_text(&bytes));
+        let text = normalize(&text_of(&manifest));
         // A substring match covers distributions such as PyYAML, whose module is `yaml`.
         text.lines().any(|line| line.contains(&package) && !line.contains(&format!("{package}.py")))
     };

@@ -14,7 +14,7 @@ use super::user_services::Service;
 use super::yaml;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
 use crate::{ClusterError, ImageLimit, Notify};
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::text_of;
 use labctl_text::shown_path;
 
 /// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
@@ -60,9 +60,7 @@ fn project_variable(folder: &Path, name: &str) -> Option<String> {
     if let Some((_, value)) = exported_variables(folder).into_iter().find(|(exported, _)| *exported == name) {
         return Some(value);
     }
-    let file = folder.join(".env");
-    let bytes = if file.is_file() { read_file(&file, MIB).ok()? } else { return None };
-    dotenv(&String::from_utf8_lossy(&bytes)).remove(name).filter(|value| !value.is_empty())
+    dotenv(&text_of(&folder.join(".env"))).remove(name).filter(|value| !value.is_empty())
 }
 
 /// The assignments in the text of a `.env` file.

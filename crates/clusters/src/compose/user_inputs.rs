@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::bind_mount::BindMount;
 use super::yaml;
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::text_of;
 
 /// Ends a chain of Compose files that include each other.
 const MAX_RECIPES: usize = 100;
@@ -86,10 +86,10 @@ impl ProjectInputs {
     fn add_compose_files(&mut self, files: &[PathBuf], scope: &Scope<'_>) {
         self.variables.extend(scope.variables.clone());
         for file in files {
-            let Some(content) = parse(file) else { continue };
-            if self.recipes.len() >= MAX_RECIPES || !self.recipes.insert(file.clone()) {
+            if !file.is_file() || self.recipes.len() >= MAX_RECIPES || !self.recipes.insert(file.clone()) {
                 continue;
             }
+            let content = yaml::parse(&text_of(file)).unwrap_or_default();
             self.variables.extend(scope.paths(entries(&content["services"]).map(|service| &service["env_file"])));
             for base in scope.paths(entries(&content["services"]).map(|service| &service["extends"]["file"])).chunks(1)
             {
@@ -115,11 +115,6 @@ pub(super) fn build_context(service: &Value) -> Option<PathBuf> {
 /// Compose makes local paths absolute, so any other text is a URL or an image.
 fn local_path(value: &Value) -> Option<PathBuf> {
     Some(PathBuf::from(value.as_str()?.replace("$$", "$"))).filter(|path| path.is_absolute())
-}
-
-fn parse(file: &Path) -> Option<Value> {
-    let bytes = if file.is_file() { read_file(file, MIB).ok()? } else { return None };
-    Some(yaml::parse(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}')).unwrap_or_default())
 }
 
 fn named_paths(value: &Value) -> Vec<String> {

@@ -1,8 +1,9 @@
 //! Converts a stream of text to UTF-8 with `\n` line endings.
 
 use std::io::{self, Cursor, Read};
+use std::path::Path;
 
-use super::file::too_large;
+use super::file::{MIB, read_file, too_large};
 
 const CHUNK_BYTES: u64 = 64 * 1024;
 
@@ -55,6 +56,12 @@ impl Encoding {
 pub fn decode_text(content: &[u8]) -> String {
     // Reading from memory without a size limit cannot fail.
     io::read_to_string(Decoder::new(content, u64::MAX)).unwrap_or_default()
+}
+
+/// A file's text, or an empty string if it is not a readable, regular file of at most 1 MiB.
+#[doc(hidden)]
+pub fn text_of(file: &Path) -> String {
+    if file.is_file() { decode_text(&read_file(file, MIB).unwrap_or_default()) } else { String::new() }
 }
 
 /// A reader that yields UTF-8 without a byte-order mark. Every line, including the last, ends with `\n`.

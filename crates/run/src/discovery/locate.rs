@@ -8,9 +8,10 @@ use super::conventions::{DATABASES, FOLLOWERS, IGNORED_FOLDERS, LEADERS, has_wor
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
 use super::services::{Nodes, Role, has_nodes, with_role};
-use super::variables::{Variables, text_of};
+use super::variables::Variables;
 use crate::mapping::Compose;
 use labctl_clusters::{ProjectReader, Service, default_compose_file};
+use labctl_core::input::text_of;
 use labctl_core::paths::list;
 
 /// The deepest level of subdirectories that is searched, and the most directories per level.

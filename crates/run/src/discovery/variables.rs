@@ -10,22 +10,13 @@ use super::error::Incomplete;
 use super::hints::Hints;
 use crate::mapping::{DelayUnit, Delays, QuorumSetting};
 use labctl_clusters::{ProjectReader, Service, dotenv};
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::text_of;
 
 type Scope = BTreeMap<String, String>;
 
 /// The variables that can configure the nodes. The first scope with a matching name decides.
 #[derive(Debug)]
 pub(super) struct Variables(Vec<Scope>);
-
-/// A file's text, or an empty string if it is not a readable, regular file.
-pub(super) fn text_of(file: &Path) -> String {
-    if !file.is_file() {
-        return String::new();
-    }
-    let bytes = read_file(file, MIB).unwrap_or_default();
-    String::from_utf8_lossy(&bytes).into_owned()
-}
 
 /// The names in `${NAME}` and `${NAME:-default}`, with their defaults.
 fn interpolated(text: &str) -> Scope {

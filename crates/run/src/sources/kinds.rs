@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::text_of;
 
 const EXTENSIONS: &[&str] = &[
     "c", "cc", "cjs", "clj", "cpp", "cs", "csproj", "dart", "erl", "ex", "exs", "fs", "go", "h", "hpp", "hs", "java",
@@ -76,9 +76,8 @@ fn extension(name: &str) -> String {
 pub(super) fn named_files<'a>(sources: impl Iterator<Item = &'a PathBuf>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for source in sources {
-        let bytes = read_file(source, MIB).unwrap_or_default();
         let names_any_file = is_dockerfile(name_of(source));
-        for word in String::from_utf8_lossy(&bytes).split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)) {
+        for word in text_of(source).split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)) {
             if names_any_file || may_be_input(word) {
                 names.insert(word.to_owned());
             }

@@ -125,7 +125,7 @@ impl Search {
             self.candidates().into_iter().partition(|path| is_source(name_of(path)));
         let mut selected: Vec<&PathBuf> = self.files.iter().chain(sources.iter().take(MAX_FILES)).collect();
         if self.includes_settings {
-            let named = named_files(selected.iter().copied().filter(|path| path.is_file()));
+            let named = named_files(selected.iter().copied());
             let settings = others.iter().filter(|path| is_setting(&relative_path(&self.base, path), &named));
             selected.extend(settings.take(MAX_FILES));
         }
