@@ -4,6 +4,26 @@
 //! may pause or kill nodes. A [`Grader`] starts a cluster of the [`Candidate`] at each write quorum W, runs the checks and
 //! returns a [`NodeReport`]. A [`Class`] does the same for every submission in a [`Roster`], each in a child process, and
 //! merges the results into each student's [`Grade`]. [`OUTPUTS`] formats the reports for students, spreadsheets and grading platforms.
+//!
+//! # How one check reaches its verdict
+//!
+//! `not-early` requires that a write succeeds only after W followers have stored it. Suppose that a leader with five
+//! followers counts itself as an acknowledgement.
+//!
+//! 1. `grader/run.rs` plans one step for each W. `grader/lane.rs` starts the nodes at W = 1, and runs the parts that
+//!    `checks.rs` lists for `not-early`.
+//! 2. The first part, `not_early` in `rules/quorum.rs`, sends a control write. Without one, a leader that rejects every
+//!    write would pass.
+//! 3. It pauses all five followers, so that only W - 1 can respond, and sends another write. A correct leader waits
+//!    or reports an error. This leader reports success.
+//! 4. No follower responds to a read, so the pause has worked. Load can delay a response, but it cannot make a write
+//!    succeed too early. The part therefore returns `Finding::Proven`, with the request, the response and a hint.
+//! 5. `Attempts` in `finding.rs` turns a proven finding into [`CheckVerdict::Fails`] at once. `grader/sheet.rs` records
+//!    the failure, and the higher values of W are skipped.
+//!
+//! A late response, as in `not-late`, is only `Finding::Suspected`, because a busy machine can cause it. The check is then
+//! repeated alone on new nodes, and fails if two of three attempts fail. If the followers cannot be paused, the verdict is
+//! [`CheckVerdict::NotJudged`], and the submission gets no total.
 
 mod assignment_tests;
 mod candidate;
