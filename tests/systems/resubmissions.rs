@@ -124,6 +124,39 @@ fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_chang
 }
 
 #[test]
+#[ignore = "needs docker"]
+fn a_grade_covers_the_files_that_compose_reads_whatever_the_teachers_shell() {
+    require::docker();
+    let lab = Lab::new("default = 'lab'\n[experiment.lab]");
+    let leader = "{build: app, environment: [WRITE_QUORUM=1], expose: [80], secrets: [token], volumes: ['./peers:/peers'], \
+                  env_file: ['${VARS:-conf/leader.vars}', '${PWD}/conf/${STAGE}.vars']}";
+    let files = [
+        (".env", "STAGE=lab"),
+        ("app/Dockerfile", "FROM scratch"),
+        (
+            "compose.yml",
+            &format!(
+                "{{services: {{leader: {leader}, follower1: {{build: app}}}}, secrets: {{token: {{file: token}}}}}}"
+            ),
+        ),
+        ("conf/lab.vars", ""),
+        ("conf/leader.vars", ""),
+        ("peers", ""),
+        ("token", ""),
+    ];
+    lab.shell(
+        "mkdir -p subs/anna/app subs/anna/conf; touch subs/anna/conf/other.vars; echo VARS=conf/other.vars >.env",
+    );
+    for (name, text) in files {
+        fs::write(lab.path(&format!("subs/anna/{name}")), text).unwrap();
+    }
+    let grade = "labctl conformance --class subs --write json=class.json";
+    shell(&lab, &format!("VARS=conf/other.vars STAGE=other DOCKER_HOST=unix://$PWD/no-engine {grade}"));
+    let recorded = &json(&lab, "class.json")[0]["fingerprint"]["files"];
+    assert_eq!(Vec::from_iter(recorded.as_object().unwrap().keys()), files.map(|(name, _)| name));
+}
+
+#[test]
 #[ignore = "needs docker and python"]
 fn runs_of_0_5_0_are_combined_with_new_runs_of_the_same_nodes() {
     let lab = course_of("eaa73efe");
