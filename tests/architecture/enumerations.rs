@@ -75,7 +75,7 @@ fn option<'a>(arguments: &'a str, name: &str) -> Option<&'a str> {
 fn released_values_are_still_serialized() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let current = ["crates", "node/src", "src"].map(|folder| enumerations(&root.join(folder))).concat();
-    for release in ["ea6f5abe", "d888df5c", "9f5a7c8d", "d230210e", "eaa73efe"] {
+    for release in ["ea6f5abe", "d888df5c", "9f5a7c8d", "d230210e", "eaa73efe", "fda93041"] {
         let released =
             fs::read_to_string(root.join(format!("tests/released/{release}/enumerations"))).expect("the list exists");
         let lost: Vec<&str> = released.lines().filter(|line| !is_kept(line, &current)).collect();

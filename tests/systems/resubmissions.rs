@@ -113,7 +113,7 @@ fn resume_after(lab: &Lab, edit: &str) -> String {
 #[test]
 #[ignore = "needs docker"]
 fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_changed() {
-    for release in ["eaa73efe"] {
+    for release in ["eaa73efe", "fda93041"] {
         // This release selects files that the earlier one did not, so the grade awaits a regrading.
         let lab = course_of(release);
         let book = resume_after(&lab, "true");
@@ -121,6 +121,11 @@ fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_chang
         let book = resume_after(&lab, "echo >>app/node.py");
         assert!(book.contains("resubmission: `lab4/app/node.py` changed"), "{book}");
     }
+
+    // Without those files, both releases select the same, and notes and results are not among them.
+    let book =
+        resume_after(&course_of("fda93041"), "rm -r app/env app/store; echo >plot.py; echo {} >app/results.json");
+    assert!(book.ends_with("\"anna\",passes,10,10,100,\"\"\n"), "{book}");
 }
 
 #[test]
@@ -158,8 +163,13 @@ fn a_grade_covers_the_files_that_compose_reads_whatever_the_teachers_shell() {
 
 #[test]
 #[ignore = "needs docker and python"]
-fn runs_of_0_5_0_are_combined_with_new_runs_of_the_same_nodes() {
-    let lab = course_of("eaa73efe");
+fn runs_of_earlier_releases_are_combined_with_new_runs_of_the_same_nodes() {
+    assert_runs_are_combined("eaa73efe", &["app/Dockerfile", "app/node.py", "compose.yml"]);
+    assert_runs_are_combined("fda93041", &["app/Dockerfile", "app/env/ports.py", "app/node.py", "compose.yml"]);
+}
+
+fn assert_runs_are_combined(release: &str, files: &[&str]) {
+    let lab = course_of(release);
     let modules = ["concurrent.futures.thread", "encodings.idna", "http.server", "json", "random", "urllib.request"];
     build_image("image-from-python", &[&["labctl-released-python"][..], &modules].concat());
     let in_lab = |script: &str| shell(&lab, &format!("cd subs/anna/lab4; {script}"));
@@ -167,7 +177,7 @@ fn runs_of_0_5_0_are_combined_with_new_runs_of_the_same_nodes() {
     assert!(repeated.code == Some(0) && !repeated.stderr.contains("archiv"), "{repeated:?}");
     assert!(!lab.read("subs/anna/lab4/report/report.md").contains("same code"));
     let sources = &json(&lab, "subs/anna/lab4/data/W2/manifest.json")["project"]["fingerprint"]["files"];
-    assert_eq!(Vec::from_iter(sources.as_object().unwrap().keys()), ["app/Dockerfile", "app/node.py", "compose.yml"]);
+    assert_eq!(Vec::from_iter(sources.as_object().unwrap().keys()), files);
 
     let refused = in_lab("echo >>app/node.py; labctl run 1 --resume --dry-run");
     assert!(refused.code == Some(2) && refused.stderr.contains("`app/node.py`"), "{refused:?}");
