@@ -18,41 +18,77 @@ const STYLE: &str = include_str!("style.css");
 const LABEL: &str = "Author's notes";
 /// The title of the section for text without a heading.
 const UNTITLED: &str = "Notes";
-/// The author's sections precede the first of these that the report has.
+/// The author's sections precede the first of these that the report has, except for appendices, which come last.
 const CLOSING_SECTIONS: [&str; 2] = ["Conclusions", "Files and reproduction"];
+/// The headings of the assignment's outline that the report calls otherwise.
+const SYNONYMS: [(&str, &str); 4] = [
+    ("System Architecture", "Architecture"),
+    ("Performance Experiment Setup", "Workload and delay"),
+    ("Results", "Write latency"),
+    ("Consistency Check", "Consistency"),
+];
 
 /// The author's text for each marker in a document.
 #[derive(Default)]
 pub(crate) struct PlacedNotes {
     marker: String,
-    /// One text per section of the report, followed by one per section of the author's.
+    /// One text per [`Place`] in the report, followed by one per section of the author's.
     texts: Vec<Text>,
+}
+
+/// The end of a section or subsection of the report.
+struct Place {
+    name: String,
+    /// The level of its heading.
+    level: usize,
+    section: usize,
+    /// The number of the section's blocks that precede this place.
+    block: usize,
+}
+
+/// The places in the order of the page.
+fn places(sections: &[Section]) -> Vec<Place> {
+    let mut places = Vec::new();
+    for (section, Section { heading, blocks, .. }) in sections.iter().enumerate() {
+        for (start, block) in blocks.iter().enumerate() {
+            if let Block::Heading { text, .. } = block {
+                let body = blocks[start + 1..].iter().take_while(|block| !matches!(block, Block::Heading { .. }));
+                places.push(Place { name: name(text), level: 3, section, block: start + 1 + body.count() });
+            }
+        }
+        places.push(Place { name: name(heading), level: 2, section, block: blocks.len() });
+    }
+    places
 }
 
 impl PlacedNotes {
     pub(super) fn new(passages: &[Passage], marker: &str, document: &mut Document) -> Self {
         let sections = &mut document.sections;
-        let names: Vec<String> = sections.iter().map(|section| name(&section.heading)).collect();
-        let (texts, titles) = distribute(passages, &names);
-        let mut own_sections = Vec::new();
+        let places = places(sections);
+        let (texts, titles) = distribute(passages, &places);
+        let mut markers = Vec::new();
         for (index, text) in texts.iter().enumerate() {
-            let blocks =
-                if text.html.is_empty() { Vec::new() } else { vec![Block::paragraph(format!("{marker}{index}x"))] };
-            match index.checked_sub(names.len()) {
-                None => sections[index].blocks.extend(blocks),
-                Some(own) => {
-                    own_sections.push(Section {
-                        id: format!("notes-{}", own + 1),
-                        heading: titles[own].to_owned(),
-                        blocks,
-                    });
-                }
+            markers.push(if text.html.is_empty() { None } else { Some(Block::paragraph(format!("{marker}{index}x"))) });
+        }
+        let own_markers = markers.split_off(places.len());
+        // Inserting from the end keeps the earlier places valid.
+        for (place, marker) in places.iter().zip(markers).rev() {
+            sections[place.section].blocks.splice(place.block..place.block, marker);
+        }
+        let closing = CLOSING_SECTIONS.iter().find_map(|title| position(&places, title));
+        let mut closing = closing.map_or(sections.len(), |index| places[index].section);
+        for (number, (title, marker)) in (1..).zip(titles.into_iter().zip(own_markers)) {
+            let section =
+                Section { id: format!("notes-{number}"), heading: title.to_owned(), blocks: Vec::from_iter(marker) };
+            if ["appendix", "appendice"].iter().any(|start| name(title).starts_with(start)) {
+                sections.push(section);
+            } else {
+                sections.insert(closing, section);
+                closing += 1;
             }
         }
-        let closing = CLOSING_SECTIONS.iter().find_map(|title| position(&names, title)).unwrap_or(names.len());
-        sections.splice(closing..closing, own_sections);
         for (number, section) in (1..).zip(sections) {
-            section.heading = format!("{number}. {}", without_number(&section.heading, ""));
+            section.heading = format!("{number}. {}", without_number(&section.heading, &[]));
         }
         Self { marker: marker.to_owned(), texts }
     }
@@ -86,24 +122,31 @@ impl PlacedNotes {
     }
 }
 
-/// Returns the author's text for each of the report's sections, and then for each of the author's, with their titles.
-fn distribute<'a>(passages: &'a [Passage], names: &[String]) -> (Vec<Text>, Vec<&'a str>) {
-    let mut texts = vec![Text::default(); names.len()];
+/// Returns the author's text for each place in the report, and then for each of the author's sections, with their titles.
+fn distribute<'a>(passages: &'a [Passage], places: &[Place]) -> (Vec<Text>, Vec<&'a str>) {
+    let mut texts = vec![Text::default(); places.len()];
     let mut titles = Vec::new();
     let mut label = LABEL.to_owned();
     // The heading and the index of the section that encloses the current passage.
     let mut open: Option<(&Passage, usize)> = None;
-    for (place, passage) in passages.iter().enumerate() {
+    // The number of that heading or of its latest numbered subheading.
+    let mut previous = Vec::new();
+    for (order, passage) in passages.iter().enumerate() {
         if let Some((parent, index)) = open
             && let (Some(outer), Some(level)) = (parent.level, passage.level)
             && outer < level
         {
-            append(&mut texts[index], &subheading(passage, level - outer, &parent.title), &mut label);
+            let title = without_number(&passage.title, &previous);
+            if title != passage.title {
+                previous = number(&passage.title);
+            }
+            let level = places.get(index).map_or(2, |place| place.level) + level - outer;
+            append(&mut texts[index], &subheading(passage, title, level.min(6)), &mut label);
             append(&mut texts[index], &passage.body, &mut label);
             continue;
         }
-        let named = position(names, &passage.title);
-        let is_title = place == 1 && named.is_none() && has_title(passages, names);
+        let named = position(places, &passage.title);
+        let is_title = order == 1 && named.is_none() && has_title(passages, places);
         if (is_title || passage.level.is_none()) && passage.body.html.is_empty() {
             if is_title {
                 label += &format!(": {}", passage.title);
@@ -117,31 +160,29 @@ fn distribute<'a>(passages: &'a [Passage], names: &[String]) -> (Vec<Text>, Vec<
         }
         append(&mut texts[index], &passage.body, &mut label);
         open = if is_title { None } else { Some((passage, index)) };
+        previous = number(&passage.title);
     }
     (texts, titles)
 }
 
 /// Whether the first heading is the title of the file, so that the headings below it are sections.
-fn has_title(passages: &[Passage], names: &[String]) -> bool {
+fn has_title(passages: &[Passage], places: &[Place]) -> bool {
     let [_, first, others @ ..] = passages else { return false };
-    let names_section = others.iter().any(|other| other.level == Some(2) && position(names, &other.title).is_some());
+    let names_section = others.iter().any(|other| other.level == Some(2) && position(places, &other.title).is_some());
     first.level == Some(1)
         && others.iter().all(|other| other.level != Some(1))
         && others.iter().any(|other| !other.body.html.is_empty())
         && (first.body.html.is_empty() || names_section)
 }
 
-/// `depth` is 1 for a heading directly below that of its `section`. The report renumbers the section, so the heading loses
-/// its own number.
-fn subheading(passage: &Passage, depth: usize, section: &str) -> Text {
+/// `title` is the heading without its number, which the report omits because it renumbers the sections.
+fn subheading(passage: &Passage, title: &str, level: usize) -> Text {
     let Text { html, markdown } = &passage.heading;
-    let title = without_number(&passage.title, section);
     let number = &passage.title[..passage.title.len() - title.len()];
     let (html, markdown) = match (html.strip_prefix(number), markdown.strip_prefix(number)) {
         (Some(html), Some(markdown)) => (html.to_owned(), markdown.to_owned()),
         _ => (escape_xml(title), literal(title)),
     };
-    let level = (2 + depth).min(6);
     Text {
         html: format!("<h{level}>{html}</h{level}>\n"),
         markdown: format!("{} {}", "#".repeat(level), markdown.replace('\n', " ")),
@@ -162,26 +203,39 @@ fn append(text: &mut Text, addition: &Text, label: &mut String) {
     text.markdown.extend(["\n\n", &addition.markdown]);
 }
 
-/// The index of the section that a heading names.
-fn position(names: &[String], heading: &str) -> Option<usize> {
+/// The index of the place that a heading names. A section takes precedence over a subsection, and both over a synonym.
+fn position(places: &[Place], heading: &str) -> Option<usize> {
     let wanted = name(heading);
-    names.iter().position(|name| *name == wanted)
+    let named = (0..places.len()).filter(|index| places[*index].name == wanted);
+    named.min_by_key(|index| places[*index].level).or_else(|| {
+        let (_, own) = SYNONYMS.iter().find(|(synonym, _)| name(synonym) == wanted)?;
+        position(places, own)
+    })
 }
 
 /// A heading without its number, letter case, punctuation and plural ending.
 fn name(heading: &str) -> String {
-    let letters = without_number(heading, "").chars().filter(|c| c.is_alphanumeric()).skip_while(char::is_ascii_digit);
+    let letters = heading.chars().filter(|c| c.is_alphanumeric()).skip_while(char::is_ascii_digit);
     letters.collect::<String>().to_lowercase().trim_end_matches('s').to_owned()
 }
 
-/// Removes a number such as `6.`, `3)` or `2.1`, but not a quantity as in `5 followers` or `1.5 seconds`. A number that
-/// extends that of the enclosing `section` is no quantity.
-fn without_number<'h>(heading: &'h str, section: &str) -> &'h str {
-    let rest = heading.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, '.' | ')'));
-    let number = &heading[..heading.len() - rest.len()];
-    let text = rest.trim_start();
-    let is_dotted = number.split_once('.').is_some_and(|(first, _)| {
-        !text.starts_with(char::is_lowercase) || section.split(['.', ')', ' ']).next() == Some(first)
-    });
-    if rest.starts_with(' ') && (number.ends_with(['.', ')']) || is_dotted) { text } else { heading }
+/// The parts of the number at the start of a heading, such as `[2, 1]` for `2.1 Leader`.
+fn number(heading: &str) -> Vec<u16> {
+    let word = heading.split(' ').next().unwrap_or_default().trim_end_matches(['.', ')']);
+    word.split('.').map(str::parse).collect::<Result<_, _>>().unwrap_or_default()
+}
+
+/// Removes a number such as `6.`, `3)` or `4.2.1`, but not a quantity as in `5 Followers` or `99.9 Percentile`. A number
+/// such as `2.3` is a quantity unless it follows the `previous` number, here `2.2` or `2.2.1`.
+fn without_number<'h>(heading: &'h str, previous: &[u16]) -> &'h str {
+    let Some((word, text)) = heading.split_once(' ') else { return heading };
+    let is_numbering = match (number(heading).as_slice(), previous) {
+        ([], _) => false,
+        _ if word.ends_with(['.', ')']) => true,
+        ([section, part], [open, parts @ ..]) => {
+            section == open && part.checked_sub(1) == Some(parts.first().copied().unwrap_or(0))
+        }
+        (parts, _) => parts.len() > 2,
+    };
+    if is_numbering { text.trim_start() } else { heading }
 }

@@ -120,7 +120,12 @@ fn a_subheading_loses_its_number_but_not_a_quantity() {
         "## 2. Consistency | ## 3. Design | ### The `leader` | ### app.py | #### A | ### B | ### 2.5 seconds | ### 5 Keys \
          | ## 4. Conclusions"
     );
-    assert_contains(&Lab::new().render("# 2.1 A\na\n## 2.1.1 The `leader`").html, &["3. A</h2>", "<h3>The <code>"]);
+    assert_contains(&Lab::new().render("# 2. A\na\n## 2.1 The `leader`").html, &["3. A</h2>", "<h3>The <code>"]);
+    assert_eq!(
+        outline("## 0.5 Second Delays\n### 99.9 Percentile\n## 1 Size\n### 1.5 MB values\n### 1.1 Keys"),
+        "## 2. Consistency | ## 3. 0.5 Second Delays | ### 99.9 Percentile | ## 4. 1 Size | ### 1.5 MB values | ### Keys \
+         | ## 5. Conclusions"
+    );
 }
 
 #[test]
