@@ -13,6 +13,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "report.md",
     "report.css",
     "outline.md",
+    "wording.md",
     "sections/headline.md",
     "sections/findings.md",
     "sections/summary.md",

@@ -19,23 +19,36 @@ def lost_nothing(run: Run) -> bool:
     return not run.config.get("faults") and whole and all(copy.outcome == "acked" for copy in run.copies)
 
 
+def written_once(run: Run) -> bool:
+    """Whether no key is written twice."""
+    workload = run.config["workload"]
+    return bool(workload.get("key_order", "rotation") == "rotation" and workload["writes"] <= workload["keys"])
+
+
+def never_overlap(run: Run) -> bool:
+    """Whether a successful write reaches every follower before the next write to its key starts."""
+    workload = run.config["workload"]
+    in_batches = workload.get("key_order", "rotation") == "rotation" and workload["pacing"] == "batch"
+    apart = workload["concurrency"] == 1 or in_batches and workload["concurrency"] <= workload["keys"]
+    return bool(run.quorum == len(run.followers) and apart)
+
+
+def allows_race(run: Run) -> bool:
+    """Whether neither the followers nor the workload keep an older write from overwriting a newer one."""
+    return not (run.keeps_newest or written_once(run) or never_overlap(run))
+
+
 def mechanism(run: Run) -> str | None:
     """Why the run's followers could not but end as their leader did, if they could not."""
-    network, workload = run.config["network"], run.config["workload"]
-    if not lost_nothing(run) and network.get("catch_up") != "snapshot":
+    if not lost_nothing(run) and run.config["network"].get("catch_up") != "snapshot":
         return None
-    in_rotation = workload.get("key_order", "rotation") == "rotation"
-    written_once = in_rotation and workload["writes"] <= workload["keys"]
     if not lost_nothing(run):
-        return "caught_up" if run.keeps_newest or written_once else None
+        return "caught_up" if run.keeps_newest or written_once(run) else None
     if run.keeps_newest:
         return "versions"
-    if written_once:
+    if written_once(run):
         return "written_once"
-    alone = workload["concurrency"] == 1
-    apart = in_rotation and workload["pacing"] == "batch" and workload["concurrency"] <= workload["keys"]
-    all_waited = run.quorum == len(run.followers) and len(run.acknowledged) == len(run.writes)
-    return "no_overlap" if all_waited and (alone or apart) else None
+    return "no_overlap" if never_overlap(run) and len(run.acknowledged) == len(run.writes) else None
 
 
 @dataclass(frozen=True)
@@ -57,7 +70,7 @@ class Ending:
         replaced, _ = durability.replaced(account)
         why = mechanism(run)
         modelled = not run.config.get("faults") and run.config["network"].get("catch_up") != "snapshot"
-        differs = diverged > 0 or replaced > 0 or modelled and why is None
+        differs = diverged > 0 or replaced > 0 or why is None and (modelled or allows_race(run))
         return Ending(run.quorum, verdict, diverged, replaced, why, differs and consistency.is_compared(run))
 
     @property

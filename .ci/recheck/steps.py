@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from .compare import Value, in_ms
 from .facts import Fault, Run
 from .faults import cut_off, spans
-from .latency import copies_of
+from .latency import copies_of, overheads_us
 from .sample import Dependence, Interval, dependence_of, interval_of, mean, mean_interval, mean_of, quantiles_of
 from .sample import quantile, standard_error, student_quantile
 
@@ -153,9 +153,40 @@ def is_dependent(run: Run) -> bool:
 
 
 def was_too_busy(run: Run) -> bool:
-    """Whether the machine's processors were busy for most of the load: then latencies tell of them."""
+    """Whether the machine was saturated, and the overhead reached half of the delays' standard deviation."""
     cost = run.manifest.get("load_cost") or {}
-    return (cost.get("machine_busy") or 0) >= 0.8
+    if (cost.get("machine_busy") or 0) < 0.8:
+        return False
+    if predicted_mean_us(run) is None or run.config.get("faults"):
+        return True
+    deviation_us = (predicted_quantile_us(run, 0.99) - predicted_quantile_us(run, 0.01)) / 4
+    return mean_overhead_us(run) >= deviation_us / 2
+
+
+def mean_overhead_us(run: Run) -> float:
+    """The part of the mean latency that the drawn delays do not explain."""
+    overheads = overheads_us(run).values()
+    return sum(overheads) / max(len(overheads), 1)
+
+
+def predicted_quantile_us(run: Run, share: float) -> float:
+    """A quantile of the W-th of N delays that are uniform between 0 and the greatest, by bisection."""
+    low, high, n = 0.0, 1.0, len(run.followers)
+    for _ in range(50):
+        x = (low + high) / 2
+        below = sum(math.comb(n, k) * x**k * (1 - x) ** (n - k) for k in range(run.quorum, n + 1))
+        low, high = (x, high) if below < share else (low, x)
+    return float(run.config["network"]["max_delay_ms"] * 1000 * low)
+
+
+def may_be_load(step: Step, rise: float) -> bool:
+    """Whether most of a rise is overhead, on a machine that is not known to have been quiet."""
+    for run in (step.low, step.high):
+        busy = (run.manifest.get("load_cost") or {}).get("machine_busy")
+        is_unknown = busy is None and run.manifest["backend"]["name"] != "sim"
+        if is_unknown or (busy or 0) >= 0.8 or run.manifest.get("gaps"):
+            return mean_overhead_us(step.high) - mean_overhead_us(step.low) > rise / 2
+    return False
 
 
 def predicted_mean_us(run: Run) -> float | None:
@@ -187,7 +218,9 @@ def judge(steps: list[Step]) -> str:
         predicted = [predicted_mean_us(run) for run in (step.low, step.high)]
         expected = max(0, predicted[1] - predicted[0]) if None not in predicted else 0
         rise, (lower, upper) = rise_us(step)
-        if step.is_correlated:
+        if (step.is_correlated or lower > 0) and may_be_load(step, float(rise)):
+            directions.append("unclear")
+        elif step.is_correlated:
             is_separated = quantile(latencies_us(step.high), "0.5") > quantile(latencies_us(step.low), "0.95")
             # With a slow follower, only the run that waits for it has no closed form; its prediction is far higher.
             is_predicted = predicted[0] is not None and rise >= expected / 2

@@ -42,7 +42,7 @@ fn leave_behind(runs: &mut [RunData], kept: fn(u32) -> u32) {
 }
 
 #[track_caller]
-fn assert_states(text: &str, present: &[&str], absent: &[&str]) {
+pub(crate) fn assert_states(text: &str, present: &[&str], absent: &[&str]) {
     for statement in present {
         assert!(text.contains(statement), "`{statement}` is not in {text}");
     }
@@ -52,7 +52,7 @@ fn assert_states(text: &str, present: &[&str], absent: &[&str]) {
 }
 
 const ABOUT_THE_RACE: [&str; 5] =
-    ["overtaking.png", "This race condition", "The race depends", "version checks", "removes the race"];
+    ["overtaking.png", "This race condition", "The race depends", "would remove this cause", "removes the race"];
 
 #[test]
 fn the_counts_decide_whatever_the_one_key_test_found() {
@@ -88,7 +88,7 @@ fn cancellation_also_needs_the_latency_of_the_fastest_followers() {
     assert_states(&text, &["probably diverged because the leader cancels", "| 3 | 0.40 | 0.40 |"], &ABOUT_THE_RACE);
 
     runs[0].writes.iter_mut().for_each(|write| write.latency_us += TimeSpan::new(333_000));
-    assert_states(&render(&runs, None), &["because only W of them store each write"], &["leader cancels"]);
+    assert_states(&render(&runs, None), &["because only W followers store each write"], &["leader cancels"]);
 }
 
 fn add_test(runs: &mut [RunData], test: IntegrationTest, outcome: TestOutcome) {
@@ -155,15 +155,15 @@ fn the_race_is_not_named_if_writes_to_different_keys_were_lost() {
     let mut runs = own_node(ReplicationOrder::Arrival);
     add_test(&mut runs, IntegrationTest::FollowersMatch, TestOutcome::Failed);
     let absent = ["overtaking.png", "This race condition", "removes the race", "do not match the prediction"];
-    assert_states(&render(&runs, None), &["probably diverged because they miss writes"], &absent);
+    assert_states(&render(&runs, None), &["probably diverged because followers miss writes"], &absent);
 }
 
 #[test]
 fn the_terminal_says_how_to_declare_a_mechanism_and_the_report_then_names_it() {
     type Declare = fn(&mut Experiment);
     let declarations: [(Declare, &str); 2] = [
-        (|config| config.network.order = ReplicationOrder::Version, "followers keep the newest version"),
-        (|config| config.network.link = Some(LinkOrder::Ordered), "links deliver writes in order"),
+        (|config| config.network.order = ReplicationOrder::Version, "version checks"),
+        (|config| config.network.link = Some(LinkOrder::Ordered), "ordered replication"),
     ];
     let runs = own_node(ReplicationOrder::Version);
     let hints = ["`--order version`", "`link = \"ordered\"`"];
@@ -172,7 +172,7 @@ fn the_terminal_says_how_to_declare_a_mechanism_and_the_report_then_names_it() {
         let mut runs = runs.clone();
         runs.iter_mut().for_each(|run| declare(&mut run.manifest.config));
         let rendered = report::render(&runs, &[]).unwrap();
-        assert_states(&rendered.markdown, &[&format!("consistency here because, as configured, {mechanism}")], &[]);
+        assert_states(&rendered.markdown, &[&format!("Here, {mechanism} should give convergence at every W")], &[]);
         assert_states(&rendered.terminal, &[], &hints);
     }
 }
@@ -182,7 +182,7 @@ fn batches_explain_a_match_at_w_n_without_a_trace() {
     let mut experiment = edge::with_quorums(&[1, 5]);
     experiment.workload.pacing = Pacing::Batch;
     let text = render(&own_node_with(experiment, ReplicationOrder::Arrival), Some(OneKey::Diverged));
-    assert_states(&text, &["W = N should guarantee consistency", "never overlaps two writes"], &["by chance"]);
+    assert_states(&text, &["W = 5 should give convergence only together with batches"], &["by chance"]);
 }
 
 #[test]

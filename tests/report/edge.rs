@@ -163,7 +163,7 @@ fn a_lost_replication_message_is_explained() {
         dump.versions.insert(key.to_string(), 90);
     }
     let rendered = render(&runs);
-    assert!(html(&rendered).contains("the replication of version 100 timed out"));
+    assert!(html(&rendered).contains("the replication of v99 timed out"));
     assert!(html(&rendered).contains("lost: replication of the leader"));
 }
 

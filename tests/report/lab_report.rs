@@ -47,7 +47,7 @@ fn the_report_has_the_required_content_and_the_details_have_the_appendices() {
         "Final values",
         "overtaking-figure",
         "is enough</h3>",
-        "remains open",
+        "is untested",
         "labctl run ",
     ] {
         visible = visible.split_once(expected).unwrap_or_else(|| panic!("`{expected}` is missing or out of order")).1;
@@ -85,6 +85,17 @@ fn a_template_saved_on_windows_replaces_one_section() {
 fn a_replacement_decides_whether_its_section_is_an_appendix() {
     let rendered = with_template("sections/conclusions.md", b"## Hypotheses\n\n:: table claims\n").unwrap();
     assert!(rendered.markdown.contains("| Hypothesis |") && !rendered.details_markdown.contains("| Hypothesis |"));
+}
+
+#[test]
+fn the_wording_of_a_cause_reaches_every_use_and_the_released_variables() {
+    let wording = include_str!("../../templates/wording.md").replace(" was not run", " was skipped");
+    let Rendered { markdown, details_markdown, .. } = with_template("wording.md", wording.as_bytes()).unwrap();
+    assert_eq!([&markdown, &details_markdown].map(|page| page.matches("W = 3 was skipped").count()), [2, 1]);
+    let released = b"## A\n{{ answers.consistency_statement }}{{ answers.latency_statement }} \
+        {{ answers.full_quorum.reason }}. {{ latency.theory.cause_list }}{{ latency.theory.explanation }}";
+    let markdown = with_template("outline.md", released).unwrap().markdown;
+    assert!(markdown.contains("The cause was that writes") && markdown.contains("W = 3 was not run. No"), "{markdown}");
 }
 
 #[test]

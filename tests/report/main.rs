@@ -15,3 +15,4 @@ mod schema;
 mod statements;
 mod summary;
 mod untraced;
+mod verdicts;

@@ -58,7 +58,7 @@ impl<'a> AllRounds<'a> {
     /// Whether the configured delays predict the latency. `None` if that theory does not apply to the experiment.
     #[doc(hidden)]
     pub fn latency_fit(&self) -> Option<LatencyFit> {
-        let runs: Vec<&RunFigures> = self.first.runs.iter().chain(self.later.iter().copied()).collect();
+        let runs: Vec<&RunFigures> = self.runs().collect();
         LatencyFit::new(&runs, &self.latencies, self.latency_change())
     }
 
@@ -74,6 +74,10 @@ impl<'a> AllRounds<'a> {
         findings
     }
 
+    pub(crate) fn runs(&self) -> impl Iterator<Item = &RunFigures> {
+        self.first.runs.iter().chain(self.later.iter().copied())
+    }
+
     /// The latencies that may be used for a trend.
     pub(crate) fn comparable(&self) -> Vec<&PooledLatency> {
         let followers = self.first.followers();
@@ -82,6 +86,19 @@ impl<'a> AllRounds<'a> {
 
     pub(crate) fn change(&self, low: &PooledLatency, high: &PooledLatency) -> LatencyChange {
         let pair = self.first.pair(low.quorum, high.quorum).filter(|_| low.rounds == 1 && high.rounds == 1);
-        LatencyChange::between(low, high, pair)
+        let mut change = LatencyChange::between(low, high, pair);
+        if !self.has_own_cost_per_follower() {
+            change.discount_overhead(low, high);
+        }
+        change
+    }
+
+    /// Whether a system without a trace exceeds the prediction by more at each W. This points to its design, such as
+    /// sequential sending, and not to the machine.
+    fn has_own_cost_per_follower(&self) -> bool {
+        let untraced = self.comparable().into_iter().filter(|latency| latency.drawn_mean_ms.is_none());
+        let excess_ms: Vec<f64> =
+            untraced.filter_map(|latency| Some(latency.mean.value_ms - latency.delay_ms()?)).collect();
+        excess_ms.len() > 2 && excess_ms.is_sorted()
     }
 }

@@ -12,9 +12,10 @@ use crate::exports::summary_json;
 use crate::facts::{Facts, declaration_hint};
 use crate::layout::document::{Document, Link};
 use crate::layout::figures::Figures;
+use crate::layout::number::capitalized;
 use crate::layout::outline;
 use crate::layout::templates::{HTML, MARKDOWN};
-use crate::model::{Report, ReportedRuns};
+use crate::model::{AT_FULL_QUORUM, Report, ReportedRuns};
 use crate::notes::Notes;
 use crate::options::Presentation;
 use crate::prose::method;
@@ -135,7 +136,12 @@ pub fn render_with(
     let all_warnings = [notes.as_slice(), &run_warnings].concat();
     let reads: Vec<_> = details.iter().flat_map(|run| &run.reads).collect();
     let facts = Facts::new(&report, &summary, &details, &reads, &first_round).ok_or(ReportError::NoRuns)?;
-    let prose = Prose::render(&presentation.templates.prose()?, &facts)?;
+    let tera = presentation.templates.prose()?;
+    let (context, evidence) = facts.with_wording(&tera)?;
+    let prose = Prose::render(&tera, context)?;
+    if let Some(claim) = report.claims.get_mut(AT_FULL_QUORUM) {
+        claim.sentence = format!("{}.", capitalized(&evidence));
+    }
 
     let recipe = report.runs.first().and_then(|run| recipe(&run.manifest, extras.today, presentation).ok());
     let mut figures = Figures::default();
@@ -218,19 +224,13 @@ struct Prose {
 }
 
 impl Prose {
-    fn render(tera: &Tera, facts: &Facts<'_>) -> TeraResult<Self> {
-        let mut context = Context::from_serialize(facts)?;
-        let headline = one_line(&tera.render("sections/headline.md", &context)?);
-        let list = format!("\n{}", tera.render("sections/findings.md", &context)?);
-        let findings: Vec<String> = list.split("\n- ").map(one_line).filter(|item| !item.is_empty()).collect();
+    fn render(tera: &Tera, mut context: Context) -> TeraResult<Self> {
+        let headline = outline::one_line(&tera.render("sections/headline.md", &context)?);
+        let findings = outline::list_items(&tera.render("sections/findings.md", &context)?);
         context.insert("headline", &headline);
         context.insert("findings", &findings);
         Ok(Self { headline, findings, outline: tera.render("outline.md", &context)? })
     }
-}
-
-fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 impl Rendered {

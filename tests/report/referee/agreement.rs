@@ -73,6 +73,9 @@ fn check_rows(pages: &Pages, json: &Value) {
 }
 
 fn check_guarantees(results: &Results, pages: &Pages, json: &Value, verdict_at_n: &str) {
+    if results.is_nothing_written() {
+        return;
+    }
     let conclusions = text::sentences(text::section(&pages.report, "Conclusions"));
     let listed = |pattern| {
         let lists = conclusions.iter().filter_map(|sentence| fields(sentence, pattern));
@@ -86,9 +89,10 @@ fn check_guarantees(results: &Results, pages: &Pages, json: &Value, verdict_at_n
     assert_eq!(results.quorums(Level::has_diverged), quorums_in_state(json, "diverged"));
 
     let is_guaranteed_at_n = guaranteed.contains(&(results.case.followers as usize));
-    assert_eq!(verdict_at_n == "confirmed", is_guaranteed_at_n, "{verdict_at_n}");
+    let finding = &json["claims"][4]["finding"];
+    assert_eq!([finding == "confirmed", finding == "refuted"], [is_guaranteed_at_n, verdict_at_n == "refuted"]);
+    assert!(!is_guaranteed_at_n || verdict_at_n == "not supported", "{verdict_at_n}");
     assert!(!is_guaranteed_at_n || !pages.details.contains("A loss is possible even at W = N"));
-    assert!(!is_guaranteed_at_n || !pages.report.contains("W = N is no guarantee"));
 }
 
 fn quorums_in_state(json: &Value, state: &str) -> Vec<usize> {

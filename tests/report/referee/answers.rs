@@ -8,7 +8,7 @@ use super::sentences::{ends, is_rise_evident};
 use super::text::{self, assert_number, fields, integers};
 
 /// The beginning of each possible answer on latency, and whether it states a rise.
-const LATENCY: [(&str, bool); 6] = [
+const LATENCY: [(&str, bool); 7] = [
     ("Latency rose because a write waits for the W-th fastest follower, so a larger W waits for slower ones", true),
     ("By design, a write waits for the W-th fastest follower, so a larger W waits for slower ones", true),
     ("A write waits for the W-th fastest follower", false),
@@ -18,27 +18,31 @@ const LATENCY: [(&str, bool); 6] = [
         "These runs cannot show how latency depends on W, because that requires two values of W with enough successful writes",
         false,
     ),
+    ("In theory, a larger W waits for slower followers, but the delays explain only", false),
 ];
 
-/// Each answer on W = N, with its conclusion and the verdicts that the table of hypotheses may give.
-const FULL_QUORUM: [(&str, &str, &[&str]); 4] = [
-    ("W = N does not guarantee consistency here: ", "is refuted", &["refuted", "observed but not guaranteed"]),
-    ("W = N guarantees consistency here, because ", "holds in this configuration", &["confirmed"]),
-    ("W = N should guarantee consistency here because, as configured, ", "should hold", &["observed but inconclusive"]),
-    (
-        "These runs do not show whether W = N guarantees consistency: ",
-        "remains open",
-        &["inconclusive", "observed but inconclusive"],
-    ),
-];
+const NO: &str = "W = N does not by itself guarantee consistency";
+const NOT_SHOWN: &str = "These runs do not show whether W = N by itself guarantees consistency";
+const HYPOTHESIS: &str = "The hypothesis that W = N by itself guarantees consistency is {}: {}";
 
-const HYPOTHESIS: &str = "The hypothesis that W = N guarantees consistency ";
+/// The summary's words before the evidence for each verdict on W = N.
+fn answer(verdict: &str) -> String {
+    match verdict {
+        "refuted" => format!("{NO}: "),
+        "not supported" => format!("{NO}. Here, "),
+        _ => format!("{NOT_SHOWN}: "),
+    }
+}
 
 pub(super) fn check(results: &Results, pages: &Pages) {
     let summary = text::section(&pages.report, "Summary");
     let conclusions = text::section(&pages.report, "Conclusions");
     let hypotheses = text::table(text::section(&pages.details, "The lab's hypotheses"));
     let verdicts: Vec<&str> = hypotheses.iter().map(|row| row.cell("Verdict")).collect();
+    if results.is_nothing_written() {
+        assert_eq!(conclusions.trim(), "No write succeeded, so none of the lab's hypotheses could be tested.");
+        return assert!(summary.contains("allow no conclusion") && !summary.contains("W = N"), "{summary}");
+    }
     for sentence in text::sentences(conclusions) {
         let is_repeated = text::sentences(summary).contains(&sentence);
         assert!(!is_repeated || results.case.fault.is_some(), "the conclusions repeat: {sentence}");
@@ -46,17 +50,16 @@ pub(super) fn check(results: &Results, pages: &Pages) {
     assert_eq!(conclusions.contains("The tail dominated"), verdicts[2] == "confirmed", "{conclusions}");
     assert_eq!(conclusions.contains("that the tail dominates"), verdicts[2].starts_with("observed"), "{conclusions}");
     assert_eq!(conclusions.contains("the median was"), tail_ends(results).is_some(), "{conclusions}");
-    let full_quorum = FULL_QUORUM.iter().find(|(_, end, _)| conclusions.contains(&format!("{HYPOTHESIS}{end}")));
-    let (answer, _, allowed) = full_quorum.expect(conclusions);
-    assert!(allowed.contains(&verdicts[4]), "{verdicts:?}: {conclusions}");
+    let [verdict, evidence] = text::find(conclusions, HYPOTHESIS).expect(conclusions);
+    assert_eq!(verdict, verdicts[4], "{conclusions}");
+    assert_eq!(hypotheses[4].cell("Evidence").to_lowercase(), format!("{evidence}.").to_lowercase());
     if verdicts[5].starts_with("necessary") {
-        assert_eq!(verdicts[5] == "necessary and sufficient", verdicts[4] == "confirmed", "{verdicts:?}");
-        assert_eq!(verdicts[5] == "necessary, but not sufficient", answer.contains("does not"), "{verdicts:?}");
+        assert_eq!(verdicts[5] == "necessary, but not sufficient", answer(verdict).starts_with(NO), "{verdicts:?}");
     }
     if results.levels.iter().flat_map(|level| &level.runs).any(|run| !run.faults.is_empty()) {
         return;
     }
-    assert!(summary.contains(&format!("\n- {answer}")), "{summary}");
+    assert!(summary.contains(&format!("\n- {}{evidence}.", answer(verdict))), "{summary}");
     let latency: Vec<_> = LATENCY.iter().filter(|(start, _)| summary.contains(&format!("\n- {start}"))).collect();
     assert!(matches!(latency[..], [(_, rises)] if *rises == (verdicts[0] == "confirmed")), "{verdicts:?}: {summary}");
     // `sentences` requires the cause of divergence, and `causes` the cause of each match.
@@ -86,7 +89,11 @@ fn latency(results: &Results, sentence: &str) -> Option<bool> {
         }
         return Some(rose);
     }
+    if sentence.starts_with(LATENCY[6].0) || sentence == "Most of the difference is overhead" {
+        return Some(rose && results.may_have_overhead());
+    }
     Some(match sentence {
+        "Load on the machine could explain the rest" => results.may_have_overhead(),
         _ if sentence == LATENCY[0].0 || sentence == LATENCY[1].0 => rose,
         _ if sentence == LATENCY[3].0 => case.quorums == [0],
         _ if sentence == LATENCY[4].0 => ends(results).is_some() && !is_rise_evident(results),
@@ -152,50 +159,95 @@ fn tail(results: &Results, sentence: &str) -> Option<bool> {
 }
 
 fn full_quorum(results: &Results, sentence: &str) -> Option<bool> {
+    if sentence == "Without a successful write, these runs allow no conclusion about replication"
+        || sentence == "No write succeeded, so none of the lab's hypotheses could be tested"
+    {
+        return Some(results.is_nothing_written());
+    }
+    // `check` compares the summary's answer and the table of hypotheses with the conclusion.
+    if [NO, NOT_SHOWN, "Here, "].iter().any(|start| sentence.starts_with(start)) {
+        return Some(!results.is_nothing_written());
+    }
+    let [verdict, evidence] = fields(sentence, HYPOTHESIS)?;
     let case = &results.case;
-    let at_n = results.levels.iter().find(|level| level.quorum == case.followers as usize);
-    let has_matched = at_n.is_some_and(Level::has_matched);
-    let can_race = case.order == "arrival" && case.link == "independent" && case.keys < case.writes;
-    if let Some(reason) = FULL_QUORUM[1..3].iter().find_map(|(start, ..)| sentence.strip_prefix(start)) {
-        check_mechanism(results, reason);
-        let is_complete =
-            at_n.is_some_and(|level| level.overwritten() == 0 && (level.failed() == 0 || !case.is_users_node));
-        return Some(has_matched && is_complete && sentence.contains("should") == case.is_users_node);
+    let Some(level) = results.levels.iter().find(|level| level.quorum == case.followers as usize) else {
+        return Some(verdict == "untested" && evidence == format!("W = {} was not run", case.followers));
+    };
+    if let Some((_, rest)) = evidence.split_once("W = ") {
+        assert_eq!(integers(rest.split(' ').next().unwrap()), [level.quorum], "{sentence}");
     }
-    if let Some(reason) = sentence.strip_prefix(FULL_QUORUM[0].0) {
-        let level = at_n.expect(sentence);
-        if let Some([quorum, divergent, compared]) = fields(reason, "even at W = {}, {} of {} values diverged") {
-            let counts = (integers(divergent)[0], integers(compared)[0]);
-            return Some(
-                integers(quorum) == [level.quorum] && level.has_diverged() && level.divergence() == Some(counts),
-            );
+    Some(match verdict {
+        "refuted" if level.has_diverged() => check_divergence(level, evidence),
+        "refuted" => level.has_matched() && check_possible_race(results, level, evidence),
+        "not supported" => level.has_matched() && level.overwritten() == 0 && check_guarantee(results, level, evidence),
+        "undecided" => case.is_users_node && level.has_matched() && evidence.starts_with("no value diverged"),
+        _ => verdict == "untested" && level.divergence().is_none() && evidence.ends_with("could not be compared"),
+    })
+}
+
+fn check_divergence(level: &Level, evidence: &str) -> bool {
+    let [_, divergent, compared, rest] =
+        fields(evidence, "even at W = {}, {} of {} values diverged{}").expect(evidence);
+    let divergent = integers(divergent)[0];
+    let of_failed_writes = match rest {
+        "" => 0,
+        ", and it belongs to a failed write" | ", and all of them belong to failed writes" => divergent,
+        _ => integers(fields::<1>(rest, ", and failed writes account for {} of them").expect(evidence)[0])[0],
+    };
+    level.divergence() == Some((divergent, integers(compared)[0]))
+        && of_failed_writes == level.sum(values_of_failed_writes)
+}
+
+/// The divergent values for which the leader or the follower holds a failed write. A restart is another cause.
+fn values_of_failed_writes(run: &Run) -> usize {
+    let Some(leader) = run.leader.as_ref().filter(|_| run.is_settled) else { return 0 };
+    let is_failed = |value: &String| !run.acknowledged().any(|write| write.value == *value);
+    let mut count = 0;
+    for (name, dump) in run.followers.iter().filter_map(|(name, dump)| Some((name, dump.as_ref()?))) {
+        for (key, value) in leader.store.iter().filter(|(key, value)| dump.store.get(*key) != Some(value)) {
+            let has_failed = is_failed(value) || dump.store.get(key).is_some_and(is_failed);
+            count += usize::from(has_failed && run.cause(name, leader.versions[key]) != "follower restarts");
         }
-        if let Some([quorum, _]) = fields(reason, "at W = {}, {} simulated runs diverged") {
-            return Some(has_matched && integers(quorum) == [level.quorum] && case.fault.is_none());
-        }
-        assert_eq!(integers(reason), [level.quorum], "{sentence}");
-        if reason.ends_with("older writes temporarily replaced newer ones") {
-            return Some(has_matched && level.overwritten() > 0);
-        }
-        return Some(has_matched && reason.starts_with("the race that appeared") && case.is_users_node && can_race);
     }
-    if let Some(reason) = sentence.strip_prefix(FULL_QUORUM[3].0) {
-        assert_eq!(integers(reason), [case.followers as usize], "{sentence}");
-        return Some(match at_n {
-            None => reason.ends_with("was not run"),
-            Some(level) if level.divergence().is_none() => reason.ends_with("could not be compared"),
-            Some(level) => {
-                has_matched && reason.starts_with("no value") && (case.is_users_node || level.overwritten() == 0)
-            }
-        });
-    }
-    match sentence.strip_prefix(HYPOTHESIS).unwrap_or(sentence) {
-        "is refuted" => Some(at_n.is_some_and(|level| level.divergence().is_some())),
-        "remains open" => Some(!at_n.is_some_and(Level::has_diverged)),
-        "holds in this configuration, but the quorum alone would not be enough" => {
-            Some(has_matched && at_n.is_some_and(|level| level.sum(Run::lost_messages) == 0))
+    count
+}
+
+fn check_possible_race(results: &Results, level: &Level, evidence: &str) -> bool {
+    let case = &results.case;
+    if let Some([reason, _]) = fields(evidence, "{} possible at W = {}") {
+        let can_race = case.order == "arrival" && case.link == "independent" && case.keys < case.writes;
+        if evidence.ends_with("make it very unlikely") {
+            assert!(case.is_users_node || level.overwritten() == 0, "{evidence}");
         }
-        "should hold in this configuration, but the quorum alone would not be enough" => Some(has_matched),
-        _ => None,
+        return can_race && reason.starts_with("the race that appeared") == case.is_users_node;
     }
+    let [_, counterexamples] = fields(evidence, "at W = {}, {}").expect(evidence);
+    let (mut overwritten, mut is_simulated) = (0, false);
+    for part in counterexamples.split(", and ") {
+        match fields(part, "older writes temporarily replaced {} newer ones") {
+            Some([count]) => overwritten = integers(count)[0],
+            None if part == "an older write temporarily replaced a newer one" => overwritten = 1,
+            None if part.ends_with(" simulated runs diverged") => is_simulated = true,
+            None => return false,
+        }
+    }
+    !case.is_users_node && overwritten == level.overwritten() && (!is_simulated || case.fault.is_none())
+}
+
+fn check_guarantee(results: &Results, level: &Level, evidence: &str) -> bool {
+    let case = &results.case;
+    let is_traced = !case.is_users_node && case.fault.is_none() && !level.has_lost_messages();
+    if let Some([_, workload, reason]) = fields(evidence, "W = {} convergence only together with {}, in which {}") {
+        check_mechanism(results, reason.trim_end_matches(", provided that every write succeeds"));
+        return (workload == "batches") == (case.concurrency > 1)
+            && evidence.contains("should") != (is_traced && level.failed() == 0);
+    }
+    let [mechanism] =
+        fields(evidence, "{} convergence at every W, provided that every message arrives").expect(evidence);
+    let applies = match mechanism.trim_end_matches(" gives").trim_end_matches(" give").trim_end_matches(" should") {
+        "version checks" => case.order == "version",
+        "ordered replication" => case.link == "ordered",
+        other => other == "writing each key only once" && case.keys >= case.writes,
+    };
+    applies && evidence.contains("should") != is_traced
 }

@@ -79,7 +79,7 @@ pub(super) fn check_matches(results: &Results, summary: &str, body: &str) {
         assert!(is_in_headline != summary.contains(sentence), "{sentence}: {summary}");
     }
     explained.sort_unstable();
-    assert_eq!(explained, results.quorums(Level::has_matched), "{body}");
+    assert_eq!(explained, results.quorums(|level| level.has_matched() && !results.is_nothing_written()), "{body}");
 }
 
 fn check_gap(results: &Results, quorums: &str, paragraph: &str) {

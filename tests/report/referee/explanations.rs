@@ -1,13 +1,16 @@
 //! Checks that the report has each explanation that the assignment asks for, and that its numbers are right.
 
-use super::raw::{Level, Results, Run, Write};
+use super::raw::{Level, Results, Run, Write, mean};
 use super::text::{self, assert_number, fields, find, integers};
 
 pub(super) fn check(results: &Results, report: &str) {
     check_latency(results, text::section(report, "Write latency"));
     check_method(results, report);
     let consistency = text::section(report, "Consistency");
-    if !results.causes().is_empty() {
+    check_rates(results, consistency);
+    if results.is_nothing_written() {
+        assert!(!consistency.contains("### Wh"), "{consistency}");
+    } else if !results.causes().is_empty() {
         check_divergence(results, consistency);
     }
     if results.case.is_users_node {
@@ -29,12 +32,47 @@ fn check_latency(results: &Results, section: &str) {
     assert_eq!(section.contains("a write completes when the W-th fastest one responds"), waits, "{section}");
     assert!(section.contains("(p95 and p99), which the slowest 5% and 1% exceed"), "{section}");
     check_timeouts(results, section);
+    check_predictions(results, section);
     let [share, rest] = find(section, "The median was {}% of p95 at W = {}").expect(section);
     let ends = fields(rest, "{} and {}% at W = {}").unwrap_or([rest, share, rest]);
     for (level, quorum, share) in [(low, ends[0], share), (high, ends[2], ends[1])] {
         assert_eq!(integers(quorum), [level.quorum], "{section}");
         let p95_ms = level.quantile_ms(0.95);
         assert_number(share, if p95_ms > 0.0 { 100.0 * level.quantile_ms(0.5) / p95_ms } else { 100.0 }, section);
+    }
+}
+
+/// The drawn delays must predict the means, and explain each interval that excludes the theory's prediction.
+fn check_predictions(results: &Results, section: &str) {
+    const EXCLUDES: &str = "At W = {}, the confidence interval excludes the predicted mean, because {}";
+    let reasons: Vec<[&str; 2]> = text::sentences(section).iter().filter_map(|text| fields(text, EXCLUDES)).collect();
+    for row in text::table(section) {
+        let level = results.at(row.cell("W"));
+        let drawn = row.get("Predicted from the drawn").filter(|cell| *cell != "n/a");
+        // A simulation has no overhead, apart from the queue of an open loop.
+        if let Some(drawn) = drawn.filter(|_| results.case.pacing != "open") {
+            assert_number(drawn, level.mean_ms(), section);
+        }
+        let cells = ["95% confidence", "Predicted mean"].map(|heading| row.get(heading).unwrap_or_default());
+        let numbers: Vec<f64> = cells.join(" ").split(' ').filter_map(|word| word.parse().ok()).collect();
+        let [lower, upper, predicted] = numbers[..] else { continue };
+        let is_excluded = !(lower..=upper).contains(&predicted);
+        match reasons.iter().find(|[quorums, _]| integers(quorums).contains(&level.quorum)) {
+            Some([_, reason]) if reason.starts_with("those delays") => {
+                assert!(is_excluded && reason.contains("shorter") == (upper < predicted), "{section}");
+            }
+            Some(_) => assert!(is_excluded && (drawn.is_none() || results.case.pacing == "open"), "{section}"),
+            None => assert!(!is_excluded || drawn.is_none() || results.case.pacing == "open", "{section}"),
+        }
+    }
+}
+
+fn check_rates(results: &Results, section: &str) {
+    for row in text::table(section.split("\n### ").next().unwrap()) {
+        let rates: Vec<f64> = results.at(row.cell("W")).runs.iter().map(Run::sent_per_s).collect();
+        if mean(&rates).is_finite() {
+            assert_number(row.cell("Writes sent/s"), mean(&rates), section);
+        }
     }
 }
 
@@ -74,7 +112,7 @@ fn check_divergence(results: &Results, section: &str) {
         and {} ms at W = {}";
     let [rates, low_gap, _, high_gap, _] = find(explanation, PACE).expect(explanation);
     for row in text::table(section).iter().filter(|row| rates.contains(&format!("at W = {}", row.cell("W")))) {
-        let rate = format!("{} writes/s at W = {}", row.cell("Writes/s"), row.cell("W"));
+        let rate = format!("{} writes/s at W = {}", row.cell("Writes sent/s"), row.cell("W"));
         assert!(rates.contains(&rate), "{rates}: {row:?}");
     }
     assert_number(low_gap, low.mean_gap_ms(), explanation);

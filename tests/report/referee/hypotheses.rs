@@ -9,8 +9,12 @@ const ROUNDING_MS: f64 = 1e-6;
 
 pub(super) fn check(results: &Results, rows: &[Row<'_>]) {
     assert_eq!(rows.len(), 6 + usize::from(results.case.link == "ordered"));
-    for sentence in rows.iter().flat_map(|row| sentences(row.cell("Evidence"))) {
-        let checks = [check_latency, check_consistency, super::answers::check_sentence, super::sentences::causes];
+    if results.is_nothing_written() {
+        return assert!(rows.iter().all(|row| ["inconclusive", "untested"].contains(&row.cell("Verdict"))), "{rows:?}");
+    }
+    // `answers` checks the row on W = N.
+    for sentence in rows[..4].iter().chain(&rows[5..]).flat_map(|row| sentences(row.cell("Evidence"))) {
+        let checks = [check_latency, check_consistency, super::answers::check_sentence];
         let is_known = checks.iter().any(|check| check(results, sentence));
         assert!(is_known || is_explanation(results, sentence), "no check recognizes: {sentence}");
     }
@@ -84,26 +88,19 @@ fn can_diverge(level: &Level) -> bool {
 }
 
 fn check_convergence(results: &Results, rows: &[Row<'_>]) {
-    let (below, at_n): (Vec<&Level>, Vec<&Level>) =
-        results.levels.iter().partition(|level| level.quorum < results.case.followers as usize);
+    let below: Vec<&Level> =
+        results.levels.iter().filter(|level| level.quorum < results.case.followers as usize).collect();
     let has_counterexample = below.iter().any(|level| can_diverge(level));
     let is_right = match rows[3].cell("Verdict") {
         "confirmed" => {
-            has_counterexample || rows[3].cell("Evidence").contains("simulated runs with other delays diverged")
+            has_counterexample
+                || ["simulated runs", "only timing"].iter().any(|text| rows[3].cell("Evidence").contains(text))
         }
         "refuted" => !has_counterexample && rows[3].cell("Evidence").contains("This is guaranteed"),
         "inconclusive" => !has_counterexample,
         _ => false,
     };
     assert!(is_right, "{:?}", rows[3]);
-    let is_right = match (rows[4].cell("Verdict"), at_n.first()) {
-        ("refuted", Some(level)) => level.has_diverged() || (can_diverge(level) && level.has_absent_follower()),
-        ("observed but not guaranteed", Some(level)) => has_fully_matched(level),
-        ("confirmed" | "observed but inconclusive", Some(level)) => has_fully_matched(level) && !can_diverge(level),
-        ("inconclusive", level) => level.is_none_or(|level| !can_diverge(level) && !has_fully_matched(level)),
-        _ => false,
-    };
-    assert!(is_right, "{:?}", rows[4]);
     // W = N is unnecessary exactly if a smaller W is enough, whatever happens at W = N.
     assert_eq!(rows[5].cell("Verdict") == "refuted", rows[3].cell("Verdict") == "refuted", "{:?}", rows[5]);
     let is_complete = (1..results.case.followers as usize).all(|w| below.iter().any(|level| level.quorum == w));
@@ -117,9 +114,6 @@ fn check_convergence(results: &Results, rows: &[Row<'_>]) {
         "{:?}",
         rows[5]
     );
-    let evidence = rows[5].cell("Evidence");
-    assert_eq!(evidence.ends_with(". W = N is enough."), rows[5].cell("Verdict").ends_with("and sufficient"));
-    assert_eq!(evidence.ends_with("not enough either."), rows[5].cell("Verdict").ends_with("but not sufficient"));
     if let Some(row) = rows.get(6) {
         let all_matched = results.levels.iter().all(has_fully_matched);
         let verdicts: &[&str] =
@@ -184,6 +178,9 @@ fn check_change(results: &Results, ends: [&str; 2], change: &str, sentence: &str
     } else if let Some([amount]) = fields(change, "changed by {}, which is within sampling noise") {
         let interval = check_amount(results, ends, amount, sentence);
         assert!(interval.is_some_and(|(lower, upper)| lower <= 0.0 && upper >= 0.0), "{sentence}");
+    } else if let Some([amount, explained]) = fields(change, "changed by {}, but the delays explain only {} ms") {
+        check_amount(results, ends, amount, sentence);
+        assert!(results.may_have_overhead() && explained.parse::<f64>().unwrap() < 0.51 * difference, "{sentence}");
     } else if let Some([rest]) = fields(change, "changed by {}") {
         let interval = check_amount(results, ends, rest.split(", whereas").next().unwrap(), sentence);
         assert!(interval.is_none_or(|(lower, _)| lower <= 0.0), "{sentence}");
@@ -202,11 +199,6 @@ fn check_consistency(results: &Results, sentence: &str) -> bool {
             assert_eq!(qualifier == "that could be read ", level.has_absent_follower(), "{sentence}");
             check_match(results, level, clause, sentence);
         }
-    } else if let Some([quorum, divergent, compared]) = fields(sentence, "At W = {}, {} of {} follower values diverged")
-    {
-        assert_eq!(results.at(quorum).divergence(), Some((integers(divergent)[0], integers(compared)[0])));
-    } else if let Some([quorum]) = fields(sentence, "At W = {}, the only follower value diverged") {
-        assert_eq!(results.at(quorum).divergence(), Some((1, 1)));
     } else if let Some([reason]) = fields(sentence, "This is guaranteed once every message has arrived, because {}") {
         check_mechanism(results, reason);
     } else if let Some([quorums]) = fields(sentence, "At W = {}, the final state of the followers is unknown") {
@@ -220,8 +212,6 @@ fn check_consistency(results: &Results, sentence: &str) -> bool {
     {
         assert!(results.at(quorum).has_matched() && results.at(quorum).quorum < followers, "{sentence}");
         check_mechanism(results, reason);
-    } else if let Some([quorum]) = fields(sentence, "There are no results at W = {}") {
-        assert!(integers(quorum) == [followers] && results.quorums(|level| level.quorum == followers).is_empty());
     } else if sentence == "No W below N was run" {
         assert_eq!(results.quorums(|_| true), [followers]);
     } else {
@@ -236,6 +226,11 @@ fn check_match(results: &Results, level: &Level, clause: &str, sentence: &str) {
     let overwritten = match clause {
         ", but an older write temporarily replaced a newer one on a follower" => 1,
         ", but that does not establish a guarantee" => 0,
+        ", but only timing kept an older write from overwriting a newer one" => {
+            let case = &results.case;
+            assert!(case.order == "arrival" && case.link == "independent" && case.keys < case.writes, "{sentence}");
+            0
+        }
         ", but simulated runs with other delays diverged" => {
             assert!(!results.case.has_graded_delays && !results.case.delay.contains("constant"), "{sentence}");
             0
@@ -280,8 +275,6 @@ fn is_explanation(results: &Results, sentence: &str) -> bool {
         "Too few quorums can be compared to test this hypothesis"
         | "These runs do not allow a comparison of W = 1 with W = N"
         | "The confidence intervals overlap"
-        | "W = N is enough"
-        | "W = N is not enough either"
         | "This does not mean that W = N is enough"
         | "These runs do not establish whether a W below N is enough" => true,
         _ if sentence.starts_with("The machine's CPUs were saturated, ") => case.is_machine_busy,

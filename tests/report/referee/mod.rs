@@ -125,12 +125,8 @@ fn rejects((results, pages): &(Results, Pages), correct: &str, wrong: &str) -> b
 fn the_referee_rejects_a_wrong_cause_and_a_trend_from_few_writes() {
     let report = run(&Case { quorums: vec![1, 2, 3], timeout_s: 0.5, ..Case::small_lab() });
     check(&report.0, &report.1);
-    let cause = "The most frequent cause was a replication timeout, which version checks do not prevent";
-    assert!(rejects(
-        &report,
-        cause,
-        "The cause was out-of-order arrival, which version checks or ordered replication prevent"
-    ));
+    let cause = "The most frequent cause was that replication messages timed out";
+    assert!(rejects(&report, cause, "The cause was that writes to a key arrived out of order"));
     let end = |index: usize| format!("{:.0} ms at W = {}", report.0.levels[index].mean_ms(), index + 1);
     assert!(rejects(&report, &end(1), &end(2)));
 }
@@ -141,11 +137,7 @@ fn the_referee_rejects_a_loss_of_zero_at_w_zero_and_a_verdict_from_the_first_rou
     check(&report.0, &report.1);
     let estimate = report.0.levels[0].estimated_loss().unwrap();
     assert!(rejects(&report, &format!("| {estimate:.1} (estimated)"), "| 0.0 (estimated)"));
-    assert!(rejects(
-        &report,
-        "guaranteed to converge | refuted",
-        "guaranteed to converge | observed but not guaranteed"
-    ));
+    assert!(rejects(&report, "consistency | refuted", "consistency | undecided"));
 }
 
 #[test]

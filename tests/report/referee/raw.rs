@@ -63,7 +63,7 @@ pub(super) struct Run {
     pub(super) leader: Option<Dump>,
     /// The name and the final dump of every follower.
     pub(super) followers: Vec<(String, Option<Dump>)>,
-    is_settled: bool,
+    pub(super) is_settled: bool,
     /// Whether labctl promoted a follower after the leader failed.
     pub(super) has_failover: bool,
 }
@@ -134,6 +134,13 @@ impl Run {
         let dumps: Vec<&Dump> = self.followers.iter().flat_map(|(_, dump)| dump).chain(&self.leader).collect();
         let failed = self.writes.iter().filter(|write| write.outcome != "ok");
         failed.filter(|write| dumps.iter().any(|dump| dump.store.get(&write.key) == Some(&write.value))).count()
+    }
+
+    /// The writes sent per second, from the first request, or the start if all failed, to the last response.
+    pub(super) fn sent_per_s(&self) -> f64 {
+        let first_us = self.writes.iter().map(|write| write.start_us).min().unwrap();
+        let start_us = if self.acknowledged().next().is_some() { first_us } else { 0 };
+        1e6 * self.writes.len() as f64 / (self.writes.iter().map(Write::end_us).max().unwrap() - start_us) as f64
     }
 
     /// The send times of each key's writes in milliseconds, in ascending order.
@@ -208,7 +215,7 @@ impl Run {
         comparisons
     }
 
-    fn cause(&self, follower: &str, newest: u64) -> &'static str {
+    pub(super) fn cause(&self, follower: &str, newest: u64) -> &'static str {
         if self.arrivals.iter().any(|row| row.follower == follower && row.version == newest) {
             return "out-of-order arrival";
         }
@@ -351,6 +358,17 @@ impl Results {
 
     pub(super) fn quorums(&self, condition: impl Fn(&Level) -> bool) -> Vec<usize> {
         self.levels.iter().filter(|level| condition(level)).map(|level| level.quorum).collect()
+    }
+
+    pub(super) fn is_nothing_written(&self) -> bool {
+        self.levels.iter().all(|level| level.acknowledged() == 0)
+    }
+
+    /// Whether the machine was busy and the latency can exceed the prediction, although processing takes no time.
+    pub(super) fn may_have_overhead(&self) -> bool {
+        let case = &self.case;
+        case.is_machine_busy
+            && (case.pacing == "open" || case.link == "ordered" || case.is_users_node || case.fault.is_some())
     }
 
     /// The quorums from which a trend in latency may be stated.

@@ -54,7 +54,7 @@ pub(super) fn check_omissions(results: &Results, summary: &str) {
     let has_lost = results.levels.iter().any(|level| level.measured_loss() > Some(0));
     assert_eq!(summary.contains("Acknowledged writes were lost"), has_lost, "{summary}");
     let names_cause = summary.contains("in all runs, by cause: ") || summary.contains(" diverged because writes");
-    assert_eq!(names_cause, !results.causes().is_empty(), "{summary}");
+    assert_eq!(names_cause, !results.causes().is_empty() && !results.is_nothing_written(), "{summary}");
     let has_timeouts = timeouts(results)[0] > 0 && results.case.fault.is_none();
     assert!(!has_timeouts || summary.contains("exceeded the replication timeout"), "{summary}");
 }
@@ -253,9 +253,9 @@ fn divergence(results: &Results, sentence: &str) -> bool {
 pub(super) fn causes(results: &Results, sentence: &str) -> bool {
     const ONLY_REORDERING: [&str; 4] = [
         "Followers probably diverged because writes to a key arrived out of order",
-        "The likely cause was out-of-order arrival, which version checks or ordered replication prevent",
+        "The likely cause was that writes to a key arrived out of order",
         "Followers diverged because writes to a key arrived out of order",
-        "The cause was out-of-order arrival, which version checks or ordered replication prevent",
+        "The cause was that writes to a key arrived out of order",
     ];
     let counts = results.causes();
     if ONLY_REORDERING.contains(&sentence) {
@@ -267,11 +267,19 @@ pub(super) fn causes(results: &Results, sentence: &str) -> bool {
         );
         let printed = integers(list);
         assert!(printed.len() == counts.len() && printed.is_sorted_by(|a, b| a >= b), "{counts:?}: {sentence}");
-    } else if let Some([cause, _]) = fields(sentence, "The most frequent cause was {}, which {}")
-        .or(fields(sentence, "The largest share is attributed to {}, which {}"))
-    {
-        let count = counts.iter().find(|(name, _)| name.starts_with(cause.trim_start_matches("a ")));
-        assert_eq!(count.map(|(_, count)| count), counts.values().max(), "{counts:?}: {sentence}");
+    } else if let Some([_, clause]) = fields(sentence, "The most frequent cause was{} that {}") {
+        let cause = match clause {
+            "writes to a key arrived out of order" => "out-of-order arrival",
+            "replication messages timed out" => "replication timeouts",
+            "replication requests failed" => "failed replication requests",
+            "followers restarted" => "follower restarts",
+            _ => return false,
+        };
+        assert_eq!(counts.get(cause), counts.values().max(), "{counts:?}: {sentence}");
+    } else if sentence == "Version checks or ordered replication would remove this cause" {
+        assert_eq!(counts.get("out-of-order arrival"), counts.values().max(), "{counts:?}: {sentence}");
+    } else if sentence == "Version checks do not remove this cause" {
+        assert!(counts.keys().any(|cause| *cause != "out-of-order arrival"), "{counts:?}: {sentence}");
     } else {
         return false;
     }

@@ -64,6 +64,7 @@ fn outcome(finding: &Convergence) -> String {
         Some(1) => "an older write temporarily replaced a newer one on a follower".to_owned(),
         Some(many @ 2..) => format!("older writes temporarily replaced {many} newer ones on a follower"),
         _ if finding.diverges_in_simulation() => "simulated runs with other delays diverged".to_owned(),
+        _ if finding.allows_race => "only timing kept an older write from overwriting a newer one".to_owned(),
         _ => "that does not establish a guarantee".to_owned(),
     };
     format!("{followers} matched the leader, but {doubt}.")
@@ -87,12 +88,12 @@ fn guarantee_among(findings: &[&Convergence]) -> Option<(Mechanism, Vec<u32>)> {
     Some((mechanism, quorums(findings, |finding| finding.guarantee() == Some(mechanism))))
 }
 
-pub(super) fn inconsistent_below_n(below_n: &[&Convergence], cause: &str) -> Claim {
+pub(super) fn inconsistent_below_n(below_n: &[&Convergence]) -> Claim {
     let diverged = quorums(below_n, |finding| finding.state == ConvergenceState::Diverged);
     let (finding, sentence) = if below_n.is_empty() {
         (NotTestable, "No W below N was run.".to_owned())
     } else if !diverged.is_empty() {
-        (Confirmed, format!("Followers diverged at {}. {cause}", quorum_list(&diverged)).trim_end().to_owned())
+        (Confirmed, format!("Followers diverged at {}.", quorum_list(&diverged)))
     } else if below_n.iter().any(|finding| finding.can_diverge()) {
         (Confirmed, describe(below_n))
     } else if guarantee_among(below_n).is_some() {
@@ -105,14 +106,8 @@ pub(super) fn inconsistent_below_n(below_n: &[&Convergence], cause: &str) -> Cla
 }
 
 pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Convergence>, followers: u32) -> Claim {
-    let finding = verdict.is_sufficient().map_or(NotTestable, |holds| if holds { Confirmed } else { Refuted });
-    let mut sentence =
-        at_n.map_or_else(|| format!("There are no results at W = {followers}."), |at_n| describe(&[at_n]));
-    if let FullQuorumVerdict::Presumed(mechanism) = verdict {
-        sentence += &format!(" The configuration implies one, because {}.", mechanism.reason());
-    } else if finding == Refuted && !at_n.is_some_and(Convergence::can_diverge) {
-        sentence += " In other runs or tests, the followers let an older write overwrite a newer one.";
-    }
+    let finding = verdict.is_guaranteed().map_or(NotTestable, |holds| if holds { Confirmed } else { Refuted });
+    let sentence = at_n.map_or_else(|| format!("There are no results at W = {followers}."), |at_n| describe(&[at_n]));
     let statement = "Followers are consistent at W = N: they are guaranteed to converge";
     Claim { statement, finding, sentence, evidence: evidence(at_n.as_slice(), Verdict::Consistent) }
 }
@@ -121,7 +116,6 @@ pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Converge
 /// the experiments in which W = N was not sufficient.
 pub(super) fn guaranteed_only_at_n(
     experiment: &AllRounds<'_>,
-    full_quorum: FullQuorumVerdict,
     below_n: &[&Convergence],
     others: &[AllRounds<'_>],
 ) -> Claim {
@@ -149,13 +143,9 @@ pub(super) fn guaranteed_only_at_n(
         _ if is_necessary => (
             Confirmed,
             format!(
-                "With this configuration, followers can diverge at {}, so no W below N is enough. {}",
-                quorum_list(&unsafe_quorums),
-                match full_quorum.is_sufficient() {
-                    Some(true) => "W = N is enough.",
-                    Some(false) => "W = N is not enough either.",
-                    None => "This does not mean that W = N is enough.",
-                }
+                "With this configuration, followers can diverge at {}, so no W below N is enough. This does not mean \
+                 that W = N is enough.",
+                quorum_list(&unsafe_quorums)
             ),
         ),
         _ => (NotTestable, "These runs do not establish whether a W below N is enough.".to_owned()),

@@ -40,6 +40,12 @@ fn amount(change: &LatencyChange) -> String {
 fn describe(change: &LatencyChange) -> String {
     let quorums = format!("From W = {} to W = {}", change.from, change.to);
     let changed = format!("{quorums}, the mean changed by {}", amount(change));
+    if let Some(explained_ms) = change.explained_ms {
+        let explained = duration(explained_ms);
+        return format!(
+            "{changed}, but the delays explain only {explained}. Load on the machine could explain the rest."
+        );
+    }
     match change.direction {
         Direction::Rise => format!("{quorums}, the mean rose by {}.", amount(change)),
         Direction::Equal => format!("{quorums}, the mean did not change."),
@@ -89,7 +95,7 @@ fn claim(statement: &'static str, finding: ClaimFinding, sentence: String, chang
     }
 }
 
-pub(super) fn rises(experiment: &AllRounds<'_>, cause: &str) -> Claim {
+pub(super) fn rises(experiment: &AllRounds<'_>) -> Claim {
     const STATEMENT: &str = "Latency rises with the write quorum W";
     let Some(LatencyTrend { whole, steps }) = experiment.latency_trend() else {
         return claim(STATEMENT, NotTestable, format!("{NOTHING_TO_COMPARE}{}", exclusions(experiment)), &[]);
@@ -101,8 +107,7 @@ pub(super) fn rises(experiment: &AllRounds<'_>, cause: &str) -> Claim {
     {
         sentence += &format!(" The smallest step, from W = {} to W = {}, is {}.", step.from, step.to, amount(step));
     }
-    let sentence = format!("{sentence}{} {cause}", exclusions(experiment));
-    claim(STATEMENT, verdict(&whole), sentence.trim_end().to_owned(), &steps)
+    claim(STATEMENT, verdict(&whole), sentence + &exclusions(experiment), &steps)
 }
 
 /// The latencies at W = 1 and above. The lab's hypotheses on extremes and tails assume that a write waits for a follower.

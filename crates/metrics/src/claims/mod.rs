@@ -3,7 +3,7 @@
 use self::consistency::{consistent_at_n, guaranteed_only_at_n, inconsistent_below_n, never_diverge};
 use self::latency::{extremes, rises, tails};
 use crate::figures::ExperimentFigures;
-use crate::findings::{FullQuorumVerdict, Verdicts};
+use crate::findings::FullQuorumVerdict;
 use crate::rounds::AllRounds;
 
 mod claim;
@@ -27,23 +27,29 @@ impl AllRounds<'_> {
         self.claims_with(others, None)
     }
 
-    /// Like [`Self::claims`], but states a report's verdicts, which also use the tests of fit and the integration tests.
+    /// Like [`Self::claims`], but with a report's verdict on W = N, which also uses the tests of fit and the integration tests.
     #[doc(hidden)]
-    pub fn claims_with(&self, others: &[AllRounds<'_>], verdicts: Option<Verdicts>) -> Vec<Claim> {
+    pub fn claims_with(&self, others: &[AllRounds<'_>], full_quorum: Option<FullQuorumVerdict>) -> Vec<Claim> {
         let findings = self.convergence();
         let followers = self.first.followers();
         let below_n: Vec<_> = findings.iter().filter(|finding| finding.quorum < followers).collect();
         let at_n = findings.iter().find(|finding| finding.quorum == followers);
-        let full_quorum = verdicts.map_or_else(|| FullQuorumVerdict::of(at_n), |verdicts| verdicts.full_quorum);
+        let full_quorum = full_quorum.unwrap_or_else(|| FullQuorumVerdict::of(at_n));
         let mut claims = vec![
-            rises(self, verdicts.map_or("", |verdicts| verdicts.latency.statement())),
+            rises(self),
             extremes(self),
             tails(self),
-            inconsistent_below_n(&below_n, verdicts.map_or("", |verdicts| verdicts.consistency.statement())),
+            inconsistent_below_n(&below_n),
             consistent_at_n(full_quorum, at_n, followers),
-            guaranteed_only_at_n(self, full_quorum, &below_n, others),
+            guaranteed_only_at_n(self, &below_n, others),
         ];
         claims.extend(never_diverge(self.first, &findings));
+        if self.runs().all(|run| run.latency.n == 0) {
+            for claim in &mut claims {
+                claim.finding = ClaimFinding::NotTestable;
+                "No write succeeded.".clone_into(&mut claim.sentence);
+            }
+        }
         claims
     }
 }

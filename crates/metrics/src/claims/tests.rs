@@ -107,13 +107,18 @@ fn no_verdict_on_consistency_depends_on_the_seed() {
 }
 
 #[test]
-fn a_single_consistent_run_is_inconclusive() {
+fn a_single_consistent_run_of_an_unknown_design_is_inconclusive() {
     let mut matched = with_seed(0, |_| {});
     for run in &mut matched.runs {
         run.consistency.verdict = Verdict::Consistent;
         (run.consistency.settled.total.stale, run.consistency.settled.total.missing) = (0, 0);
         (run.replaced, run.expected) = (Some(0), None);
     }
+    // labnode is known to allow the race, whereas the design of another system is unknown.
+    let found = findings(&matched, &[]);
+    assert_eq!(found[BELOW_N..=AT_N], [ClaimFinding::Confirmed, ClaimFinding::Refuted]);
+    let system = crate::fixture::without_trace(RunBuilder::new(1).build()).manifest.system;
+    matched.runs.iter_mut().for_each(|run| run.manifest.system.clone_from(&system));
     let found = claims(&matched, &[]);
     assert_eq!(found[BELOW_N..].iter().map(|claim| claim.finding).collect::<Vec<_>>(), [ClaimFinding::NotTestable; 3]);
     assert!(found[AT_N].sentence.ends_with("that does not establish a guarantee."), "{}", found[AT_N].sentence);
@@ -227,7 +232,6 @@ fn claims_that_need_several_quorums_are_inconclusive_with_one() {
 fn runs_without_acknowledged_writes_are_inconclusive() {
     let mut runs: Vec<RunData> = [1, 5].map(|w| RunBuilder::new(w).load(right_leader).build()).into();
     for run in &mut runs {
-        run.manifest.settled = false;
         for write in &mut run.writes {
             write.outcome = labctl_core::data::WriteOutcome::Failed;
         }
@@ -316,7 +320,9 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
         machine_busy: Some(0.9),
         is_machine_saturated: Some(true),
     });
-    mentions(&lab, "The machine's CPUs were saturated");
+    mentions(&lab, "Under this load");
+    lab.runs[4].overhead.share_of_latency = Some(0.2);
+    assert!(claims(&lab, &[])[TAILS].sentence.contains("The machine's CPUs were saturated"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::consistency::{CauseCounts, Mechanism, RunConsistency, Verdict};
+use crate::consistency::{CauseCounts, Mechanism, RunConsistency, Verdict, can_be_replaced};
 use crate::run_figures::RunFigures;
 use labctl_core::data::{Manifest, RunData};
 use labctl_core::model::NodeId;
@@ -74,6 +74,9 @@ pub struct Convergence {
     pub simulated_probability: Option<f64>,
     /// The number of simulated runs.
     pub simulated_runs: Option<u32>,
+    /// Whether the design is known, and neither the followers, the links nor the workload rule out the race.
+    #[serde(skip)]
+    pub allows_race: bool,
 }
 
 impl Convergence {
@@ -123,6 +126,7 @@ impl Convergence {
             overwritten,
             simulated_probability: None,
             simulated_runs: None,
+            allows_race: allows_race(manifest),
         }
     }
 
@@ -178,11 +182,13 @@ impl Convergence {
         if self.state == ConvergenceState::Guaranteed { self.mechanism } else { None }
     }
 
-    /// Whether there is a counterexample to convergence: a divergent value, an overwrite, or a simulated run.
+    /// Whether a divergent value, an overwrite, a simulated run or the design shows that convergence is not guaranteed.
     pub fn can_diverge(&self) -> bool {
         match self.state {
             ConvergenceState::Diverged => true,
-            ConvergenceState::Matched => self.overwritten > Some(0) || self.diverges_in_simulation(),
+            ConvergenceState::Matched => {
+                self.overwritten > Some(0) || self.diverges_in_simulation() || self.allows_race
+            }
             ConvergenceState::Guaranteed | ConvergenceState::Unknown => false,
         }
     }
@@ -191,6 +197,14 @@ impl Convergence {
     pub fn diverges_in_simulation(&self) -> bool {
         self.mechanism.is_none() && self.simulated_probability > Some(0.0)
     }
+}
+
+/// A trace belongs to labnode, whose design is known.
+fn allows_race(manifest: &Manifest) -> bool {
+    let waits_for_all = manifest.quorum.get() == manifest.config.followers.get();
+    manifest.capabilities().trace
+        && can_be_replaced(manifest)
+        && Mechanism::of_workload(&manifest.config.workload, waits_for_all).is_none()
 }
 
 fn missing_evidence(manifest: &Manifest, consistency: &RunConsistency, is_sound: bool) -> Option<MissingEvidence> {

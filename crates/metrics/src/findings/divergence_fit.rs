@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use statrs::distribution::{Binomial, DiscreteCDF};
 
-use crate::consistency::{CellState, Consistency, send_order};
+use crate::consistency::{Cause, CellState, Consistency, send_order};
 use crate::evidence::Need;
-use labctl_core::data::RunData;
+use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::{Distribution, Key, Micros, NodeId, WriteId};
 
 /// A count refutes a prediction if a count at least as extreme has a lower probability than this.
@@ -42,6 +42,8 @@ pub struct LastWrites {
     pub newer: u64,
     /// The divergent values for which the follower lacks the key.
     pub missing: u64,
+    /// The divergent values for which the leader's or the follower's write failed, unless a restart erased the value.
+    pub of_failed_writes: u64,
     /// The divergent values that the race predicts. `None` with a trace, or if the delays are not known.
     pub predicted: Option<f64>,
     /// The divergent values if only W followers store each write.
@@ -61,6 +63,7 @@ impl LastWrites {
             compared: settled.total.pairs(),
             divergent: settled.total.differing(),
             missing: settled.total.missing,
+            of_failed_writes: values_of_failed_writes(run, settled),
             beyond_quorum: settled.total.pairs() as f64 * f64::from(spare) / f64::from(followers),
             copies: identical_followers(run),
             rewritten_keys: gaps_us.len() as u64,
@@ -88,6 +91,7 @@ impl LastWrites {
             total.older += run.older;
             total.newer += run.newer;
             total.missing += run.missing;
+            total.of_failed_writes += run.of_failed_writes;
             total.predicted = total.predicted.zip(run.predicted).map(|(total, run)| total + run);
             total.beyond_quorum += run.beyond_quorum;
             total.copies = total.copies.min(run.copies);
@@ -183,6 +187,13 @@ fn last_gaps_us(run: &RunData) -> Vec<i64> {
         *last = sent_us.max(*last);
     }
     last_two.values().filter_map(|[before, last]| Some(((*last)? - (*before)?).get())).collect()
+}
+
+fn values_of_failed_writes(run: &RunData, settled: &Consistency) -> u64 {
+    let failed = run.writes.iter().filter(|write| write.outcome != WriteOutcome::Ok);
+    let failed: HashSet<Option<WriteId>> = failed.map(|write| Some(write.write)).collect();
+    let cells = settled.differing().filter(|cell| !matches!(cell.cause, Some(Cause::Erased { .. })));
+    cells.filter(|cell| failed.contains(&cell.leader_write) || failed.contains(&cell.follower_write)).count() as u64
 }
 
 fn identical_followers(run: &RunData) -> u64 {

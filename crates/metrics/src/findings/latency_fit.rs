@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::evidence::Need;
 use crate::latency::change::{Direction, LatencyChange};
-use crate::latency::pooled::{MIN_WRITES_FOR_TREND, PooledLatency};
+use crate::latency::pooled::{MIN_WRITES_FOR_TREND, PooledLatency, predicted_deviation_ms};
 use crate::prediction::theory::{PredictedFigures, Prediction};
 use crate::run_figures::RunFigures;
 use labctl_core::config::{Experiment, Pacing};
@@ -51,23 +51,6 @@ pub enum LatencyCause {
     BusyMachine,
 }
 
-impl LatencyCause {
-    /// The cause as a noun phrase.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Timeout => "a timeout",
-            Self::Queueing => "writes that wait for other writes",
-            Self::SharedDelay => "one delay for all followers",
-            Self::FixedQuorum => "a fixed W",
-            Self::OffByOne => "a quorum that is off by one",
-            Self::Sequential => "sequential sending",
-            Self::ParticularFollowers => "waiting for particular followers",
-            Self::OtherDelays => "delays that differ from the configuration",
-            Self::BusyMachine => "a busy machine",
-        }
-    }
-}
-
 /// The finding on whether the configured delays explain the latency.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
@@ -108,17 +91,16 @@ struct Point<'a> {
 impl<'a> Point<'a> {
     fn new(latency: &'a PooledLatency, runs: &[&RunFigures]) -> Option<Self> {
         let rounds: Vec<&&RunFigures> = runs.iter().filter(|run| run.quorum() == latency.quorum).collect();
-        let prediction = rounds.first()?.latency.prediction.as_ref().ok()?;
         // A small sample that misses the tail underestimates its own variance.
-        let predicted_deviation_ms = (prediction.quantile_ms(0.99) - prediction.quantile_ms(0.01)) / 4.0;
+        let deviation_ms = latency.deviation_ms.max(predicted_deviation_ms(rounds.first()?)?);
         // Rounds with one seed repeat the same delays.
         let repeats = if latency.round_means_ms.is_empty() { latency.rounds } else { 1 };
         let samples = latency.mean.n as f64 / repeats as f64;
         Some(Self {
             latency,
             predicted: latency.predicted?,
-            sampling_error_ms: STANDARD_ERRORS * latency.deviation_ms.max(predicted_deviation_ms) / samples.sqrt(),
-            is_busy: rounds.iter().any(|run| was_disturbed(run)),
+            sampling_error_ms: STANDARD_ERRORS * deviation_ms / samples.sqrt(),
+            is_busy: latency.was_disturbed,
             has_failures: rounds.iter().any(|run| run.latency.failed + run.latency.unknown > 0),
         })
     }
@@ -132,10 +114,6 @@ impl<'a> Point<'a> {
         3.0 * (self.latency.p95.value_ms - self.latency.median.value_ms)
             < self.predicted.p95_ms - self.predicted.median_ms
     }
-}
-
-fn was_disturbed(run: &RunFigures) -> bool {
-    !run.manifest.gaps.is_empty() || run.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true)
 }
 
 /// The measurements in order of W.

@@ -1,10 +1,10 @@
 use super::*;
 use crate::consistency::{RunConsistency, Verdict};
 use crate::figures::ExperimentFigures;
-use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader};
+use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader, without_trace};
 use crate::rounds::AllRounds;
-use labctl_core::data::{RunData, WriteOutcome};
-use labctl_core::model::{NodeId, ReplicationOrder, TimeSpan};
+use labctl_core::data::{LoadCost, RunData, WriteOutcome};
+use labctl_core::model::{NodeId, ReplicationOrder, TimeSpan, uniform_ms};
 
 fn trend(quorums: &[u32], leader: fn(&Drawn<'_>) -> LeaderAnswer) -> LatencyTrend {
     let runs: Vec<RunData> = quorums.iter().map(|quorum| RunBuilder::new(*quorum).load(leader).build()).collect();
@@ -23,6 +23,55 @@ fn a_slope_needs_similar_steps() {
         let uneven = trend(quorums, one_far_follower);
         assert_eq!((uneven.rises(), uneven.slope_ms()), (true, None), "{quorums:?}");
     }
+}
+
+/// Runs with delays of up to `max_ms`, `overhead_ms` at W = 1, 3 and 5, and this CPU utilization.
+fn loaded(max_ms: u32, overhead_ms: [u64; 3], machine_busy: Option<f64>) -> Vec<RunData> {
+    let mut runs = Vec::new();
+    for (quorum, overhead_ms) in [1, 3, 5].into_iter().zip(overhead_ms) {
+        let builder = RunBuilder::new(quorum).configure(|config| config.network.delay = uniform_ms(0, max_ms).unwrap());
+        let mut run =
+            builder.load(|drawn| LeaderAnswer::after(drawn.sorted_us[drawn.quorum - 1] + 1_000 * overhead_ms)).build();
+        "process".clone_into(&mut run.manifest.backend.name);
+        run.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::ZERO, machine_busy });
+        runs.push(run);
+    }
+    runs
+}
+
+fn whole_change(runs: &[RunData]) -> crate::LatencyChange {
+    let figures = ExperimentFigures::with_trials(runs, |_| None).unwrap();
+    AllRounds::without_samples(&figures, &[]).latency_change().unwrap()
+}
+
+fn as_users_node(runs: Vec<RunData>) -> Vec<RunData> {
+    let mut runs: Vec<RunData> = runs.into_iter().map(without_trace).collect();
+    runs.iter_mut().for_each(|run| run.manifest.system.as_mut().unwrap().capabilities.own_delays = true);
+    runs
+}
+
+#[test]
+fn a_busy_machine_removes_the_interval_only_if_its_overhead_is_large() {
+    for (overhead_ms, has_interval) in [(5, true), (200, false)] {
+        let runs = loaded(1_000, [overhead_ms; 3], Some(1.0));
+        for change in [whole_change(&runs), whole_change(&as_users_node(runs))] {
+            assert_eq!(change.direction, crate::Direction::Rise);
+            assert_eq!(change.rise.interval_ms.lower.is_some(), has_interval, "{change:?}");
+        }
+    }
+}
+
+#[test]
+fn a_rise_that_is_mostly_overhead_needs_a_quiet_machine() {
+    for (machine_busy, rises) in [(Some(1.0), false), (None, false), (Some(0.2), true)] {
+        let change = whole_change(&loaded(1, [3, 5, 8], machine_busy));
+        assert_eq!(change.direction == crate::Direction::Rise, rises, "{change:?}");
+        assert_eq!(change.explained_ms.is_some_and(|ms| (0.6..0.75).contains(&ms)), !rises, "{change:?}");
+    }
+    let sequential = as_users_node(loaded(1_000, [333, 1_000, 1_667], Some(1.0)));
+    assert_eq!(whole_change(&sequential).direction, crate::Direction::Rise);
+    let irregular = as_users_node(loaded(1, [3, 12, 8], Some(1.0)));
+    assert_eq!(whole_change(&irregular).direction, crate::Direction::Unclear);
 }
 
 fn convergence(run: &RunData) -> Convergence {

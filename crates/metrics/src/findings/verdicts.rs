@@ -52,17 +52,6 @@ impl LatencyVerdict {
             Some(_) => Self::NoRiseShown,
         }
     }
-
-    /// A sentence on the cause that can follow a statement of the trend. It is empty if the trend says everything.
-    pub const fn statement(self) -> &'static str {
-        match self {
-            Self::Follows => "The wait for the W-th fastest follower explains the means.",
-            Self::Limited => "The wait for the W-th fastest follower and a limit on throughput explain the means.",
-            Self::Departs => "The wait for the W-th fastest follower does not explain the means.",
-            Self::EqualDelays => "With these delays, the wait for a quorum does not depend on W.",
-            Self::Rises | Self::Asynchronous | Self::NoRiseShown | Self::TooFewData => "",
-        }
-    }
 }
 
 /// Did the followers match the leader at every W and, if not, why?
@@ -72,6 +61,7 @@ impl LatencyVerdict {
 pub enum ConsistencyVerdict {
     /// No value diverged at any W that could be compared.
     Matched,
+    /// No W could be compared, or no write succeeded.
     NotCompared,
     /// An overwrite by an older write was recorded for every divergent value.
     Reordering,
@@ -90,51 +80,16 @@ pub enum ConsistencyVerdict {
     Unknown,
 }
 
-impl ConsistencyVerdict {
-    /// A sentence on the outcome, or on the cause if followers diverged.
-    pub const fn statement(self) -> &'static str {
-        match self {
-            Self::Matched => "No follower value was found to diverge.",
-            Self::NotCompared => "The followers' final values could not be compared with the leader's.",
-            Self::Reordering => {
-                "The cause was out-of-order arrival, which version checks or ordered replication prevent."
-            }
-            Self::ProbablyReordering => {
-                "The likely cause was out-of-order arrival, which version checks or ordered replication prevent."
-            }
-            Self::Cancellation => "The likely cause was that the leader cancels replication at the quorum.",
-            Self::QuorumOnly => "The likely cause was that only W followers store each write.",
-            Self::MissedWrites => {
-                "The likely cause was that followers miss writes, which version checks do not prevent."
-            }
-            Self::MostlyReordering => {
-                "The largest share is attributed to out-of-order arrival, which version checks or ordered replication \
-                 prevent."
-            }
-            Self::MostlyTimeouts => {
-                "The most frequent cause was a replication timeout, which version checks do not prevent."
-            }
-            Self::MostlyFailures => {
-                "The most frequent cause was a failed replication request, which version checks do not prevent."
-            }
-            Self::MostlyRestarts => {
-                "The most frequent cause was a follower restart, which version checks do not prevent."
-            }
-            Self::Unknown => "The runs do not show the cause of every divergent value.",
-        }
-    }
-}
-
-/// Does W = N guarantee consistency in this configuration?
+/// Does W = N by itself guarantee consistency? It never does: a guarantee always needs a mechanism as well.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "verdict", content = "mechanism", rename_all = "snake_case")]
 #[doc(hidden)]
 pub enum FullQuorumVerdict {
     Diverged,
-    /// The followers matched, but a trace, a simulation or the race at another W shows that they need not.
+    /// The followers matched, but their design, a trace, a simulation or the race at another W shows that they need not.
     Luck,
     Guaranteed(Mechanism),
-    /// The followers matched, and the configuration implies a guarantee, but there is no trace that confirms it.
+    /// The followers matched, and the configuration has a mechanism, but no trace shows that every message arrived.
     Presumed(Mechanism),
     /// The followers matched, and there is neither a mechanism nor a counterexample.
     NotShown,
@@ -154,8 +109,13 @@ impl FullQuorumVerdict {
         }
     }
 
-    /// Whether W = N guarantees consistency. `None` if the runs prove neither answer.
-    pub const fn is_sufficient(self) -> Option<bool> {
+    /// Whether there is a counterexample, or a mechanism that accounts for the match.
+    pub const fn is_answered(self) -> bool {
+        !matches!(self, Self::NotShown | Self::NotCompared | Self::NotRun)
+    }
+
+    /// Whether the followers had to converge at W = N, for whatever reason. `None` if the runs prove neither answer.
+    pub const fn is_guaranteed(self) -> Option<bool> {
         match self {
             Self::Diverged | Self::Luck => Some(false),
             Self::Guaranteed(_) => Some(true),

@@ -13,7 +13,7 @@ pub enum Direction {
     Equal,
     /// The mean falls, or rises by less than half of the prediction.
     NoRise,
-    /// The confidence interval includes zero.
+    /// The confidence interval includes zero, or a busy machine could explain most of the rise.
     Unclear,
     Rise,
 }
@@ -28,6 +28,9 @@ pub struct LatencyChange {
     pub rise: Difference,
     pub predicted_rise_ms: Option<f64>,
     pub direction: Direction,
+    /// The part of the rise that the delays explain. Present only if a busy machine could explain most of the rise.
+    #[doc(hidden)]
+    pub explained_ms: Option<f64>,
     pub(crate) means_ms: [f64; 2],
     pub(crate) has_several_rounds: bool,
     pub(crate) is_paired: bool,
@@ -64,10 +67,24 @@ impl LatencyChange {
             rise,
             predicted_rise_ms,
             direction,
+            explained_ms: None,
             means_ms: [low.mean.value_ms, high.mean.value_ms],
             has_several_rounds: low.rounds > 1 && high.rounds > 1,
             is_paired: paired.is_some(),
             correlation,
+        }
+    }
+
+    /// Does not credit a rise to the quorum if the machine may have been busy and the delays explain less than half of it.
+    pub(crate) fn discount_overhead(&mut self, low: &PooledLatency, high: &PooledLatency) {
+        let (Some(low_ms), Some(high_ms)) = (low.delay_ms(), high.delay_ms()) else { return };
+        let may_be_load = [low, high].iter().any(|latency| latency.was_disturbed || !latency.had_spare_cpu);
+        let explained_ms = (high_ms - low_ms).max(0.0);
+        let may_rise = matches!(self.direction, Direction::Rise | Direction::Unknown);
+        // Without any delay, the overhead is the subject of the experiment.
+        if may_be_load && may_rise && high_ms > 0.0 && self.rise.value_ms > 2.0 * explained_ms {
+            self.direction = Direction::Unclear;
+            self.explained_ms = Some(explained_ms);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::evidence::Need;
 use crate::prediction::theory::PredictedFigures;
 use crate::run_figures::RunFigures;
 use crate::statistics::descriptive::{Interval, Mean, Quantile, Sample};
@@ -73,7 +74,7 @@ pub(crate) enum Correlation {
 
 impl Correlation {
     fn of(run: &RunFigures) -> Option<Self> {
-        if run.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true) {
+        if was_saturated(run) == Some(true) && !has_small_overhead(run) {
             Some(Self::BusyMachine)
         } else if !run.latency.dependence.is_dependent {
             None
@@ -95,6 +96,33 @@ impl Correlation {
     }
 }
 
+fn was_saturated(run: &RunFigures) -> Option<bool> {
+    let measured = run.load.and_then(|load| load.driver?.is_machine_saturated);
+    if run.manifest.backend.is_virtual_time() { measured.or(Some(false)) } else { measured }
+}
+
+/// Whether the overhead is less than half of the delays' standard deviation, so that the delays decide the statistics.
+fn has_small_overhead(run: &RunFigures) -> bool {
+    let delay_ms = drawn_mean_ms(run).or(run.latency.predicted.map(|predicted| predicted.mean_ms));
+    let (Some(mean), Some(delay_ms)) = (run.latency.mean, delay_ms) else { return false };
+    predicted_deviation_ms(run).is_some_and(|deviation_ms| mean.value_ms - delay_ms < deviation_ms / 2.0)
+}
+
+/// A rough standard deviation of the predicted latency.
+pub(crate) fn predicted_deviation_ms(run: &RunFigures) -> Option<f64> {
+    let prediction = run.latency.prediction.as_ref().ok()?;
+    Some((prediction.quantile_ms(0.99) - prediction.quantile_ms(0.01)) / 4.0)
+}
+
+/// The mean latency without overhead. `None` unless the trace has the independent delays of every acknowledged write.
+fn drawn_mean_ms(run: &RunFigures) -> Option<f64> {
+    let is_known = run.withheld.iter().all(|missing| !matches!(missing.need(), Need::Delays | Need::IndependentWrites));
+    if !is_known || run.overhead.n != run.latency.n {
+        return None;
+    }
+    Some(run.latency.mean?.value_ms * (1.0 - run.overhead.share_of_latency.unwrap_or(0.0)))
+}
+
 /// The latency of the acknowledged writes at one quorum. Every statement about latency across quorums uses these values.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
@@ -109,6 +137,13 @@ pub struct PooledLatency {
     pub predicted: Option<PredictedFigures>,
     /// With [`Exclusion::Interrupted`], the statistics cover only the writes acknowledged before the first fault.
     pub exclusion: Option<Exclusion>,
+    /// The mean that the delays in the trace predict: that of each acknowledged write's W-th smallest round trip.
+    #[doc(hidden)]
+    pub drawn_mean_ms: Option<f64>,
+    /// Whether the machine was saturated or stalled in some round.
+    pub(crate) was_disturbed: bool,
+    /// Whether every round is known to have had spare CPU time. A very short run has no measurement.
+    pub(crate) had_spare_cpu: bool,
     pub(crate) correlation: Option<Correlation>,
     /// The standard deviation of the latencies, or 0 if it is not known.
     pub(crate) deviation_ms: f64,
@@ -130,6 +165,17 @@ impl PooledLatency {
         let pooled = Self::from_statistics(&runs, sample.mean()?, quantiles)?;
         let failed: Sample = rounds.iter().flat_map(|(_, samples)| &samples.failed).copied().collect();
         Some(Self { ceiling_ms: ceiling_ms(&failed, pooled.p95.value_ms), ..pooled })
+    }
+
+    /// Whether a saturated machine added so much overhead that one run gives no confidence interval.
+    #[doc(hidden)]
+    pub fn is_distorted_by_load(&self) -> bool {
+        self.correlation == Some(Correlation::BusyMachine)
+    }
+
+    /// The part of the mean that the drawn or else the configured delays explain.
+    pub(crate) fn delay_ms(&self) -> Option<f64> {
+        self.drawn_mean_ms.or(self.predicted.map(|predicted| predicted.mean_ms))
     }
 
     /// The latency of a single round. Returns `None` if no write was acknowledged or a fault interrupted writes.
@@ -158,6 +204,7 @@ impl PooledLatency {
             quantiles.iter_mut().for_each(|quantile| quantile.interval_ms = Interval::OPEN);
         }
         let [median, p95, p99] = quantiles;
+        let drawn_ms = runs.iter().map(|run| Some(drawn_mean_ms(run)? * run.latency.n as f64 / mean.n as f64));
         Some(Self {
             quorum: first.quorum(),
             rounds: runs.len(),
@@ -167,6 +214,9 @@ impl PooledLatency {
             p99,
             predicted: first.latency.predicted.filter(|_| runs.iter().all(|run| run.latency.predicted.is_some())),
             exclusion: exclusion(runs, mean.n),
+            drawn_mean_ms: drawn_ms.sum(),
+            was_disturbed: runs.iter().any(|run| was_saturated(run) == Some(true) || !run.manifest.gaps.is_empty()),
+            had_spare_cpu: runs.iter().all(|run| was_saturated(run) == Some(false)),
             correlation,
             deviation_ms,
             ceiling_ms: None,

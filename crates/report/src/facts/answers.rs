@@ -1,37 +1,52 @@
 //! Template variables with the verdicts on the lab's questions.
 
-use labctl_metrics::{
-    Claim, ClaimFinding, ConsistencyVerdict, Convergence, Evidence, FullQuorumVerdict, LatencyVerdict, Verdicts,
-};
+use labctl_metrics::{Claim, ClaimFinding, ConsistencyVerdict, Evidence, FullQuorumVerdict, LatencyVerdict, Verdicts};
 use serde::Serialize;
 
+use crate::labels;
 use crate::layout::number::{grouped, percent};
-use crate::model::Report;
+use crate::model::{Report, RunReport};
 
+/// The race is very unlikely if it predicts fewer divergent values per run, so that over 99% of runs have none.
+const VERY_FEW_VALUES: f64 = 0.01;
+
+/// `wording.md` adds `latency_statement`, `consistency_statement` and `full_quorum.reason`.
 #[derive(Serialize)]
 pub(super) struct Answers {
     /// `follows`, `limited`, `departs`, `rises`, `equal_delays`, `asynchronous`, `no_rise_shown` or `too_few_data`.
     latency: LatencyVerdict,
     /// For example, `matched`, `reordering` or `mostly_timeouts`.
     consistency: ConsistencyVerdict,
-    /// The sentences with which the table of hypotheses states these two verdicts. The first may be empty.
-    latency_statement: &'static str,
-    consistency_statement: &'static str,
-    /// `None` for databases, and if the leader ignores W.
+    /// Whether no write succeeded at any W, so that the runs allow no conclusion.
+    nothing_written: bool,
+    at_n: FullQuorum,
+    /// The same as `at_n`, but `None` for databases, and if the leader ignores W.
     full_quorum: Option<FullQuorum>,
     /// `None` in the same cases, and unless two values of W above 0 can be compared.
     tail: Option<Tail>,
 }
 
-/// Whether W = N guarantees consistency.
-#[derive(Serialize)]
+/// Whether W = N by itself guarantees consistency.
+#[derive(Clone, Serialize)]
 struct FullQuorum {
     /// `verdict` is `diverged`, `luck`, `guaranteed`, `presumed`, `not_shown`, `not_compared` or `not_run`.
     #[serde(flatten)]
     verdict: FullQuorumVerdict,
+    /// `refuted`, `not supported`, `undecided` or `untested`, as in the table of hypotheses.
+    label: &'static str,
     is_refuted: bool,
-    /// The evidence, as a clause.
-    reason: String,
+    /// The mechanism of `guaranteed` and `presumed`, as a clause that can follow "because".
+    guarantee: Option<&'static str>,
+    /// N, followed by the results at that W.
+    quorum: u32,
+    divergent: String,
+    compared: String,
+    /// The divergent values for which the leader's or the follower's write failed. `None` if there are none.
+    of_failed_writes: Option<String>,
+    /// The acknowledged writes that an older write temporarily replaced. `None` if there are none.
+    overwritten: Option<String>,
+    /// Whether the followers matched and the race is possible, but it neither occurred nor is likely.
+    is_unlikely: bool,
 }
 
 /// Whether the tail dominates at a high W.
@@ -48,12 +63,13 @@ struct Tail {
 impl Answers {
     pub(super) fn new(report: &Report, is_lab_subject: bool) -> Self {
         let Verdicts { latency, consistency, full_quorum } = report.verdicts();
+        let at_n = FullQuorum::new(report, full_quorum);
         Self {
             latency,
             consistency,
-            latency_statement: latency.statement(),
-            consistency_statement: consistency.statement(),
-            full_quorum: if is_lab_subject { Some(FullQuorum::new(report, full_quorum)) } else { None },
+            nothing_written: report.is_nothing_written(),
+            full_quorum: if is_lab_subject { Some(at_n.clone()) } else { None },
+            at_n,
             tail: if is_lab_subject { report.claims.iter().find_map(Tail::new) } else { None },
         }
     }
@@ -61,41 +77,36 @@ impl Answers {
 
 impl FullQuorum {
     fn new(report: &Report, verdict: FullQuorumVerdict) -> Self {
-        let reason = match report.at_full_quorum() {
-            Some((_, finding)) => evidence(verdict, finding),
-            None => format!("W = {} was not run", report.runs.first().map_or(0, |run| run.followers())),
-        };
-        Self { verdict, is_refuted: verdict.is_sufficient() == Some(false), reason }
+        let finding = report.at_full_quorum().map(|(_, finding)| finding);
+        let quorum = report.runs.last().map_or(0, RunReport::followers);
+        let values = report.causes.last_writes(|other| other == quorum);
+        let overwritten = finding.and_then(|finding| finding.overwritten);
+        // With a trace, a simulated divergence may also come from timeouts.
+        let is_race = overwritten.is_none() || (overwritten == Some(0) && finding.is_some_and(|at_n| at_n.allows_race));
+        let very_few = VERY_FEW_VALUES * report.rounds_at(quorum).count() as f64;
+        let is_rare = report.predicted_values(quorum).is_some_and(|predicted| predicted < very_few);
+        Self {
+            verdict,
+            label: labels::full_quorum(verdict),
+            is_refuted: verdict.is_guaranteed() == Some(false),
+            guarantee: match verdict {
+                FullQuorumVerdict::Guaranteed(mechanism) | FullQuorumVerdict::Presumed(mechanism) => {
+                    Some(mechanism.reason())
+                }
+                _ => None,
+            },
+            quorum,
+            divergent: grouped(values.divergent),
+            compared: grouped(values.compared),
+            of_failed_writes: unless_zero(values.of_failed_writes),
+            overwritten: overwritten.and_then(unless_zero),
+            is_unlikely: verdict == FullQuorumVerdict::Luck && is_race && is_rare,
+        }
     }
 }
 
-fn evidence(verdict: FullQuorumVerdict, finding: &Convergence) -> String {
-    let quorum = finding.quorum;
-    match verdict {
-        FullQuorumVerdict::Diverged => {
-            format!(
-                "even at W = {quorum}, {} of {} values diverged",
-                grouped(finding.divergent),
-                grouped(finding.compared)
-            )
-        }
-        FullQuorumVerdict::Luck => match finding.simulated_probability.zip(finding.simulated_runs) {
-            Some((share, runs)) if finding.diverges_in_simulation() => {
-                format!("at W = {quorum}, {} of {} simulated runs diverged", percent(share), grouped(runs.into()))
-            }
-            _ if finding.can_diverge() => format!("even at W = {quorum}, older writes temporarily replaced newer ones"),
-            _ => format!("the race that appeared in other runs or tests is also possible at W = {quorum}"),
-        },
-        FullQuorumVerdict::Guaranteed(mechanism) | FullQuorumVerdict::Presumed(mechanism) => {
-            mechanism.reason().to_owned()
-        }
-        FullQuorumVerdict::NotShown => {
-            format!("no value diverged at W = {quorum}, but no confirmed mechanism rules out divergence in another run")
-        }
-        FullQuorumVerdict::NotCompared | FullQuorumVerdict::NotRun => {
-            format!("the final values at W = {quorum} could not be compared")
-        }
-    }
+fn unless_zero(count: u64) -> Option<String> {
+    if count > 0 { Some(grouped(count)) } else { None }
 }
 
 impl Tail {

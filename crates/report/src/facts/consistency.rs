@@ -37,7 +37,7 @@ pub(super) struct Consistency {
     unknown_at: String,
     /// Why followers had to converge. Present only if it applies to every run and no run diverged.
     mechanism: Option<Mechanism>,
-    /// The highest W, if it ended consistent without a guarantee and some simulated runs at that W diverge.
+    /// The highest W up to N, if it ended consistent without a guarantee and some simulated runs at that W diverge.
     lucky: Option<LuckyRun>,
     /// One divergent value with its two writes. It does not imply that reordering is the main cause; see `main_cause`.
     example: Option<RaceFacts>,
@@ -89,7 +89,7 @@ pub(super) struct Consistency {
 #[derive(Serialize)]
 struct ConsistencyRow {
     quorum: u32,
-    /// Acknowledged writes per second.
+    /// The writes sent per second.
     rate: String,
     compared: String,
     /// The values that differed when the last write completed.
@@ -157,7 +157,11 @@ impl Consistency {
                 .any(|found| found.has_matched() && !found.absent.is_empty()),
             unknown_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Unknown),
             mechanism: if rows.iter().all(|row| row.convergence == mechanism) { mechanism } else { None },
-            lucky: rows.last().and_then(LuckyRun::new),
+            lucky: rows
+                .iter()
+                .zip(&report.runs)
+                .rfind(|(row, run)| row.quorum <= run.followers())
+                .and_then(|(row, _)| LuckyRun::new(row)),
             race: example.clone().filter(RaceFacts::has_arrivals),
             example,
             causes: describe_causes(&causes),
@@ -207,7 +211,7 @@ impl Pace {
         let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| last_gap_ms(report, row)).collect();
         let [first_ms, .., last_ms] = gaps_ms[..] else { return None };
         let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(last_gap_ms(report, row)?))));
-        let rates = per_quorum(rows, |row| Some(format!("{} writes/s", per_second(row.writes_per_s?))));
+        let rates = per_quorum(rows, |row| Some(format!("{} writes/s", per_second(report.send_rate(row.quorum)?))));
         let counts: Vec<_> = rows.iter().filter_map(|row| row.divergence.value()).collect();
         Some(Self {
             rates: extremes(&rates, "and"),
@@ -254,7 +258,7 @@ impl ConsistencyRow {
         let predicted = report.causes.last_writes(|quorum| quorum == row.quorum).predicted;
         Some(Self {
             quorum: row.quorum,
-            rate: maybe(row.writes_per_s, per_second),
+            rate: maybe(report.send_rate(row.quorum), per_second),
             compared: grouped(values.compared),
             behind: maybe(row.behind_at_last_ack, grouped),
             divergent: grouped(values.divergent),

@@ -30,6 +30,8 @@ pub(super) struct Latency {
     is_flat: bool,
     /// Whether correlated latencies leave the trend open, which more rounds would resolve.
     needs_rounds: bool,
+    /// The part of `change_ms` that the delays explain. Present only if a busy machine could explain most of it.
+    explained_ms: Option<String>,
     /// The change in the mean from `first` to `last`, in total and per additional acknowledgement.
     change_ms: String,
     step_ms: String,
@@ -62,6 +64,10 @@ pub(super) struct Latency {
     round_trips: u32,
     has_predictions: bool,
     has_intervals: bool,
+    /// The quorums at which the confidence interval excludes the predicted mean, by the drawn delays' deviation.
+    shorter_at: String,
+    longer_at: String,
+    unexplained_at: String,
     /// The results at every W that has a latency.
     table: Vec<LatencyAt>,
 }
@@ -79,6 +85,8 @@ struct LatencyAt {
     /// The 95% confidence interval of the mean.
     interval: String,
     predicted_mean: String,
+    /// The mean that the delays in the trace predict.
+    drawn_mean: String,
     predicted_p95: String,
 }
 
@@ -114,6 +122,7 @@ impl Latency {
             smallest_step: uneven_steps.first().map(describe_step),
             largest_step: uneven_steps.last().map(describe_step),
             late_at: listed(late.map(|run| run.quorum).collect_btree::<BTreeSet<u32>>()),
+            explained_ms: change.and_then(|change| change.explained_ms).map(compact_ms),
             change_ms: compact_ms(change_ms),
             step_ms: compact_ms(change_ms / acknowledgements),
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
@@ -129,9 +138,32 @@ impl Latency {
             round_trips: store.map_or(1, |store| store.max_round_trips),
             has_predictions: run.has_delays() && all.iter().any(|latency| latency.predicted.is_some()),
             has_intervals: all.iter().any(|latency| latency.mean.interval_ms.lower.is_some()),
+            shorter_at: missed_at(all, "shorter"),
+            longer_at: missed_at(all, "longer"),
+            unexplained_at: missed_at(all, "other"),
             table: all.iter().map(LatencyAt::new).collect(),
         })
     }
+}
+
+/// Why the confidence interval of a mean excludes the prediction: the drawn delays were `shorter` or `longer`, or `other`.
+fn miss(latency: &PooledLatency) -> Option<&'static str> {
+    let (lower, upper) = latency.mean.interval_ms.lower.zip(latency.mean.interval_ms.upper)?;
+    let predicted_ms = latency.predicted?.mean_ms;
+    match latency.drawn_mean_ms.filter(|drawn_ms| is_within(*drawn_ms, lower, upper)) {
+        _ if is_within(predicted_ms, lower, upper) => None,
+        Some(drawn_ms) => Some(if drawn_ms < predicted_ms { "shorter" } else { "longer" }),
+        None => Some("other"),
+    }
+}
+
+/// A value that is printed like a bound counts as within the interval.
+fn is_within(value_ms: f64, lower_ms: f64, upper_ms: f64) -> bool {
+    compact_ms(value_ms.max(lower_ms).min(upper_ms)) == compact_ms(value_ms)
+}
+
+fn missed_at(all: &[PooledLatency], reason: &str) -> String {
+    listed(all.iter().filter(|latency| miss(latency) == Some(reason)).map(|latency| latency.quorum))
 }
 
 /// The steps from the smallest to the largest. Empty unless latency rises in several steps that are not similar.
@@ -181,6 +213,7 @@ impl LatencyAt {
             median_share: percent(median_share(latency)),
             interval,
             predicted_mean: maybe(latency.predicted, |predicted| compact_ms(predicted.mean_ms)),
+            drawn_mean: maybe(latency.drawn_mean_ms, compact_ms),
             predicted_p95: maybe(latency.predicted, |predicted| compact_ms(predicted.p95_ms)),
         }
     }

@@ -19,6 +19,7 @@ mod setup;
 mod theory;
 mod user_text;
 mod variables;
+mod wording;
 
 use std::collections::BTreeMap;
 

@@ -3,9 +3,10 @@
 use labctl_metrics::{FitVerdict, LatencyCause, LatencyFit, LeaderDefect, ThroughputLimit};
 use serde::Serialize;
 
-use crate::layout::number::{compact_ms, list_of_choices, listed, per_second, range};
+use crate::layout::number::{compact_ms, listed, per_second, range};
 use crate::model::{Report, RunReport};
 
+/// `wording.md` adds `cause_list` and `explanation`.
 #[derive(Serialize)]
 pub(super) struct Theory {
     /// `follows`, `departs`, or `untested` if the runs could not have refuted the theory.
@@ -15,14 +16,12 @@ pub(super) struct Theory {
     /// The range of the measured minus the predicted mean, above any limit on throughput. `None` if it is small
     /// compared with the predictions.
     overhead_ms: Option<String>,
-    /// The causes that fit a departure, such as `queueing`, and their names in a list of alternatives.
+    /// The causes that fit a departure, such as `queueing`.
     causes: Vec<LatencyCause>,
-    /// Superseded by `explanation`.
-    cause_list: String,
     /// The defect that is known to cause the departure, such as `waits_for_all`.
     defect: Option<LeaderDefect>,
-    /// Sentences that give `ceiling_ms`, and name that defect or else the causes that fit.
-    explanation: String,
+    /// Whether the machine was busy or stalled.
+    was_disturbed: bool,
     /// The limit on throughput that explains a departure.
     limit: Option<Limit>,
     /// The time after which writes failed although the configured timeouts had not expired.
@@ -55,34 +54,13 @@ impl Theory {
         let limited = fit.limit.as_ref().map_or(0, |limit| limit.quorums.len());
         let excess_ms = fit.excess_ms[limited..].iter().map(|(_, excess_ms)| *excess_ms);
         let has_overhead = excess_ms.clone().all(|excess_ms| excess_ms > noticeable_ms);
-        let defect = defects.find(|defect| *defect != LeaderDefect::CancelsAtQuorum);
-        let cause_list = list_of_choices(fit.causes.iter().copied().map(LatencyCause::name));
-        let mut explanation = match defect {
-            Some(LeaderDefect::WaitsForAll) => "The leader waits for every follower.".to_owned(),
-            Some(LeaderDefect::WaitsForNone) => "The leader waits for no follower.".to_owned(),
-            Some(_) => "The leader responds with fewer than W acknowledgements.".to_owned(),
-            None if fit.limit.is_some() && report.all_rounds().any(RunReport::was_disturbed) => {
-                "A shared pool of workers or connections can set such a limit, and so can this machine, which was busy."
-                    .to_owned()
-            }
-            None if fit.limit.is_some() => {
-                "The usual causes are a shared pool of workers or connections, and a leader that runs out of CPU time."
-                    .to_owned()
-            }
-            None if fit.causes.is_empty() => "No single cause that labctl tests fits the curve.".to_owned(),
-            None => format!("The curve is consistent with {cause_list}."),
-        };
-        if let Some(ceiling_ms) = fit.ceiling_ms {
-            explanation = format!("Writes failed after about {} ms. {explanation}", compact_ms(ceiling_ms));
-        }
         Self {
             verdict: fit.verdict,
             differences: differences(&fit.excess_ms),
             overhead_ms: if has_overhead { range(excess_ms, compact_ms) } else { None },
             causes: fit.causes.clone(),
-            cause_list,
-            defect,
-            explanation,
+            defect: defects.find(|defect| *defect != LeaderDefect::CancelsAtQuorum),
+            was_disturbed: report.all_rounds().any(RunReport::was_disturbed),
             limit: fit.limit.as_ref().map(|limit| Limit::new(report, limit)),
             ceiling_ms: fit.ceiling_ms.map(compact_ms),
             has_predicted_tail: fit.has_predicted_tail,

@@ -46,6 +46,15 @@ pub(crate) fn assemble(
     Ok(())
 }
 
+/// Returns the items of a `- ` list, each on one line.
+pub(crate) fn list_items(list: &str) -> Vec<String> {
+    format!("\n{list}").split("\n- ").map(one_line).filter(|item| !item.is_empty()).collect()
+}
+
+pub(crate) fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 fn parse_blocks(body: &str, expand: &mut impl FnMut(&str) -> TeraResult<Vec<Block>>) -> TeraResult<Vec<Block>> {
     let mut blocks = Vec::new();
     // Whether the next line may continue the last block.

@@ -31,6 +31,9 @@ pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 pub(crate) use traced_write::TracedWrite;
 pub(crate) use verdicts::Outlook;
 
+/// The position of the claim on W = N among the claims.
+pub(crate) const AT_FULL_QUORUM: usize = 4;
+
 /// The input runs of a report.
 #[derive(Debug, Default)]
 pub struct ReportedRuns {
@@ -201,13 +204,15 @@ impl Report {
         let convergence = all_rounds.convergence();
         let has_reordering = runs.len() > 1 && convergence.iter().any(|finding| finding.causes.reordered > 0);
         let only_reordering = convergence.iter().all(|finding| finding.causes.reordered == finding.causes.total());
-        let is_due_to_rate = only_reordering && decline(&convergence).is_some();
+        // Batches are bursts, so evenly spaced writes at the same mean rate would be another workload.
+        let has_window = figures.config.workload.pacing == Pacing::Window;
+        let is_due_to_rate = has_window && only_reordering && decline(&convergence).is_some();
         let mut causes = Causes::new(&all_rounds, &runs.iter().chain(&rounds).collect::<Vec<_>>(), &details);
         let mut report = Self {
             paired: figures.steps().cloned().collect(),
             diagnoses: causes.diagnose(&runs, &convergence),
             experiments: beside.into_iter().chain(&other_figures).map(ComparedExperiment::from_figures).collect(),
-            steady: if is_due_to_rate { steady(&figures, &runs, &rounds) } else { None },
+            steady: None,
             with_version_checks: if has_reordering { with_version_checks(&runs) } else { Vec::new() },
             one_key: details.iter().find_map(|run| run.one_key),
             causes,
@@ -224,8 +229,11 @@ impl Report {
             none_lost_from: None,
             limits: JudgedQuorums::default(),
         };
-        report.claims = all_rounds.claims_with(&others, Some(report.verdicts()));
-        if report.has_race() {
+        report.claims = all_rounds.claims_with(&others, Some(report.verdicts().full_quorum));
+        if is_due_to_rate && let Some(first) = report.runs.first().filter(|first| first.expected.is_some()) {
+            report.steady = report.send_rate(first.quorum).and_then(|rate| SteadyLoad::of(&figures.config, rate));
+        }
+        if report.has_race() && !report.is_nothing_written() {
             let races = details.iter().filter_map(|run| run.race.as_ref());
             report.race = races.min_by_key(|race| !race.was_overwritten).cloned();
         }
@@ -285,6 +293,17 @@ impl Report {
         self.all_rounds().filter(move |run| run.quorum == quorum)
     }
 
+    /// Returns the writes sent per second at one W, including the failed ones, averaged over the rounds.
+    pub(crate) fn send_rate(&self, quorum: u32) -> Option<f64> {
+        let mut total = 0.0;
+        for run in self.rounds_at(quorum) {
+            let (acknowledged, rate) = (run.latency.n as f64, run.load?.rate_per_s);
+            let duration_s = if rate > 0.0 { acknowledged / rate } else { run.manifest.load_us.as_secs() };
+            total += run.course.writes as f64 / duration_s;
+        }
+        Some(total / self.rounds_at(quorum).count() as f64)
+    }
+
     /// Returns the latency at one W over all rounds.
     pub(crate) fn latency_at(&self, quorum: u32) -> Option<&PooledLatency> {
         self.latencies.iter().find(|latency| latency.quorum == quorum)
@@ -327,13 +346,6 @@ pub(crate) fn decline(findings: &[Convergence]) -> Option<[&Convergence; 2]> {
     if is_highest && is_above_last { Some([first, last]) } else { None }
 }
 
-/// Simulates labnode at the mean write rate of the lowest W.
-fn steady(figures: &ExperimentFigures, runs: &[RunReport], rounds: &[RunReport]) -> Option<SteadyLoad> {
-    let first = runs.first().filter(|first| first.expected.is_some())?;
-    let lowest: Vec<&RunReport> = runs.iter().chain(rounds).filter(|run| run.quorum == first.quorum).collect();
-    SteadyLoad::of(&figures.config, mean_write_rate(&lowest)?)
-}
-
 /// Simulates labnode with version checks at each W that the model applies to.
 fn with_version_checks(runs: &[RunReport]) -> Vec<(u32, f64)> {
     let mut means = Vec::new();
@@ -346,11 +358,6 @@ fn with_version_checks(runs: &[RunReport]) -> Vec<(u32, f64)> {
         means.push((run.quorum, simulated.diverged.mean));
     }
     means
-}
-
-/// Returns the acknowledged writes per second, averaged over the rounds of one W.
-pub(crate) fn mean_write_rate(rounds: &[&RunReport]) -> Option<f64> {
-    rounds.iter().map(|run| Some(run.load?.rate_per_s / rounds.len() as f64)).sum()
 }
 
 impl ComparedExperiment {

@@ -38,12 +38,18 @@ impl Report {
         Verdicts { latency, consistency: self.consistency_verdict(), full_quorum: self.full_quorum_verdict() }
     }
 
+    /// Without a successful write, the final values may only show that the nodes could not reach each other.
+    pub(crate) fn is_nothing_written(&self) -> bool {
+        self.all_rounds().all(|run| run.latency.n == 0)
+    }
+
     fn consistency_verdict(&self) -> ConsistencyVerdict {
         let counts = self.cause_counts();
         let unexplained = self.unexplained_values(|_| true);
         let cancels = self.diagnoses.iter().any(|found| found.fault == LeaderDefect::CancelsAtQuorum);
         let misses_writes = self.tests().is_some_and(|tests| tests.has_failed(IntegrationTest::FollowersMatch));
         match self.causes.divergence {
+            _ if self.is_nothing_written() => ConsistencyVerdict::NotCompared,
             _ if counts.total() == 0 && self.convergence.iter().any(Convergence::has_matched) => {
                 ConsistencyVerdict::Matched
             }
@@ -71,9 +77,12 @@ impl Report {
 
     /// Without a trace or a simulation, the evidence comes from the configuration and from the other runs.
     fn full_quorum_verdict(&self) -> FullQuorumVerdict {
+        if self.is_nothing_written() {
+            return FullQuorumVerdict::NotCompared;
+        }
         let Some((run, finding)) = self.at_full_quorum() else { return FullQuorumVerdict::NotRun };
         let verdict = FullQuorumVerdict::of(Some(finding));
-        if verdict != FullQuorumVerdict::NotShown || run.withheld(&[Need::Trace]).is_none() {
+        if verdict != FullQuorumVerdict::NotShown {
             return verdict;
         }
         if let Some(mechanism) = self.presumed_mechanism(run, finding) {
@@ -88,7 +97,8 @@ impl Report {
         self.runs.iter().zip(&self.convergence).find(|(run, _)| run.quorum == run.followers())
     }
 
-    /// At W = N, a correct leader acknowledges a write only after every follower has received it.
+    /// labnode is known to work as configured. Another leader must appear correct, because it then acknowledges a write at
+    /// W = N only after every follower has received it.
     fn presumed_mechanism(&self, run: &RunReport, finding: &Convergence) -> Option<Mechanism> {
         let config = &run.manifest.config;
         let is_sound = self.diagnoses.is_empty() && self.tests().is_none_or(|tests| tests.failed().next().is_none());
@@ -96,11 +106,12 @@ impl Report {
             round.latency.n == round.course.writes && round.durability().is_none_or(|found| found.breach.is_none())
         });
         let waits = !run.manifest.capabilities().ignores_quorum;
-        if !(is_sound && is_complete && waits && config.faults.is_empty() && finding.absent.is_empty()) {
+        let is_traced = run.withheld(&[Need::Trace]).is_none();
+        if !(is_traced || (is_sound && is_complete && waits && config.faults.is_empty() && finding.absent.is_empty())) {
             None
         } else if self.ordering() == FollowerOrder::Version {
             Some(Mechanism::Versions)
-        } else if self.declares_ordered_links() {
+        } else if self.declares_ordered_links() || (is_traced && config.link_order() == LinkOrder::Ordered) {
             Some(Mechanism::OrderedLinks)
         } else {
             Mechanism::of_workload(&config.workload, true)
@@ -117,9 +128,12 @@ impl Report {
     }
 
     /// The divergent values that the race predicts in all rounds at one W: by simulation for labnode, and otherwise from
-    /// the send times.
+    /// the send times. The simulation has no overhead, so it does not describe a run whose pace the overhead sets.
     pub(crate) fn predicted_values(&self, quorum: u32) -> Option<f64> {
-        match self.rounds_at(quorum).next()?.expected.as_ref() {
+        let run = self.rounds_at(quorum).next()?;
+        let is_real = !run.manifest.backend.is_virtual_time();
+        match run.expected.as_ref() {
+            Some(_) if is_real && run.overhead.figures.share_of_latency > Some(0.5) => None,
             Some(model) => Some(model.diverged.mean * self.rounds_at(quorum).count() as f64),
             None => self.causes.last_writes(|other| other == quorum).predicted,
         }

@@ -4,7 +4,7 @@ use crate::layout::number::{count, grouped, ms};
 use labctl_core::config::{Arrivals, KeyOrder, Workload};
 use labctl_core::data::ReplicationOutcome;
 use labctl_core::model::{Version, WriteId};
-use labctl_metrics::{Cause, Cell, CellState, Verdict};
+use labctl_metrics::{Cause, Cell, CellState, FullQuorumVerdict, Verdict};
 
 /// Formats a system and its version: `labnode 0.1.0`, or `redis (Redis 7.0.15)` if the version includes a name.
 pub(crate) fn system(name: &str, version: &str) -> String {
@@ -77,6 +77,16 @@ pub const fn verdict(verdict: Verdict) -> &'static str {
     }
 }
 
+/// The verdict on the hypothesis that W = N by itself guarantees consistency, on both pages.
+pub(crate) const fn full_quorum(verdict: FullQuorumVerdict) -> &'static str {
+    match verdict {
+        FullQuorumVerdict::Diverged | FullQuorumVerdict::Luck => "refuted",
+        FullQuorumVerdict::Guaranteed(_) | FullQuorumVerdict::Presumed(_) => "not supported",
+        FullQuorumVerdict::NotShown => "undecided",
+        FullQuorumVerdict::NotCompared | FullQuorumVerdict::NotRun => "untested",
+    }
+}
+
 pub(crate) const fn state(state: CellState) -> &'static str {
     match state {
         CellState::Match => "match",
@@ -97,27 +107,28 @@ pub(crate) const fn cause(cause: Cause) -> &'static str {
 }
 
 /// Describes the events that caused a mismatch.
-pub(crate) fn explain(cause: Cause) -> String {
-    match cause {
-        Cause::Overtaken { older_version, newer_version, gap_us, seen_from_outside, .. } => {
-            let older = version_or(older_version, "an older write");
-            let (newer, gap) = (version_or(newer_version, "the newest"), ms(gap_us.as_ms()));
+pub(crate) fn explain(cell: &Cell) -> String {
+    let own = value_label(cell.follower_version, cell.follower_write);
+    let newest = value_label(cell.leader_version, cell.leader_write);
+    match cell.cause.unwrap_or(Cause::Unknown) {
+        Cause::Overtaken { gap_us, seen_from_outside, .. } => {
+            let gap = ms(gap_us.as_ms());
             if seen_from_outside {
-                format!("based on polling: {older} was seen {gap} ms after {newer}, and had overwritten it")
+                format!("based on polling: {own} was seen {gap} ms after {newest}, and had overwritten it")
             } else {
-                format!("{older} arrived {gap} ms after {newer} and overwrote it")
+                format!("{own} arrived {gap} ms after {newest} and overwrote it")
             }
         }
-        Cause::Lost { version, outcome } => {
+        Cause::Lost { outcome, .. } => {
             let failure = match outcome {
                 ReplicationOutcome::Timeout => "timed out",
                 ReplicationOutcome::Failed => "failed",
                 ReplicationOutcome::Acked | ReplicationOutcome::Pending => "did not arrive",
             };
-            format!("the replication of version {version} {failure}")
+            format!("the replication of {newest} {failure}")
         }
-        Cause::Erased { version, acked_us, restarted_us, seen_from_outside } => {
-            let (newest, at) = (version_or(version, "the newest write"), ms(acked_us.as_ms()));
+        Cause::Erased { acked_us, restarted_us, seen_from_outside, .. } => {
+            let at = ms(acked_us.as_ms());
             let received = if seen_from_outside {
                 format!("based on polling: {newest} was present {at} ms into the run")
             } else {
@@ -125,24 +136,17 @@ pub(crate) fn explain(cause: Cause) -> String {
             };
             format!("{received}, and the follower restarted empty at {} ms", ms(restarted_us.as_ms()))
         }
-        Cause::Lagging { version, arrived_us } => {
-            let value = version_or(version, "the leader's value");
-            match arrived_us {
-                Some(at_us) => format!("{value} arrived later, {} ms into the run", ms(at_us.as_ms())),
-                None => format!("{value} was still in transit"),
-            }
+        Cause::Lagging { arrived_us: Some(at_us), .. } => {
+            format!("{newest} arrived later, {} ms into the run", ms(at_us.as_ms()))
         }
+        Cause::Lagging { arrived_us: None, .. } => format!("{newest} was still in transit"),
         Cause::Unknown => "the recorded data do not show the cause".to_owned(),
     }
 }
 
-/// Returns `version 83`, or `name` if the version is unknown.
-fn version_or(version: Option<Version>, name: &str) -> String {
-    version.map_or_else(|| name.to_owned(), |version| format!("version {version}"))
-}
-
-/// Describes the follower's and the leader's value.
-pub(crate) fn describe_values(cell: &Cell) -> String {
+/// Describes the follower's and the leader's value, as in `v83 (leader: v93)`.
+#[doc(hidden)]
+pub fn describe_values(cell: &Cell) -> String {
     match cell.state {
         CellState::Foreign => "a value that the leader never had".to_owned(),
         _ => format!(
@@ -153,18 +157,19 @@ pub(crate) fn describe_values(cell: &Cell) -> String {
     }
 }
 
-fn value_label(version: Option<Version>, write: Option<WriteId>) -> String {
-    match (version, write) {
-        (Some(version), _) => format!("version {version}"),
-        (None, Some(write)) => format!("write {write}"),
+/// Names a value as the tables of final values do: write 84 stores `v84`, whatever version the leader gave it.
+#[doc(hidden)]
+pub fn value_label(version: Option<Version>, write: Option<WriteId>) -> String {
+    match (write, version) {
+        (Some(write), _) => format!("v{write}"),
+        (None, Some(version)) => format!("version {version}"),
         (None, None) => "nothing".to_owned(),
     }
 }
 
 /// Describes a mismatch and its cause.
 pub(crate) fn describe(cell: &Cell) -> String {
-    let cause = cell.cause.map(|cause| format!(": {}", explain(cause))).unwrap_or_default();
-    format!("{}, key {}: {}{cause}", cell.follower, cell.key, describe_values(cell))
+    format!("{}, key {}: {}: {}", cell.follower, cell.key, describe_values(cell), explain(cell))
 }
 
 #[cfg(test)]
@@ -193,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reordering_names_both_versions_and_the_gap() {
+    fn a_reordering_names_both_values_and_the_gap() {
         let cause = Cause::Overtaken {
             older_version: Some(Version::new(73)),
             newer_version: Some(Version::new(83)),
@@ -204,11 +209,7 @@ mod tests {
         };
         let cell = cell(CellState::Stale, Some(cause));
         assert_eq!(letter(&cell), "O");
-        assert_eq!(
-            describe(&cell),
-            "f2, key k3: version 73 (leader: version 83): \
-             version 73 arrived 412.3 ms after version 83 and overwrote it"
-        );
+        assert_eq!(describe(&cell), "f2, key k3: v72 (leader: v82): v72 arrived 412.3 ms after v82 and overwrote it");
     }
 
     #[test]
@@ -222,25 +223,25 @@ mod tests {
             seen_from_outside: true,
         };
         assert_eq!(
-            explain(seen),
-            "based on polling: an older write was seen 412.3 ms after the newest, and had overwritten it"
+            explain(&cell(CellState::Stale, Some(seen))),
+            "based on polling: v72 was seen 412.3 ms after v82, and had overwritten it"
         );
         let (acked_us, restarted_us) = (Micros::new(1_000), Micros::new(2_000));
         let erased = Cause::Erased { version: None, acked_us, restarted_us, seen_from_outside: true };
         assert_eq!(
-            explain(erased),
-            "based on polling: the newest write was present 1.0 ms into the run, and the follower restarted empty at 2.0 ms"
+            explain(&cell(CellState::Missing, Some(erased))),
+            "based on polling: v82 was present 1.0 ms into the run, and the follower restarted empty at 2.0 ms"
         );
     }
 
     #[test]
-    fn without_versions_writes_are_named_by_their_numbers() {
+    fn values_are_named_without_versions() {
         let cell =
             Cell { follower_version: None, leader_version: None, ..cell(CellState::Stale, Some(Cause::Unknown)) };
-        assert_eq!(describe(&cell), "f2, key k3: write 72 (leader: write 82): the recorded data do not show the cause");
+        assert_eq!(describe(&cell), "f2, key k3: v72 (leader: v82): the recorded data do not show the cause");
         let lagging = Cause::Lagging { version: None, arrived_us: None };
         let missing = Cell { state: CellState::Missing, follower_write: None, cause: Some(lagging), ..cell };
-        let expected = "f2, key k3: nothing (leader: write 82): the leader's value was still in transit";
+        let expected = "f2, key k3: nothing (leader: v82): v82 was still in transit";
         assert_eq!(describe(&missing), expected);
     }
 

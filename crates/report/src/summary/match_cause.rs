@@ -43,13 +43,11 @@ impl MatchCause {
         if let Some(mechanism) = finding.guarantee() {
             return Some(mechanism.into());
         }
-        if let FullQuorumVerdict::Presumed(mechanism) = report.verdicts().full_quorum
-            && run.quorum == run.followers()
-            && mechanism == Mechanism::NoOverlap
-        {
+        let is_traced = spacing.messages > 0;
+        let is_spaced = report.verdicts().full_quorum == FullQuorumVerdict::Presumed(Mechanism::NoOverlap);
+        if is_spaced && !is_traced && run.quorum == run.followers() {
             return Some(Self::NoOverlap);
         }
-        let is_traced = spacing.messages > 0;
         let has_ordered_links = run.manifest.config.link_order() == LinkOrder::Ordered;
         let cause = if finding.compared == 0 {
             Self::Empty

@@ -14,7 +14,7 @@ use super::loss::{LostWrites, lost_with_random_successor, lost_writes, sum};
 use super::match_cause::MatchCause;
 use super::sourced::Sourced;
 use crate::model::metrics::without;
-use crate::model::{Report, RunDetails, RunReport, mean_write_rate};
+use crate::model::{Report, RunDetails, RunReport};
 
 /// The results of one write quorum over all rounds.
 #[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
@@ -125,7 +125,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         writes: rounds.iter().map(|run| run.course.writes).sum(),
         failed_writes: failures.count(),
         latency: latency(report.latency_at(first.quorum), &rounds),
-        writes_per_s: mean_write_rate(&rounds),
+        writes_per_s: rounds.iter().map(|run| Some(run.load?.rate_per_s / rounds.len() as f64)).sum(),
         divergence: divergence(finding),
         causes: if finding.missing.is_none() { finding.causes } else { CauseCounts::default() },
         behind_at_last_ack: finding.behind_at_last_ack,

@@ -2,9 +2,10 @@
 
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, count, grouped, listed, maybe, ms};
-use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
+use crate::model::{AT_FULL_QUORUM, ComparedExperiment, ComparedRun, Report, RunReport};
+use crate::prose::labels;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Bounds, Claim, ClaimFinding, Durability, Evidence, Need};
+use labctl_metrics::{Bounds, ClaimFinding, Durability, Evidence, Need};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
 
@@ -20,27 +21,33 @@ pub(super) const GUARANTEE: Topic = Topic {
 };
 
 fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
-    let is_sufficient = report.verdicts().full_quorum.is_sufficient();
-    let rows = report.claims.iter().map(|claim| claim_row(claim, is_sufficient));
+    let full_quorum = report.verdicts().full_quorum;
+    let mut rows = Vec::new();
+    for (index, claim) in report.claims.iter().enumerate() {
+        let (hypothesis, verdict) = match claim.finding {
+            // The claim is also confirmed if a mechanism gives the guarantee, which the table must not credit to W = N.
+            _ if index == AT_FULL_QUORUM => {
+                ("W = N by itself guarantees consistency", labels::full_quorum(full_quorum))
+            }
+            // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
+            ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => {
+                let verdict = if full_quorum.is_answered() {
+                    "necessary, but not sufficient"
+                } else {
+                    "necessary, but not shown to be sufficient"
+                };
+                (claim.statement, verdict)
+            }
+            ClaimFinding::Confirmed => (claim.statement, "confirmed"),
+            ClaimFinding::Refuted => (claim.statement, "refuted"),
+            ClaimFinding::NotTestable if was_observed(&claim.evidence) && !report.is_nothing_written() => {
+                (claim.statement, "observed but inconclusive")
+            }
+            ClaimFinding::NotTestable => (claim.statement, "inconclusive"),
+        };
+        rows.push(vec![hypothesis.to_owned(), verdict.to_owned(), claim.sentence.clone()]);
+    }
     Ok(vec![Block::Table(Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(rows))])
-}
-
-fn claim_row(claim: &Claim, is_sufficient: Option<bool>) -> Vec<String> {
-    let is_guarantee = matches!(claim.evidence, Evidence::Divergence { .. });
-    let verdict = match claim.finding {
-        // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
-        ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => match is_sufficient {
-            Some(true) => "necessary and sufficient",
-            Some(false) => "necessary, but not sufficient",
-            None => "necessary, but not shown to be sufficient",
-        },
-        ClaimFinding::Confirmed => "confirmed",
-        ClaimFinding::Refuted if is_guarantee && was_observed(&claim.evidence) => "observed but not guaranteed",
-        ClaimFinding::NotTestable if was_observed(&claim.evidence) => "observed but inconclusive",
-        ClaimFinding::Refuted => "refuted",
-        ClaimFinding::NotTestable => "inconclusive",
-    };
-    vec![claim.statement.to_owned(), verdict.to_owned(), claim.sentence.clone()]
 }
 
 /// Tabulates each experiment's convergence mechanism and latency. Returns `None` if no compared experiment has one.

@@ -3,7 +3,7 @@
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
 use crate::layout::document::{Block, Maps, Table};
-use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, ms, percent};
+use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, percent};
 use crate::model::{MomentReport, Report, RunReport};
 use crate::prose::labels;
 use crate::prose::several_runs::evenly;
@@ -41,7 +41,6 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let (id, caption, file) = (legend.id, legend.caption, legend.file);
     let maps = Maps { id, caption, reading: reading(runs), file, letters, quorums };
     let mut blocks = vec![Block::Table(totals(runs)), Block::Maps(maps)];
-    blocks.extend(causes_sentence(runs).map(Block::paragraph));
     blocks.extend(Block::details("Each divergent value and its cause", causes(runs)));
     Ok(blocks)
 }
@@ -67,7 +66,7 @@ fn outcome(runs: &[RunReport]) -> Option<String> {
     let quorums = listed(conclusive.iter().map(|run| run.quorum));
     let at = if conclusive.len() == runs.len() { String::new() } else { format!(" at W = {quorums}") };
     if max.differing() == 0 {
-        return Some(format!("every follower matched the leader{at}{}", probability(runs)));
+        return Some(format!("every follower matched the leader{at}"));
     }
     let range = bounds(Bounds { lower: min, upper: max.differing() }, grouped);
     Some(format!("{range} of {} follower values differed from the leader's{at}", grouped(max.pairs())))
@@ -81,18 +80,6 @@ fn conclusive(runs: &[RunReport]) -> impl Iterator<Item = &RunReport> {
 /// Returns whether replication had finished in every conclusive run.
 fn is_drained(runs: &[RunReport]) -> bool {
     conclusive(runs).count() > 0 && conclusive(runs).all(|run| run.manifest.is_nothing_in_flight())
-}
-
-/// Gives the simulated probability of divergence if the highest W ended consistent.
-fn probability(runs: &[RunReport]) -> String {
-    if let Some(run) = runs.last()
-        && run.consistency.verdict == Verdict::Consistent
-        && let Some(expected) = &run.expected
-        && expected.chance_of_any > 0.0
-    {
-        return format!("; in simulation, {} of runs diverge at W = {}", percent(expected.chance_of_any), run.quorum);
-    }
-    String::new()
 }
 
 /// Tabulates the measured and expected mismatches at both moments.
@@ -186,58 +173,6 @@ fn map_cell(difference: Option<&Cell>) -> MapCell {
     }
 }
 
-/// Summarizes the causes of divergence in one sentence.
-fn causes_sentence(runs: &[RunReport]) -> Option<String> {
-    let diverged: Vec<_> = runs.iter().flat_map(|run| &run.consistency.settled.differing).collect();
-    let is_unexplained = diverged.iter().all(|cell| cell.cause.is_none_or(|cause| cause == Cause::Unknown));
-    if diverged.is_empty() {
-        return None;
-    }
-    if is_unexplained && let Some(reason) = runs.iter().find_map(|run| run.withheld(&[Need::Trace])) {
-        return Some(format!("The cause of {} is unknown: {reason}.", count(diverged.len() as u64, "divergent value")));
-    }
-    let parts: Vec<(usize, String)> = [
-        ("out of order", format!("an older write arrived after a newer one and overwrote it{}", gaps(&diverged))),
-        ("lost", "the replication of the newest write timed out or failed".to_owned()),
-        ("erased", "the follower had acknowledged the newest write and was restarted empty".to_owned()),
-        ("lagging", "the newest write had still not arrived".to_owned()),
-        ("unexplained", "the recorded data do not show the cause".to_owned()),
-    ]
-    .into_iter()
-    .map(|(name, reason)| (count_with_cause(&diverged, name), reason))
-    .filter(|(number, _)| *number > 0)
-    .collect();
-    let is_polled = diverged.iter().any(|cell| cell.cause.is_some_and(Cause::is_seen_from_outside));
-    let (single_cause, several_causes) =
-        if is_polled { ("Based on polling: for", "Based on polling: causes of") } else { ("For", "Causes of") };
-    match parts.as_slice() {
-        [] => None,
-        [(1, reason)] => Some(format!("{single_cause} the only divergent value, {reason}.")),
-        [(number, reason)] => {
-            Some(format!("{single_cause} all {} divergent values examined, {reason}.", grouped(*number as u64)))
-        }
-        parts => {
-            let parts = listed(parts.iter().map(|(n, reason)| format!("for {}, {reason}", grouped(*n as u64))));
-            Some(format!("{several_causes} {}: {parts}.", count(diverged.len() as u64, "divergent value")))
-        }
-    }
-}
-
-fn count_with_cause(diverged: &[&Cell], name: &str) -> usize {
-    diverged.iter().filter(|cell| cell.cause.is_some_and(|c| labels::cause(c) == name)).count()
-}
-
-/// Gives the range of delays between a newer write and the older write that overwrote it.
-fn gaps(diverged: &[&Cell]) -> String {
-    let gaps = diverged.iter().filter_map(|cell| match cell.cause {
-        Some(Cause::Overtaken { gap_us, .. }) => Some(gap_us.as_ms()),
-        _ => None,
-    });
-    let low = gaps.clone().reduce(f64::min);
-    let high = gaps.reduce(f64::max);
-    low.zip(high).map_or_else(String::new, |(low, high)| format!(" ({} to {} ms later)", ms(low), ms(high)))
-}
-
 /// Tabulates the divergent values and their causes.
 fn causes(runs: &[RunReport]) -> Table {
     let all: u64 = runs.iter().map(|run| run.consistency.settled.total.differing()).sum();
@@ -263,6 +198,6 @@ fn cause_row(run: &RunReport, cell: &Cell) -> Vec<String> {
         labels::state(cell.state).to_owned(),
         labels::describe_values(cell),
         labels::cause(cause).to_owned(),
-        labels::explain(cause),
+        labels::explain(cell),
     ]
 }

@@ -323,7 +323,6 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
             quorum.to_string(),
             write.write.to_string(),
             write.key.clone(),
-            write.version.to_string(),
             ms(write.acknowledged_ms),
             write.arrived.to_string(),
         ]
@@ -334,7 +333,7 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
     )
     .numbers(&["W", "write"])
     .text(&["key"])
-    .numbers(&["version", "acknowledged at (ms)", "followers reached"])
+    .numbers(&["acknowledged at (ms)", "followers reached"])
     .rows(rows);
     [Block::Table(table)].into_iter().chain(Block::details("Each lost write", lost)).collect()
 }

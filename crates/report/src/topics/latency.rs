@@ -13,7 +13,7 @@ use crate::model::{Report, RunReport};
 use crate::prose::several_runs::{first_and_last, quorums_where};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::store::StoreModel;
-use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired};
+use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired, PooledLatency};
 
 const CAPTION: &str = "Write latency by quorum";
 
@@ -29,7 +29,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
     let mut blocks = vec![figure(report, &statistics, page)?];
     blocks.push(Block::Table(table(runs, &statistics)));
-    if runs.iter().any(RunReport::was_machine_busy) {
+    if report.latencies.iter().any(PooledLatency::is_distorted_by_load) {
         blocks.push(Block::paragraph("Confidence intervals are omitted, because the machine's CPUs were saturated."));
         return Ok(blocks);
     }
@@ -75,7 +75,7 @@ fn finding(runs: &[RunReport]) -> String {
 fn main_results(report: &Report) -> Option<String> {
     let runs = &report.runs;
     let has_slope = report.latency_trend.as_ref().is_some_and(|trend| trend.slope_ms().is_some());
-    let is_quotable = has_slope && !runs.iter().any(RunReport::was_machine_busy);
+    let is_quotable = has_slope && !report.latencies.iter().any(PooledLatency::is_distorted_by_load);
     let cost = if is_quotable { report.cost_per_ack.as_ref().map(per_acknowledgement) } else { None };
     let parts = [means(runs), predicted_range(runs), cost, cut_off(runs), biased_quorums(runs), failures(runs)];
     let sentences: Vec<String> = parts.into_iter().flatten().collect();

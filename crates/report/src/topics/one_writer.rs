@@ -16,7 +16,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let departs = report.verdicts().latency == LatencyVerdict::Departs;
     let is_unexplained =
         report.unexplained_values(|_| true) > 0 && report.causes.last_writes(|_| true).predicted.is_some();
-    if !departs && !is_unexplained {
+    if !(departs || is_unexplained) || report.is_nothing_written() {
         return Ok(Vec::new());
     }
     let report_dir = page.inputs.presentation.report_dir.as_deref();

@@ -1,0 +1,154 @@
+//! The answers under settings that a teacher might assign.
+
+use labctl::config::{Experiment, Pacing};
+use labctl::data::{LoadCost, RunData};
+use labctl::model::{ReplicationOrder, TimeSpan, uniform_ms};
+use labctl::report::{self, Extras, Notes, Presentation, Rendered, ReportedRuns};
+use labctl::sim::simulate;
+use tokio_util::sync::CancellationToken;
+
+use crate::causes::assert_states;
+use crate::edge;
+use crate::referee::text::section;
+
+fn runs(seed: u64, change: impl FnOnce(&mut Experiment)) -> Vec<RunData> {
+    let mut experiment = Experiment { seed, ..edge::with_quorums(&[1, 3, 5]) };
+    change(&mut experiment);
+    let name = "quorum".parse().unwrap();
+    experiment.quorums.iter().map(|w| simulate(&name, &experiment, *w, &CancellationToken::new()).unwrap()).collect()
+}
+
+/// Checks that the summary, the conclusions and the table of hypotheses give this verdict and evidence.
+#[track_caller]
+fn assert_verdict(rendered: &Rendered, verdict: &str, evidence: &str) {
+    let Rendered { markdown, details_markdown, .. } = rendered;
+    assert_states(section(markdown, "Summary"), &["W = N does not by itself guarantee consistency", evidence], &[]);
+    assert_states(section(markdown, "Conclusions"), &[&format!("consistency is {verdict}: {evidence}")], &[]);
+    assert_states(
+        &details_markdown.to_lowercase(),
+        &[&format!("consistency | {verdict} | {evidence}").to_lowercase()],
+        &[],
+    );
+}
+
+#[test]
+fn version_checks_get_the_credit_for_convergence() {
+    let rendered = edge::render(&runs(1_357_924, |config| config.network.order = ReplicationOrder::Version));
+    assert_verdict(&rendered, "not supported", "version checks give convergence at every W");
+    assert_states(&edge::markdown(&rendered), &[], &["W = N guarantees", "When W = N is enough"]);
+}
+
+#[test]
+fn an_unlikely_race_still_refutes_the_guarantee() {
+    let rendered = edge::render(&runs(830_417, |config| config.workload.keys = 90.try_into().unwrap()));
+    let evidence = "the followers apply writes in order of arrival, so the race is possible at W = 5, although this \
+        workload and these delays make it very unlikely";
+    assert_verdict(&rendered, "refuted", evidence);
+}
+
+#[test]
+fn divergent_values_of_failed_writes_are_not_presented_as_the_race() {
+    let rendered = edge::render(&runs(192_837, |config| config.network.delay = uniform_ms(0, 3_000).unwrap()));
+    assert_verdict(
+        &rendered,
+        "refuted",
+        "even at W = 5, 18 of 50 values diverged, and all of them belong to failed writes",
+    );
+    assert_states(&rendered.markdown, &["A race between two successful writes caused none of these values"], &[]);
+}
+
+#[test]
+fn without_a_successful_write_there_is_no_conclusion() {
+    let runs = runs(5, |config| config.network.delay = uniform_ms(2_100, 3_000).unwrap());
+    let Rendered { markdown, details_markdown, terminal, .. } = edge::render(&runs);
+    for text in [&markdown, &terminal] {
+        assert_states(text, &["allow no conclusion"], &["diverged", "guarantee", "converge"]);
+    }
+    assert_states(
+        &details_markdown,
+        &["| untested | No write succeeded. |"],
+        &["| confirmed", "| refuted", "| observed"],
+    );
+}
+
+#[test]
+fn the_write_rate_counts_failed_writes() {
+    let runs = runs(313_377, |config| config.network.global_request_timeout_s = 0.7.try_into().unwrap());
+    let rendered = edge::render(&runs);
+    assert_states(&rendered.markdown, &["and 14 writes/s at W = 5"], &[]);
+    assert!(rendered.summary[2].writes_per_s < Some(2.0));
+}
+
+#[test]
+fn batches_have_no_simulation_at_a_constant_rate() {
+    let rendered = edge::render(&runs(246_813, |config| config.workload.pacing = Pacing::Batch));
+    assert_verdict(&rendered, "not supported", "W = 5 gives convergence only together with batches");
+    assert_states(&edge::markdown(&rendered), &["Divergent values fell"], &["constant write rate", "evenly spaced"]);
+}
+
+/// Makes simulated runs look like real ones with this overhead at each W, on a saturated machine.
+fn on_busy_machine(mut runs: Vec<RunData>, overhead_ms: [u64; 3]) -> Rendered {
+    for (run, overhead_ms) in runs.iter_mut().zip(overhead_ms) {
+        "process".clone_into(&mut run.manifest.backend.name);
+        run.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::ZERO, machine_busy: Some(1.0) });
+        run.writes.iter_mut().for_each(|write| write.latency_us += TimeSpan::new(1_000 * overhead_ms));
+    }
+    edge::render(&runs)
+}
+
+#[test]
+fn the_drawn_delays_explain_an_interval_that_excludes_the_prediction() {
+    let Rendered { markdown, details_markdown, .. } = on_busy_machine(runs(271_828, |_| {}), [5; 3]);
+    let reason =
+        "At W = 3, the confidence interval excludes the predicted mean, because those delays happened to be shorter";
+    assert_states(&markdown, &["| 3 | 100 | 458 | 418 to 498 | 500 | 453 |", reason], &[]);
+    assert_states(&details_markdown, &["the highest | confirmed", "(95% CI 618 to 691 ms)"], &["saturated"]);
+}
+
+#[test]
+fn overhead_explains_neither_a_rise_nor_a_match_by_chance() {
+    let short = |config: &mut Experiment| {
+        config.network.delay = uniform_ms(0, 1).unwrap();
+        config.workload.keys = 20.try_into().unwrap();
+        config.quorums = [3, 4, 5].map(|w| w.try_into().unwrap()).into();
+    };
+    let Rendered { markdown, .. } = on_busy_machine(runs(1, short), [3, 5, 8]);
+    let present = [
+        "Load on the machine could explain the rest",
+        "do not establish that a larger",
+        "because no message arrived after",
+    ];
+    assert_states(&markdown, &present, &["increased latency", "latency rose", "`--rounds`", "arrival predicts"]);
+}
+
+#[test]
+fn notes_in_the_assignments_outline_join_the_report() {
+    let outline = [
+        ("Introduction", "### Introduction"),
+        ("System Architecture", "### Architecture"),
+        ("Replication Model", "### Replication model"),
+        ("Integration Test", "## 3. Integration tests"),
+        ("Performance Experiment Setup", "### Workload and delay"),
+        ("Results", "## 4. Write latency"),
+        ("Consistency Check", "## 5. Consistency"),
+        ("Conclusions", "## 6. Conclusions"),
+        ("Appendix", "## 8. Appendix"),
+    ];
+    let mut notes = "# My lab\n".to_owned();
+    for (number, (heading, _)) in (1..).zip(outline) {
+        notes += &format!("## {number}. {heading}\nOn {heading}.\n### {number}.1 Detail {number}\n");
+    }
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join(Notes::FILE), notes).unwrap();
+    let mut presentation = Presentation::default();
+    presentation.notes = presentation.read_notes(dir.path()).unwrap();
+    let runs = ReportedRuns::new(&runs(1, |config| config.workload.writes = 20.try_into().unwrap()), &[]);
+    let markdown = report::render_with(runs, Extras::default(), &presentation).unwrap().markdown;
+    for (number, (heading, place)) in (1..).zip(outline) {
+        let (marks, _) = place.split_once(' ').unwrap();
+        let (_, rest) = markdown.split_once(&format!("\n{place}\n")).expect(place);
+        let body = rest.split(&format!("\n{marks} ")).next().unwrap().split("\n## ").next().unwrap();
+        assert!(body.trim_end().ends_with(&format!("On {heading}.\n\n{marks}# Detail {number}")), "{place}: {body}");
+    }
+    assert_eq!(markdown.matches("\n## ").count(), 8);
+}
