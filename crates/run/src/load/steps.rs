@@ -178,7 +178,8 @@ impl<'a> RunSteps<'a> {
         // After a permanent session failure, no further write can succeed.
         let ended = || (row.outcome == WriteOutcome::Unknown && self.session.failure().is_some()).then_some(1);
         if let Some(writes) = self.watchdog.after(row).or_else(ended) {
-            self.state.send_modify(|state| state.unanswered = Some(writes));
+            // Writes that are still in flight may fail before the run ends. The first count is the one to report.
+            self.state.send_modify(|state| state.unanswered = state.unanswered.or(Some(writes)));
         }
     }
 
