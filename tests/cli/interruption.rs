@@ -16,7 +16,8 @@ use crate::program;
 
 /// A run that takes long enough to be interrupted.
 fn slow() -> Lab {
-    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "max_delay_ms = 2000", 1));
+    let slow = SMALL.replacen("max_delay_ms = 20", "max_delay_ms = 2000", 1);
+    let lab = Lab::new(&slow.replacen("writes = 20", "writes = 2000", 1));
     lab.ok(&["run", "1", "-e", "versioned", "--seed", "3", "--no-report"]);
     lab
 }

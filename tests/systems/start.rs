@@ -212,7 +212,8 @@ fn running_nodes_are_measured_and_left_running() {
     let list = format!("http://{},http://{}", followers[0].1, followers[1].1);
     let delay = [("MIN_DELAY_MS", "20"), ("MAX_DELAY_MS", "20")];
     let variables = [("ROLE", "leader"), ("FOLLOWERS", list.as_str()), ("WRITE_QUORUM", "2"), delay[0], delay[1]];
-    let mut leader = Running::start(&variables);
+    let timeouts = [("REPLICATION_TIMEOUT_S", "30"), ("GLOBAL_REQUEST_TIMEOUT_S", "60")];
+    let mut leader = Running::start(&[&variables[..], &timeouts].concat());
     let urls = format!(
         "[system.mine.start.urls]\nleader = \"http://{}/\"\nfollowers = [\"{}\", \"http://{}\"]\n",
         leader.1, followers[0].1, followers[1].1

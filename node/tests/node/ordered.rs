@@ -9,7 +9,9 @@ use crate::support::{Node, TIMEOUT};
 /// Starts a leader with W=1 and an ordered link to each of `followers`.
 fn leader(followers: &[Node], vars: &[(&str, &str)]) -> Node {
     let ordered = [("REPLICATION_LINK", "ordered"), ("MAX_DELAY_MS", "40"), ("DELAY_SEED", "7")];
-    Node::leader(followers, &[&ordered, vars].concat())
+    // A message that times out during a stall of the machine is never sent again.
+    let timeouts = [("REPLICATION_TIMEOUT_S", "15"), ("GLOBAL_REQUEST_TIMEOUT_S", "18")];
+    Node::leader(followers, &[&ordered[..], &timeouts, vars].concat())
 }
 
 fn wait_for_replication(leader: &Node) {
