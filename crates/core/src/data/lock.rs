@@ -5,6 +5,7 @@ use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{Read, Seek, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -34,7 +35,7 @@ impl Drop for Lock {
 }
 
 impl Lock {
-    /// Creates the directory and locks the file `name` in it.
+    /// Creates the directory and locks the file `name` in it. On a file system without locks, it only warns.
     pub fn take(root: &Path, name: &str) -> Result<Self, DataError> {
         let path = root.join(name);
         let io = |action| DataError::io(root, action);
@@ -54,7 +55,7 @@ impl Lock {
                 let _ = file.read_to_string(&mut holder);
                 return Err(DataError::Locked { path: root.to_owned(), holder: holder.trim().to_owned() });
             }
-            Err(TryLockError::Error(source)) => return Err(io("lock the folder")(source)),
+            Err(TryLockError::Error(source)) => warn_once(root, &source),
         }
         let mut earlier = Vec::new();
         file.read_to_end(&mut earlier).map_err(io("read the lock in the folder"))?;
@@ -95,6 +96,11 @@ impl Lock {
         file.read_to_string(&mut text).ok()?;
         text.strip_prefix(HOLDER)?.split(',').next()?.parse().ok()
     }
+}
+
+fn warn_once(root: &Path, error: &std::io::Error) {
+    static WARNING: Once = Once::new();
+    WARNING.call_once(|| tracing::warn!("cannot lock {}: {error}; run only one labctl here at a time", root.display()));
 }
 
 /// Locks a file, retrying briefly in case [`Lock::holder`] is inspecting it.
