@@ -15,7 +15,6 @@ x-node: &node
   restart: "no"
   read_only: true
   cap_drop: [ALL]
-  security_opt: ["no-new-privileges:true"]
   # A healthy node exits immediately on SIGTERM, so a short grace period is enough.
   stop_grace_period: 2s
   healthcheck:
