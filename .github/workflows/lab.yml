@@ -28,16 +28,22 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
+      - run: touch "$RUNNER_TEMP/checked-out"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - name: Run the lab
         run: |
-          # A failed run must not publish the results that a student has committed.
+          # The report must not include runs that a student has committed.
           rm -rf data/W* data/integration-tests.json report/report.* report/details.*
           cargo run -- run all
       - name: Check consistency
         shell: bash
         run: cargo run -- check-consistency | tee report/check-consistency.txt
+      - name: Withhold committed results
+        if: ${{ !success() }}
+        run: |
+          mkdir -p data report
+          find data report ! -type d ! -newer "$RUNNER_TEMP/checked-out" -delete
       - name: Show the tables
         if: always()
         run: |
