@@ -18,7 +18,7 @@ pub enum ClusterError {
     Spawn { command: String, source: io::Error },
     /// A temporary file could not be created.
     #[error(
-        "cannot create a temporary file in {}: {source}; set TMPDIR to a writable directory",
+        "cannot create a temporary file in {}: {source}; set TMPDIR to a writable directory with free space",
         .folder.display()
     )]
     Temporary { folder: PathBuf, source: io::Error },
@@ -150,9 +150,10 @@ const ADVICE: [(&str, &str); 6] = [
     ("read-only file system: unknown", MOUNT_POINT),
 ];
 
-/// Each cluster uses one network, and the default address pools allow about 30.
-const ADDRESS_POOLS: &str = "the Docker engine has no addresses left for another network: remove unused networks \
-    (`docker network prune`), or configure more addresses (`default-address-pools` in /etc/docker/daemon.json)";
+/// Each cluster uses one network, and the default address pools allow about 30. A VPN's routes may overlap them all.
+const ADDRESS_POOLS: &str = "the Docker engine has no addresses left for another network: disconnect any VPN, \
+    remove unused networks (`docker network prune`), or configure more addresses (`default-address-pools` in \
+    /etc/docker/daemon.json)";
 
 /// Two networks cannot have overlapping subnets.
 const SUBNET: &str = "an existing network overlaps a subnet in the Compose file (`ipam`): remove that network, \

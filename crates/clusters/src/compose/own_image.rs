@@ -98,7 +98,7 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
         fs::create_dir_all(folder)
             .and_then(|()| fs::copy(file, &copy))
             .and_then(|_| fs::set_permissions(&copy, Permissions::from_mode(0o755)))
-            .map_err(|error| file_error(file, error))?;
+            .map_err(ClusterError::temporary)?;
     }
     // The container's user must own the files, because a strict umask makes them unreadable to other users.
     let recipe = format!(
