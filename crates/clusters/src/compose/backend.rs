@@ -1,7 +1,6 @@
 //! The Docker Compose backend.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
@@ -17,8 +16,6 @@ use crate::host::Host;
 use crate::image_limit::is_loopback;
 use crate::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource};
-
-const CONTEXT_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(crate) struct ComposeKind(pub(crate) Isolation);
@@ -71,7 +68,7 @@ impl BackendKind for ComposeKind {
             unavailable if Host::this() == Host::Image => ClusterError::from(unavailable).into(),
             unavailable => Refusal::NotHere { found: unavailable.to_string(), error: unavailable.into() },
         })?;
-        if let Some(engine) = remote_engine(&docker, cancel) {
+        if let Some(engine) = docker.engine_address(cancel).filter(|engine| is_remote(engine)) {
             let found = format!("the Docker engine is on another machine ({engine}), so labctl cannot reach the nodes");
             let advice =
                 "run labctl on that machine, or select a local engine (`docker context use`, DOCKER_HOST)".to_owned();
@@ -107,22 +104,13 @@ impl BackendKind for ComposeKind {
     }
 }
 
-/// Lets `auto` try the next backend if Docker cannot build labctl's own image, as happens with the Docker snap.
+/// Lets `auto` try the next backend if labctl's own image cannot be built. The first line has the cause and any remedy.
 fn failed_build(error: ClusterError) -> Refusal {
-    match &error {
-        ClusterError::Failed { .. } => {
-            let found = "Docker cannot build the image of the nodes; `--backend compose` shows the reason".to_owned();
-            Refusal::NotHere { found, error }
-        }
-        _ => error.into(),
+    if matches!(error, ClusterError::Interrupted) {
+        return error.into();
     }
-}
-
-/// The engine's address, if the engine is on another machine.
-fn remote_engine(docker: &Docker, cancel: &CancellationToken) -> Option<String> {
-    let query = ["context", "inspect", "--format", "{{.Endpoints.docker.Host}}"];
-    // A client without context support fails here, and is treated as local.
-    docker.client(CONTEXT_LIMIT).args(query).read(cancel).ok().filter(|engine| is_remote(engine))
+    let found = format!("cannot build the nodes' image: {}", error.to_string().lines().next().unwrap_or_default());
+    Refusal::NotHere { found, error }
 }
 
 /// Whether an address such as `ssh://me@server` refers to another machine.

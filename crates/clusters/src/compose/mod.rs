@@ -9,6 +9,7 @@ mod faults;
 mod health;
 mod inside;
 mod libraries;
+mod no_proxy;
 mod orphans;
 mod own_image;
 mod project;
@@ -33,7 +34,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 use std::path::Path;
 use std::thread;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 pub(super) use backend::ComposeKind;
 pub use build_log::network_error;
@@ -49,7 +49,7 @@ pub use user_inputs::ProjectInputs;
 pub use user_services::Service;
 
 use self::orphans::{UP_PROJECT, WorkingDir};
-use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
+use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project, run_id};
 use self::restarts::Restarts;
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 pub(crate) use self::user_file::Isolation;
@@ -173,6 +173,7 @@ impl ComposeCluster {
             labels: labels.into(),
             first_port: self.first_port,
             inside: inside.as_ref(),
+            client_proxies: no_proxy::client_proxies(|| docker.engine_address(cancel)),
         };
         // The files must be in a directory that the engine can access.
         let is_seen = inside.as_ref().is_none_or(|inside| inside.host_path(&env::temp_dir()).is_some());
@@ -395,10 +396,4 @@ impl Drop for ComposeCluster {
             tracing::error!("cannot take down the Compose project {}: {error}", self.project.name);
         }
     }
-}
-
-/// An ID that distinguishes runs on this machine, derived from the time and the process ID.
-fn run_id() -> u32 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    now.subsec_nanos() ^ std::process::id().rotate_left(16) ^ u32::try_from(now.as_secs() & 0xffff).unwrap_or_default()
 }

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use tokio_util::sync::CancellationToken;
 
@@ -272,6 +272,12 @@ fn parse_left(line: &str) -> Option<ExistingProject> {
 /// If some resources cannot be removed, or a removal takes longer than `limit`.
 pub(super) fn remove_project(docker: &Docker, name: &str, limit: Duration) -> Result<Removal, ClusterError> {
     sweep_until_gone(docker, name, limit, CONFIRMATIONS_AFTER_INTERRUPT, None)
+}
+
+/// An ID that distinguishes runs on this machine, derived from the time and the process ID.
+pub(super) fn run_id() -> u32 {
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    now.subsec_nanos() ^ std::process::id().rotate_left(16) ^ u32::try_from(now.as_secs() & 0xffff).unwrap_or_default()
 }
 
 #[cfg(test)]

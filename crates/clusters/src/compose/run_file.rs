@@ -7,6 +7,7 @@ use std::path::Path;
 use serde_json::{Map, Value, json};
 
 use super::inside::OwnContainer;
+use super::no_proxy::exempt_services;
 use super::project::control_port;
 use crate::folder::write_node_file;
 use crate::network::{PROXY_COMMAND, ProxiedLink, mesh_environment};
@@ -36,6 +37,8 @@ pub(super) struct ComposeSettings<'a> {
     pub(super) first_port: Option<u16>,
     /// The container in which labctl itself runs, if any.
     pub(super) inside: Option<&'a OwnContainer>,
+    /// The HTTP proxies that Compose adds to every container, or null.
+    pub(super) client_proxies: Value,
 }
 
 impl ComposeSettings<'_> {
@@ -64,6 +67,7 @@ impl ComposeSettings<'_> {
     }
 
     pub(super) fn write(&self, file: &Path, mut content: Value) -> Result<(), ClusterError> {
+        exempt_services(&mut content, &self.client_proxies);
         if let Some(inside) = self.inside {
             inside.translate(&mut content);
         }

@@ -28,6 +28,8 @@ const COMPOSE_PROBE_LIMIT: Duration = Duration::from_secs(30);
 /// The timeout for a query to the engine.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 
+const CONTEXT_LIMIT: Duration = Duration::from_secs(5);
+
 /// An empty file, passed as `--env-file` to keep Compose from reading `.env`.
 const NO_VARIABLES: &str = "no-variables";
 
@@ -288,6 +290,12 @@ impl Docker {
             &self.facts.compose,
             forced_api.as_ref().map(|(_, version)| version.trim()),
         )
+    }
+
+    /// The engine's address, such as `unix:///var/run/docker.sock`. `None` if the client does not support contexts.
+    pub(super) fn engine_address(&self, cancel: &CancellationToken) -> Option<String> {
+        let query = ["context", "inspect", "--format", "{{.Endpoints.docker.Host}}"];
+        self.client(CONTEXT_LIMIT).args(query).read(cancel).ok()
     }
 
     pub(super) fn client(&self, limit: Duration) -> Call {
