@@ -10,7 +10,7 @@ use crate::fake_docker::Fake;
 use crate::lab::{Ended, Lab, SMALL};
 
 /// Responds to version queries and simulates a successful build.
-const ENGINE: &str = r#"
+pub(crate) const ENGINE: &str = r#"
 case "$*" in
     "version "*) echo 20.10.24; exit ;;
     "compose version "*) echo 2.26.1; exit ;;
@@ -19,7 +19,7 @@ esac
 "#;
 
 /// `labctl` with the scripted Docker.
-fn command(lab: &Lab, fake: &Fake, args: &[&str]) -> Command {
+pub(crate) fn command(lab: &Lab, fake: &Fake, args: &[&str]) -> Command {
     let mut command = lab.command(args);
     let path = format!("{}:/usr/bin:/bin", fake.path("").display());
     // `down` would otherwise remove and report the directories that other tests leave behind on purpose.
@@ -86,7 +86,8 @@ fn docker_that_cannot_read_tmp_causes_a_fallback_or_names_the_remedy() {
     let args = ["run", "1", "--backend", "auto", "--no-report"];
     let ended: Ended = command(&lab, &fake, &args).output().unwrap().into();
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("Docker cannot build the image of the nodes"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("cannot build the nodes' image: unable to prepare context"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("export TMPDIR=~/tmp"), "{}", ended.stderr);
 
     let ended = run(&[snap, ENGINE], &["run", "1", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
@@ -180,7 +181,7 @@ fn a_leftover_that_cannot_be_removed_stops_down_but_not_a_run() {
         esac"#
     );
     let ended = run(&[ENGINE, &stuck], &["run", "1", "--backend", "compose"]);
-    for expected in ["did not remove labctl-dead-w1-00 (", "): cannot kill c7\n", "W = 1: the run has started"] {
+    for expected in ["did not remove labctl-dead-w1-00 (", "): cannot kill c7\n", ": the run has started"] {
         assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     }
     let down = run(&[ENGINE, &stuck], &["down"]);

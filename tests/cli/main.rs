@@ -12,6 +12,8 @@ mod docker;
 mod documentation;
 mod environment;
 mod exploring;
+#[cfg(target_os = "linux")]
+mod fallback;
 mod faults;
 mod histories;
 #[cfg(target_os = "linux")]

@@ -13,6 +13,8 @@
 //! [`sim`] runs the same workload in virtual time against labnode, the reference implementation of a replicated store.
 
 pub mod catalog;
+#[doc(hidden)]
+pub mod control;
 pub mod discovery;
 pub mod execute;
 pub mod load;

@@ -11,6 +11,7 @@ use super::found::{Discovered, Leftover, Scope};
 use super::http::Http;
 use super::outcome::{Learner, Outcomes};
 use super::requests::{Requests, Search};
+use crate::control::Control;
 use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting};
 use crate::nodes::{are_independent, choose_backend};
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
@@ -44,18 +45,29 @@ impl Discovery<'_> {
         let nodes = system.nodes(experiment, Quorum::constant(1));
         let backend: Arc<dyn Backend> =
             choose_backend(system.as_ref(), experiment, &nodes, None, self.notify, self.cancel).await?;
+        match self.search_scope(scope, backend.as_ref(), draft, experiment).await {
+            Ok(((found, trial), is_intact)) => Ok((found, Leftover { backend, cluster: trial.cluster, is_intact })),
+            Err(error) => Control::default().check(experiment, &backend, self.cancel).await.and(Err(error)),
+        }
+    }
+
+    /// Also returns whether all nodes of the last cluster are still running.
+    async fn search_scope(
+        &self,
+        scope: Scope,
+        backend: &dyn Backend,
+        draft: Draft,
+        experiment: &Experiment,
+    ) -> anyhow::Result<(Found, bool)> {
         if scope == Scope::Requests {
-            match self.search_requests(backend.as_ref(), &draft, experiment).await {
-                Ok(Some((found, trial))) => {
-                    return Ok((found, Leftover { backend, cluster: trial.cluster, is_intact: true }));
-                }
+            match self.search_requests(backend, &draft, experiment).await {
+                Ok(Some(found)) => return Ok((found, true)),
                 Err(error) if error.is::<StartTimeout>() => return Err(error),
                 // The full search explains any other failure better.
                 _ => {}
             }
         }
-        let (found, trial) = self.search_both_units(backend.as_ref(), draft).await?;
-        Ok((found, Leftover { backend, cluster: trial.cluster, is_intact: false }))
+        Ok((self.search_both_units(backend, draft).await?, false))
     }
 
     /// Finds the requests on one cluster. Returns `None` unless the nodes replicate with the guessed variables.

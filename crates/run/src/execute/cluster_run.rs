@@ -13,11 +13,12 @@ use super::local::{MeasuredRun, Measurement, RunNodes};
 use super::remote;
 use super::removals::Removals;
 use super::turns::Turn;
+use crate::control::{is_compose, is_labnode};
 use crate::load::Progress;
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
 use crate::start::{self, StartAttempts};
-use labctl_clusters::{Backend, ClusterSpec};
+use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
 use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
 use labctl_core::model::{Quorum, TimeSpan, ignore_poison};
@@ -77,20 +78,28 @@ impl ClusterRun<'_> {
         let (started, wall) = (Timestamp::now(), Instant::now());
         observer.stage("starting the nodes");
         let mut attempts = StartAttempts::new(turn.turns().has_measured());
+        let alarm = turn.turns().alarm;
         let (cluster, measurement) = loop {
             let cluster = self.cluster()?;
             let mut measurement = self.start_and_measure(&cluster, &turn, observer, cancel).await;
-            if !measurement.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
+            if alarm.has_fallback || !measurement.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
                 break (cluster, measurement);
             }
             cluster.stop().await?;
         };
+        if !turn.has_started() && !cancel.is_cancelled() && is_labnode(self.experiment) && is_compose(self.backend) {
+            alarm.failed_start.get_or_init(|| self.quorum);
+            alarm.cancel.cancel();
+        }
         let finished = Timestamp::now();
         let (turns, jobs) = (turn.turns(), turn.jobs());
         drop(turn);
         turns.may_stop().await;
         observer.stage("stopping the nodes");
-        let (mut logs, facts) = cluster.with(|cluster| (cluster.logs(), cluster.facts())).await;
+        let is_interrupted =
+            measurement.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(ClusterError::Interrupted)));
+        let mut logs = if is_interrupted { BTreeMap::new() } else { cluster.with(|cluster| cluster.logs()).await };
+        let facts = cluster.with(|cluster| cluster.facts()).await;
         let released = match removals {
             Some(removals) => {
                 removals.start(cluster);
@@ -135,7 +144,7 @@ impl ClusterRun<'_> {
             turn.may_measure().await;
         };
         let Some(driver) = cluster.with(|cluster| cluster.remote_driver()).await? else {
-            let nodes = RunNodes { system: self.system, cluster, formation: &turn.turns().formation };
+            let nodes = RunNodes { system: self.system, cluster, turns: &turn.turns() };
             return run.measure_on(nodes, Box::pin(may_measure), cancel, observer, self.warn);
         };
         let begin = Box::pin(async {

@@ -1,13 +1,14 @@
 //! The run loop. Start reading at [`Schedule::run`].
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU32;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
 use anyhow::Context;
+use futures_util::future::join;
 use labctl_clusters::{Backend, ClusterError};
-use labctl_core::config::{Experiment, ExperimentName};
+use labctl_core::config::{BackendChoice, Experiment, ExperimentName};
 use labctl_core::data::{ExperimentTests, IntegrationTests, Placement, RunData};
 use labctl_core::model::Quorum;
 use tokio::runtime::Handle;
@@ -15,10 +16,12 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 use super::cluster_run::{ClusterRun, RunObserver};
+use super::fallback::{Choice, explain_refusal};
 use super::observer::{FinishedRun, Observer};
 use super::plan::Plan;
 use super::round::{Round, RunningNodes};
-use super::turns::{Turn, Turns};
+use super::turns::{Alarm, Turn, Turns};
+use crate::control::{Control, MachineFault, is_compose, is_labnode};
 use crate::nodes::choose_backend;
 use crate::sim::simulate_watched;
 
@@ -70,15 +73,36 @@ impl Schedule {
     /// # Errors
     /// Fails if a backend is unavailable, if a run fails, or on cancellation. The runs before that one remain saved.
     pub async fn run<O: Observer>(&self, observer: &mut O, cancel: &CancellationToken) -> anyhow::Result<()> {
+        let control = Control::default();
+        let mut choices = BTreeMap::new();
         for round in &self.rounds {
-            run_round(round, observer, cancel).await.with_context(|| format!("experiment {}", round.plan.name))?;
+            let choice = choices.entry(&round.plan.name).or_insert_with(|| Choice::new(round));
+            let result = run_with_fallback(round, choice, &control, observer, cancel).await;
+            result.with_context(|| format!("experiment {}", round.plan.name))?;
         }
         Ok(())
     }
 }
 
+async fn run_with_fallback<O: Observer>(
+    round: &Arc<Round>,
+    choice: &mut Choice,
+    control: &Control,
+    observer: &mut O,
+    cancel: &CancellationToken,
+) -> anyhow::Result<()> {
+    loop {
+        match run_round(round, choice, control, observer, cancel).await {
+            Err(error) if error.is::<MachineFault>() => choice.fall_back(round, error, O::note)?,
+            result => return result,
+        }
+    }
+}
+
 async fn run_round<O: Observer>(
     round: &Arc<Round>,
+    choice: &Choice,
+    control: &Control,
     observer: &mut O,
     cancel: &CancellationToken,
 ) -> anyhow::Result<()> {
@@ -86,12 +110,16 @@ async fn run_round<O: Observer>(
     if cancel.is_cancelled() {
         return Err(ClusterError::Interrupted.into());
     }
-    let backend = prepare_backend(round, O::backend_note, cancel).await?;
+    let backend = prepare_backend(round, choice.backend, O::backend_note, cancel).await?;
     round.check_resources(backend.as_ref())?;
     observer.round_begins(round, backend.as_ref());
-    let tests = match run_quorums(round, &backend, observer, cancel).await {
-        Ok(()) => run_tests(round, backend.as_ref(), O::note, cancel).await,
-        Err(error) => Err(error),
+    let has_fallback = choice.has_fallback(round) && is_compose(backend.as_ref());
+    let alarm = Alarm { has_fallback, cancel: cancel.child_token(), ..Alarm::default() };
+    let turns = Turns::new(round.overlap(backend.as_ref(), O::backend_note)?).with_alarm(alarm);
+    let runs = Runs { round, backend: &backend, choice, turns, control, cancel };
+    let tests = match join(run_quorums(&runs, observer), runs.answer_alarm()).await {
+        (Ok(()), ()) => run_tests(round, backend.as_ref(), O::note, cancel).await,
+        (Err(error), ()) => Err(error),
     };
     observer.activity("stopping the nodes");
     let stopped = round.stop_kept_nodes().await;
@@ -100,19 +128,53 @@ async fn run_round<O: Observer>(
     Ok(stopped.and(removed)?)
 }
 
+/// The runs of one round on one backend.
+struct Runs<'a> {
+    round: &'a Arc<Round>,
+    backend: &'a Arc<dyn Backend>,
+    choice: &'a Choice,
+    turns: Turns,
+    control: &'a Control,
+    cancel: &'a CancellationToken,
+}
+
+impl Runs<'_> {
+    async fn run_control(&self) -> anyhow::Result<()> {
+        self.control.check(&self.round.experiment, self.backend, self.cancel).await
+    }
+
+    /// Ends the runs early if their writes fail because of the machine.
+    async fn answer_alarm(&self) {
+        let Alarm { cancel, no_success, .. } = self.turns.alarm.as_ref();
+        if cancel.run_until_cancelled(no_success.cancelled()).await.is_some() && self.run_control().await.is_err() {
+            cancel.cancel();
+        }
+    }
+
+    /// Blames the machine if a run failed or reached no follower, and labnode fails too.
+    async fn verify(&self, measured: anyhow::Result<RunData>) -> anyhow::Result<RunData> {
+        if self.turns.alarm.failed_start.get().is_some() {
+            return measured.context(MachineFault);
+        }
+        let has_replicated =
+            |run: &RunData| run.settled.iter().any(|(node, dump)| !node.is_leader() && !dump.store.is_empty());
+        if !measured.as_ref().is_ok_and(has_replicated) {
+            self.run_control().await?;
+        }
+        let mut run = measured?;
+        run.manifest.backend.reason = run.manifest.backend.reason.or_else(|| self.choice.reason.clone());
+        Ok(run)
+    }
+}
+
 /// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs, which
 /// are still awaited so that their nodes are removed.
-async fn run_quorums<O: Observer>(
-    round: &Arc<Round>,
-    backend: &Arc<dyn Backend>,
-    observer: &mut O,
-    cancel: &CancellationToken,
-) -> anyhow::Result<()> {
-    let turns = Turns::new(round.overlap(backend.as_ref(), O::backend_note)?);
+async fn run_quorums<O: Observer>(runs: &Runs<'_>, observer: &mut O) -> anyhow::Result<()> {
+    let Runs { round, backend, turns, .. } = runs;
+    let Alarm { cancel, failed_start, .. } = turns.alarm.as_ref();
+    let _cancel_on_drop = cancel.drop_guard_ref();
     let mut placement = survey_saved_runs(round, backend.as_ref(), O::note)?;
     let kept = round.kept_quorums(backend.as_ref())?;
-    let cancel = cancel.child_token();
-    let _cancel_on_drop = cancel.drop_guard_ref();
 
     let mut waiting = round.plan.quorums.iter().copied().enumerate();
     let mut active = VecDeque::new();
@@ -126,21 +188,27 @@ async fn run_quorums<O: Observer>(
                 None
             } else {
                 let progress = observer.progress(round, quorum);
-                Some(spawn_run(round, quorum, backend, turn, progress, O::note, &cancel))
+                Some(spawn_run(round, quorum, backend, turn, progress, O::note, cancel))
             };
             active.push_back((quorum, thread));
         }
         let Some((quorum, thread)) = active.pop_front() else { return result };
         observer.activity("stopping the nodes");
         let measured = match thread {
-            Some(thread) => thread.await.unwrap_or_else(|error| resume_unwind(error.into_panic())).map(Some),
-            None => Ok(None),
+            Some(thread) => Some(thread.await.unwrap_or_else(|error| resume_unwind(error.into_panic()))),
+            None => None,
         };
-        if result.is_ok() {
+        // A failed start has interrupted the other runs, so only its own error matters.
+        if result.is_ok() && failed_start.get().is_none_or(|failed| *failed == quorum) {
+            let measured = match measured {
+                Some(measured) => runs.verify(measured).await.map(Some),
+                None => Ok(None),
+            };
             observer.activity("saving the run");
-            result = measured
-                .and_then(|data| save_run(round, quorum, data, placement.as_mut(), observer))
-                .with_context(|| format!("W = {quorum}"));
+            result = measured.and_then(|data| save_run(round, quorum, data, placement.as_mut(), observer));
+            if result.as_ref().is_err_and(|error| !error.is::<MachineFault>()) {
+                result = result.with_context(|| format!("W = {quorum}"));
+            }
         }
         if result.is_err() {
             cancel.cancel();
@@ -152,6 +220,7 @@ async fn run_quorums<O: Observer>(
 /// Chooses the backend, and cleans up after killed labctl processes.
 async fn prepare_backend(
     round: &Round,
+    choice: BackendChoice,
     note: fn(&str),
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
@@ -165,11 +234,21 @@ async fn prepare_backend(
         None => Vec::new(),
     };
     let swarm = round.plan.swarm.clone();
-    let backend = choose_backend(round.system.as_ref(), &round.experiment, &nodes, swarm, note, cancel).await?;
-    let cleaner = Arc::clone(&backend);
-    let cancel = cancel.clone();
+    let experiment = Experiment { backend: choice, ..round.experiment.clone() };
+    let backend = choose_backend(round.system.as_ref(), &experiment, &nodes, swarm, note, cancel).await;
+    if backend.is_err() && choice == BackendChoice::Compose && !cancel.is_cancelled() {
+        explain_refusal(round, note);
+    }
+    let backend = backend?;
+    let (cleaner, token) = (Arc::clone(&backend), cancel.clone());
     let cleared =
-        spawn_blocking(move || cleaner.remove_orphans(&cancel)).await.context("removing leftover resources")??;
+        spawn_blocking(move || cleaner.remove_orphans(&token)).await.context("removing leftover resources")?;
+    let cleared = match cleared {
+        Err(_) if is_labnode(&experiment) && is_compose(backend.as_ref()) && !cancel.is_cancelled() => {
+            cleared.context(MachineFault)?
+        }
+        cleared => cleared?,
+    };
     for name in cleared.removed {
         note(&format!("removed {name}, left behind by a killed labctl process"));
     }

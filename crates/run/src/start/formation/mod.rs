@@ -69,6 +69,7 @@ pub struct Formation(Arc<Mutex<Shortfalls>>);
 
 #[derive(Debug, Default)]
 struct Shortfalls {
+    has_replicated: bool,
     has_timed_out: bool,
     unreached: BTreeSet<NodeId>,
     /// The smallest W at which no write succeeded.
@@ -95,7 +96,10 @@ impl Formation {
             };
             pending.awaits_successful_write &= !has_succeeded;
             let pause = if has_succeeded { longest_delay + RETRY_PAUSE } else { RETRY_PAUSE };
-            poll_followers(nodes, &mut pending, &write, &writes.marker, deadline.min(Instant::now() + pause)).await;
+            let end = deadline.min(Instant::now() + pause);
+            if poll_followers(nodes, &mut pending, &write, &writes.marker, end).await {
+                ignore_poison(self.0.lock()).has_replicated = true;
+            }
             // If even the leader does not show a successful write, reads are no evidence.
             if pending.is_empty()
                 || has_succeeded && nodes.shows(NodeId::Leader, &write, &writes.marker).await == Some(false)
@@ -112,6 +116,11 @@ impl Formation {
                 NodeStates::Crashed => return,
             }
         }
+    }
+
+    /// Whether a follower of any cluster has shown a write.
+    pub fn has_replicated(&self) -> bool {
+        ignore_poison(self.0.lock()).has_replicated
     }
 
     fn expected(&self, experiment: &Experiment, quorum: u32) -> Pending {
@@ -137,20 +146,22 @@ impl Formation {
     }
 }
 
-/// Reads the pending followers until nothing is pending, or until `end`.
+/// Reads the pending followers until nothing is pending, or until `end`. Returns whether any showed the write.
 async fn poll_followers(
     nodes: &impl NewNodes,
     pending: &mut Pending,
     write: &PlannedWrite,
     marker: &str,
     end: Instant,
-) {
+) -> bool {
+    let mut has_shown = false;
     loop {
         let shown = join_all(pending.followers.iter().map(|node| nodes.shows(*node, write, marker))).await;
+        has_shown |= shown.contains(&Some(true));
         let mut shown = shown.into_iter();
         pending.followers.retain(|_| shown.next() == Some(Some(false)));
         if pending.is_empty() || Instant::now() >= end {
-            return;
+            return has_shown;
         }
         sleep(ARRIVAL_POLL).await;
     }

@@ -91,7 +91,7 @@ async fn a_node_that_never_replicates_costs_two_waits() {
         for quorum in [1, 1, 3, 5].repeat(5) {
             total_s += Nodes::new(quorum, known_from_s).wait_s(&formation).await;
         }
-        assert_eq!(total_s, 30);
+        assert_eq!((total_s, formation.has_replicated()), (30, known_from_s[0] == 0));
     }
 }
 

@@ -1,0 +1,80 @@
+//! The move from an unusable Docker engine to local processes, tested with a scripted `docker`.
+
+use labctl_test_support::results::json;
+
+use crate::docker::{ENGINE, command};
+use crate::fake_docker::Fake;
+use crate::lab::{Ended, Lab, SMALL, files};
+
+const VPN: &str = r#"case "$*" in *" up "*) echo 'no non-overlapping IPv4 address pool' >&2; exit 1 ;; esac"#;
+const STOPPED: &str = "echo 'Cannot connect to the Docker daemon' >&2; exit 1";
+
+fn lab() -> Lab {
+    Lab::new(&SMALL.replace("backend = \"process\"\n", ""))
+}
+
+/// Runs `labctl run` with these arguments, and returns the number of starts on Compose too.
+fn run(lab: &Lab, responses: &[&str], args: &str) -> (Ended, usize) {
+    let fake = Fake::new(responses);
+    let args: Vec<&str> = ["run", "--no-report"].into_iter().chain(args.split(' ')).collect();
+    let ended = command(lab, &fake, &args).output().unwrap().into();
+    let calls = if fake.path("calls").exists() { fake.calls("?") } else { Vec::new() };
+    (ended, calls.iter().filter(|call| call.contains(" up ")).count())
+}
+
+#[test]
+fn every_round_and_every_later_addition_stays_on_processes() {
+    let lab = lab();
+    for (args, expected_starts) in [("1 --rounds 2", 1), ("3", 0), ("1,3 --resume", 0)] {
+        let (ended, starts) = run(&lab, &[ENGINE, VPN], args);
+        assert_eq!((ended.code, starts), (Some(0), expected_starts), "{args}: {}", ended.stderr);
+        assert_eq!(ended.stderr.matches("on local processes instead").count(), expected_starts, "{}", ended.stderr);
+    }
+    for run in ["W1", "W3", "rounds/2/W1"] {
+        let backend = json(&lab, &format!("data/{run}/manifest.json"))["backend"].take();
+        assert_eq!(backend["name"], "process");
+        assert!(backend["reason"].as_str().unwrap().contains("disconnect any VPN"), "{backend}");
+    }
+    assert!(!lab.path("data/aside.1").exists());
+}
+
+#[test]
+fn the_run_that_did_not_start_gives_the_cause_and_not_those_that_it_interrupted() {
+    let only_one = r#"case "$*" in
+        *-w1-*" up "*) exec sleep 600 ;;
+        *" up "*) echo 'an unheard-of failure' >&2; exit 1 ;;
+    esac"#;
+    let (ended, _) = run(&lab(), &[ENGINE, only_one], "1,3 --jobs 2");
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    assert!(ended.stderr.contains("an unheard-of failure"), "{}", ended.stderr);
+    assert_eq!(Vec::from_iter(ended.stdout.lines().map(|line| &line[..10])), ["W=1  20 ok", "W=3  20 ok"]);
+}
+
+#[test]
+fn a_temporary_directory_that_cannot_hold_the_image_is_named() {
+    let (lab, fake) = (lab(), Fake::new(&[ENGINE]));
+    let temporary = lab.temp_dir().display().to_string();
+    let limit =
+        format!("export PATH={}:$PATH TMPDIR={temporary}; trap '' XFSZ; ulimit -f 2000", fake.path("").display());
+    for (backend, code) in [("compose", 5), ("auto", 0)] {
+        let ended = lab.shell(&format!("{limit}; labctl run 1 --no-report --backend {backend}"));
+        assert!(ended.code == Some(code) && ended.stderr.contains(&format!("file in {temporary}: ")), "{ended:?}");
+    }
+}
+
+#[test]
+fn runs_made_on_compose_are_replaced_only_by_a_whole_experiment() {
+    let lab = lab();
+    lab.ok(&["run", "1", "--backend", "process", "--no-report"]);
+    lab.edit("data/W1/manifest.json", |text| text.replace("\"name\": \"process\"", "\"name\": \"compose\""));
+    let saved = files(&lab.path("data"));
+    for (responses, args) in [(VPN, "3"), (VPN, "all --backend compose"), (STOPPED, "3"), (STOPPED, "all --resume")] {
+        let engine = if responses == VPN { ENGINE } else { "" };
+        let (ended, _) = run(&lab, &[engine, responses], args);
+        assert_eq!(ended.code, Some(3), "{args}: {}", ended.stderr);
+        assert!(ended.stderr.contains("`--backend process`"), "{args}: {}", ended.stderr);
+        assert_eq!(files(&lab.path("data")), saved, "{args}");
+    }
+    let (ended, _) = run(&lab, &[ENGINE, VPN], "1,3");
+    assert!(ended.code == Some(0) && lab.path("data/aside.1/W1").exists(), "{}", ended.stderr);
+}
