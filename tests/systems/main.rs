@@ -25,6 +25,7 @@ mod http;
 mod http_containers;
 mod isolation;
 mod kills;
+mod machine;
 mod marks;
 mod mongodb;
 mod own_node_page;

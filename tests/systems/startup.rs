@@ -16,7 +16,7 @@ const READS_DUMP: &str =
     "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:8000/dump')";
 
 /// A correct cluster at W = N. `leader` and `follower` are merged into the services.
-fn project(leader: &Value, follower: &Value) -> Value {
+pub(crate) fn project(leader: &Value, follower: &Value) -> Value {
     let mut services = json!({ "leader": node(leader) });
     for (name, value) in [("ROLE", "leader"), ("WRITE_QUORUM", "2"), ("MIN_DELAY_MS", "0"), ("MAX_DELAY_MS", "50")] {
         services["leader"]["environment"][name] = json!(value);
@@ -54,13 +54,18 @@ fn write_succeeds_with_compose(lab: &Lab) -> bool {
     has_succeeded
 }
 
-/// Runs labctl with `arguments`, and checks that it succeeds if and only if Compose does, as `works` predicts.
-fn compare(project: &Value, arguments: &[&str], works: bool) -> (Lab, Ended) {
+pub(crate) fn submission(project: &Value) -> Lab {
     build_base_image();
     let lab = Lab::new("");
     fs::remove_file(lab.path("experiments.toml")).unwrap();
     fs::write(lab.path("compose.yml"), project.to_string()).unwrap();
     fs::write(lab.path("node.py"), include_str!("drawn_node.py")).unwrap();
+    lab
+}
+
+/// Runs labctl with `arguments`, and checks that it succeeds if and only if Compose does, as `works` predicts.
+fn compare(project: &Value, arguments: &[&str], works: bool) -> (Lab, Ended) {
+    let lab = submission(project);
     assert_eq!(write_succeeds_with_compose(&lab), works);
     let ended = lab.run(arguments);
     assert_eq!(ended.code == Some(0), works, "{ended:?}");

@@ -6,6 +6,7 @@ use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project, 
 use labctl_core::config::Experiment;
 use labctl_core::input::text_of;
 use labctl_core::model::Quorum;
+use labctl_run::control::MachineFault;
 use labctl_run::discovery::packed_submission;
 use labctl_run::start::StartTimeout;
 use labctl_run::systems::{SessionError, system_of};
@@ -43,7 +44,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
     let dockerfile = text("/start/dockerfile").map(|file| root.join(file));
     let script = text("/start/command/0").filter(|path| path.is_relative() && path.components().count() > 1);
 
-    if error.is::<Omissions>() || timeout.is_some_and(|timeout| timeout.is_excused()) {
+    if error.is::<MachineFault>() || error.is::<Omissions>() || timeout.is_some_and(|timeout| timeout.is_excused()) {
         return Finding::NotJudged(output);
     }
     if let Some(packed) = packed_submission(&root) {

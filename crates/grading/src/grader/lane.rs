@@ -134,7 +134,7 @@ impl<'a> Lane<'a> {
                 self.run.notify(&format!("{}: attempt {} at W = {quorum}", step.check.name, attempts + 1));
             }
             let start = Instant::now();
-            let result = self.attempt(step.check, Setup { quorum, delays: step.delays, seed }).await?;
+            let result = self.attempt_with_control(step.check, Setup { quorum, delays: step.delays, seed }).await?;
             step.seconds += start.elapsed().as_secs_f64();
             if self.is_blocked || (self.overlap.has_occurred() && !counts_despite_load(&result, attempts)) {
                 return Ok(None);
@@ -175,6 +175,22 @@ impl<'a> Lane<'a> {
         }
         let mut lower = (1..step.quorum.get()).rev().flat_map(|quorum| Quorum::try_from(i64::from(quorum)));
         lower.find(|quorum| !unwritable.contains(quorum))
+    }
+
+    /// Until a write has reached a follower, a failure counts only if labnode works on this machine.
+    async fn attempt_with_control(&mut self, check: &Check, setup: Setup) -> anyhow::Result<Checked> {
+        let GradingRun { candidate, backend, control, stop, .. } = self.run;
+        let result = if control.has_failed() { Ok(()) } else { self.attempt(check, setup).await? };
+        let is_doubtful = result.as_ref().is_err_and(Finding::is_failure)
+            && !self.is_unscored(check)
+            && !candidate.formation.has_replicated();
+        if (is_doubtful || control.has_failed())
+            && let Some(backend) = backend.get()
+            && let Err(error) = control.check(&candidate.experiment, backend, stop).await
+        {
+            return Ok(if stop.is_cancelled() { out_of_time() } else { Err(diagnose(&error, &candidate.experiment)) });
+        }
+        Ok(result)
     }
 
     async fn attempt(&mut self, check: &Check, setup: Setup) -> anyhow::Result<Checked> {

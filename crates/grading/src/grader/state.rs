@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use labctl_clusters::Backend;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Quorum, ignore_poison};
+use labctl_run::control::Control;
 use tokio_util::sync::CancellationToken;
 
 use super::sheet::Sheet;
@@ -20,6 +21,7 @@ pub(super) struct GradingRun<'a> {
     /// Cancelled at the deadline, or when labctl is interrupted.
     pub(super) stop: CancellationToken,
     pub(super) backend: OnceLock<Arc<dyn Backend>>,
+    pub(super) control: Control,
     known: Mutex<Known>,
 }
 
@@ -37,7 +39,15 @@ pub(super) struct Known {
 
 impl<'a> GradingRun<'a> {
     pub(super) fn new(candidate: &'a Candidate, seed: u64, notify: fn(&str), stop: CancellationToken) -> Self {
-        Self { seed, notify, candidate, stop, backend: OnceLock::new(), known: Mutex::default() }
+        Self {
+            seed,
+            notify,
+            candidate,
+            stop,
+            backend: OnceLock::new(),
+            control: Control::default(),
+            known: Mutex::default(),
+        }
     }
 
     pub(super) fn known(&self) -> MutexGuard<'_, Known> {

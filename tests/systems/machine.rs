@@ -1,0 +1,73 @@
+//! Machines whose Docker engine responds, but keeps the nodes apart.
+
+use std::fs;
+
+use labctl_test_support::docker::{assert_nothing_left, folder_label};
+use labctl_test_support::fake_docker::Fake;
+use labctl_test_support::lab::{Ended, Lab, SMALL};
+use labctl_test_support::require;
+use labctl_test_support::results::json;
+use serde_json::json;
+
+use crate::startup::{project, submission};
+
+const REAL_CLIENT: &str = r#"PATH=${PATH#*:} exec docker "$@""#;
+/// Disables the traffic between the containers of a project.
+const FIREWALL: &str = r#"
+options='"driver_opts":{"com.docker.network.bridge.enable_icc":"false"},'
+[ "$verb" != up ] || sed -i "s/\"networks\":{\"default\":{\([^}]\)/\"networks\":{\"default\":{$options\1/" "$file"
+"#;
+const BLAME: &str = "Docker on this machine cannot run even labctl's own node: the leader reaches no follower";
+
+/// Runs labctl with a `docker` that first runs `script`. Also returns how often the control was started.
+fn run(lab: &Lab, script: &str, args: &str) -> (Ended, usize) {
+    require::docker();
+    let fake = Fake::new(&[script, REAL_CLIENT]);
+    let client = "[ ! -d client ] || export DOCKER_CONFIG=$PWD/client";
+    let ended = lab.shell(&format!("{client}\nPATH={}:$PATH\nlabctl {args}", fake.path("").display()));
+    assert_nothing_left(&folder_label(&lab.path("")));
+    let is_control = |call: &&String| call.contains(" labctl-control-") && call.contains(" up ");
+    (ended, fake.calls("?").iter().filter(is_control).count())
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn the_lab_falls_back_behind_a_firewall_but_not_after_its_own_timeouts() {
+    let lab = Lab::new(&SMALL.replace("backend = \"process\"\n", ""));
+    let (ended, controls) = run(&lab, FIREWALL, "run 1 --no-report");
+    assert_eq!((ended.code, controls), (Some(0), 1), "{ended:?}");
+    assert!(ended.stderr.contains(BLAME) && ended.stdout.starts_with("W=1  20 ok"), "{ended:?}");
+    assert_eq!(json(&lab, "data/W1/manifest.json")["backend"]["name"], "process");
+
+    lab.edit("experiments.toml", |text| {
+        text.replace("max_delay_ms = 20", "min_delay_ms = 100\nmax_delay_ms = 100")
+            .replace("replication_timeout_s = 30", "replication_timeout_s = 0.01")
+    });
+    let (ended, controls) = run(&lab, "", "run 1 --no-report");
+    assert!(controls == 1 && ended.stdout.contains("none of 20 writes succeeded"), "{ended:?}");
+    assert_eq!(json(&lab, "data/W1/manifest.json")["backend"]["name"], "compose");
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn a_node_that_never_starts_is_blamed_only_if_the_control_passes() {
+    let lab = submission(&project(&json!({ "command": ["python3", "-c", "exit(1)"] }), &json!({})));
+    let grade = "conformance --in . --only replication";
+    let (ended, controls) = run(&lab, FIREWALL, grade);
+    assert!((ended.code, controls) == (Some(4), 1) && ended.stdout.contains(BLAME), "{ended:?}");
+    let (ended, controls) = run(&lab, "", grade);
+    assert_eq!((ended.code, controls), (Some(1), 1), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn a_sound_node_passes_behind_a_proxy_without_a_control() {
+    let lab = submission(&project(&json!({}), &json!({})));
+    // Without its own opener, the node obeys the proxy variables.
+    lab.edit("node.py", |code| code.replace("ProxyHandler({})", "ProxyHandler()"));
+    fs::create_dir(lab.path("client")).unwrap();
+    let config = json!({ "proxies": { "default": { "httpProxy": "http://127.0.0.1:9" } } });
+    fs::write(lab.path("client/config.json"), config.to_string()).unwrap();
+    let (ended, controls) = run(&lab, "", "conformance --only read-after-write");
+    assert_eq!((ended.code, controls), (Some(0), 0), "{ended:?}");
+}
