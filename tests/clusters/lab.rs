@@ -1,12 +1,12 @@
 //! The five integration tests of the lab assignment, and one with a stopped follower.
 //!
-//! Each test starts its own cluster: in Docker if an engine responds, and as local processes otherwise.
+//! Each test starts its own cluster: in Docker if that works on this machine, and as local processes otherwise.
 
 use std::io::{self, Write as _};
 use std::path::Path;
 use std::sync::Once;
 
-use labctl::clusters::{Cluster, ClusterSpec, ComposeCluster, ProcessCluster};
+use labctl::clusters::{Cluster, ClusterSpec, ComposeCluster, Deployment, ProcessCluster};
 use labctl::config::Experiment;
 use labctl::data::{WriteOutcome, WriteRow};
 use labctl::load::{NoFaults, Progress, await_ready, record};
@@ -14,8 +14,10 @@ use labctl::model::{NodeAction, NodeId, ReplicationOrder, Version, WriteId, unif
 use labctl::systems::labnode::{Client, LabNode, LabNodeClient, LabSession};
 use labctl::systems::{PlannedWrite, System as _, WriteAnswer};
 use labctl_network::clock::Clock;
+use labctl_run::control::replicate_once;
 use labctl_test_support::{program, require};
 use labnode::wire::Role;
+use tokio::sync::OnceCell;
 use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
@@ -36,45 +38,56 @@ fn experiment() -> Experiment {
     experiment
 }
 
-/// Creates a cluster on the available backend. The first call prints which backend that is.
-fn new_cluster(spec: ClusterSpec) -> Box<dyn Cluster + Send> {
-    static ANNOUNCE: Once = Once::new();
+/// Prints where the tests run, unless that has been printed before. CI reads these lines.
+fn announce(backend: &str, once: &Once) {
     #[expect(clippy::explicit_write, reason = "the test harness would capture `eprintln!`")]
-    let announce = |backend: &str| ANNOUNCE.call_once(|| writeln!(io::stderr(), "lab tests run on {backend}").unwrap());
-    let deployment = if cfg!(target_os = "linux") {
-        try_deployment().as_ref().map_err(String::as_str)
-    } else {
-        Err("building the node image from source takes minutes")
-    };
-    match deployment {
-        Ok(deployment) => {
-            announce("Docker Compose");
-            Box::new(ComposeCluster::new(deployment, spec))
-        }
-        Err(reason) => {
-            announce(&format!("local processes ({reason})"));
-            Box::new(ProcessCluster::new(spec, Path::new(program::labctl()), None))
-        }
+    once.call_once(|| writeln!(io::stderr(), "lab tests run on {backend}").unwrap());
+}
+
+/// The engine, if labnode replicates on it.
+async fn working_deployment() -> Result<&'static Deployment, String> {
+    static CONTROL: OnceCell<Result<(), String>> = OnceCell::const_new();
+    if !cfg!(target_os = "linux") {
+        return Err("building the node image from source takes minutes".to_owned());
     }
+    let deployment = block_in_place(try_deployment).as_ref()?;
+    let control =
+        async || replicate_once(deployment, &CancellationToken::new()).await.map_err(|error| format!("{error:#}"));
+    CONTROL.get_or_init(control).await.clone().map(|()| deployment)
 }
 
 impl Lab {
-    /// Starts a cluster and waits until it is ready.
+    /// Starts a cluster on Compose or else on local processes, and waits until it is ready.
     async fn start(quorum: i64, experiment: &Experiment) -> Self {
+        static ON_COMPOSE: Once = Once::new();
+        static ON_PROCESSES: Once = Once::new();
         let quorum = quorum.try_into().unwrap();
         let nodes = LabNode.nodes(experiment, quorum);
         let spec = ClusterSpec::new(&"checks".parse().unwrap(), experiment, quorum, nodes, LabNode.dialer(), true);
-        let started = tokio::task::spawn_blocking(move || {
-            let mut cluster = new_cluster(spec);
-            let endpoints = cluster.up(&CancellationToken::new()).unwrap();
-            (cluster, endpoints)
-        });
-        let (cluster, endpoints) = started.await.unwrap();
+        let on_compose = match working_deployment().await {
+            Ok(deployment) => Self::start_on(Box::new(ComposeCluster::new(deployment, spec.clone())), experiment).await,
+            Err(reason) => Err(reason),
+        };
+        match on_compose {
+            Ok(lab) => {
+                announce("Docker Compose", &ON_COMPOSE);
+                lab
+            }
+            Err(reason) => {
+                announce(&format!("local processes ({reason})"), &ON_PROCESSES);
+                let cluster = ProcessCluster::new(spec, Path::new(program::labctl()), None);
+                Self::start_on(Box::new(cluster), experiment).await.unwrap()
+            }
+        }
+    }
+
+    async fn start_on(mut cluster: Box<dyn Cluster + Send>, experiment: &Experiment) -> Result<Self, String> {
+        let endpoints = block_in_place(|| cluster.up(&CancellationToken::new())).map_err(|error| error.to_string())?;
         let client = LabNodeClient::new(&endpoints, experiment.network.global_request_timeout_s.duration()).unwrap();
         let clock = Clock::monotonic();
         let session = LabSession::new(client.clone(), experiment, clock);
-        await_ready(&session, experiment.followers, &clock).await.unwrap();
-        Self { cluster, client }
+        await_ready(&session, experiment.followers, &clock).await.map_err(|error| error.to_string())?;
+        Ok(Self { cluster, client })
     }
 
     async fn write(&self, id: u64) -> WriteAnswer {

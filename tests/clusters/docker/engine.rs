@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::sync::OnceLock;
 
-use labctl::clusters::{Deployment, Docker, OwnImage, Programs};
+use labctl::clusters::{ClusterError, Deployment, Docker, OwnImage, Programs};
 use labctl::systems::labnode::LabNode;
 use labctl_test_support::{program, require};
 use tokio_util::sync::CancellationToken;
@@ -17,15 +17,20 @@ pub(crate) fn own_image() -> OwnImage {
 pub(crate) fn try_deployment() -> &'static Result<Deployment, String> {
     static DEPLOYMENT: OnceLock<Result<Deployment, String>> = OnceLock::new();
     DEPLOYMENT.get_or_init(|| {
-        let docker = Docker::new(Programs::default(), &CancellationToken::new());
-        docker.map(prepare).map_err(|reason| reason.to_string())
+        let docker =
+            Docker::new(Programs::default(), &CancellationToken::new()).map_err(|reason| reason.to_string())?;
+        try_prepare(docker).map_err(|error| error.to_string())
     })
 }
 
 /// Prepares the node image with this client.
 pub(crate) fn prepare(docker: Docker) -> Deployment {
+    try_prepare(docker).unwrap()
+}
+
+fn try_prepare(docker: Docker) -> Result<Deployment, ClusterError> {
     let log = |text: &str| eprintln!("{text}");
-    Deployment::prepare(docker, LabNode.containers(), &[], own_image(), &log, &CancellationToken::new()).unwrap()
+    Deployment::prepare(docker, LabNode.containers(), &[], own_image(), &log, &CancellationToken::new())
 }
 
 /// Like [`try_deployment`], but fails the test if Docker is unavailable.
