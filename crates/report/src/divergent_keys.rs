@@ -7,6 +7,8 @@ use labctl_core::model::{NodeId, WriteId};
 use labctl_metrics::{Cell, RunConsistency, Verdict};
 use labctl_text::{count, truncated, wrap};
 
+use crate::prose::labels::value_label;
+
 const MAX_KEYS: usize = 10;
 /// The length to which a key, or a value that no client wrote, is shortened.
 const MAX_CHARACTERS: usize = 20;
@@ -105,7 +107,7 @@ impl Key {
 impl Value {
     fn label(&self) -> String {
         match self {
-            Self::Written(write) => format!("v{write}"),
+            Self::Written(write) => value_label(None, Some(*write)),
             Self::Foreign(text) => format!("\"{}\"", printable(text)),
             Self::Missing => "missing".to_owned(),
         }

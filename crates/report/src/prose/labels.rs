@@ -145,8 +145,7 @@ pub(crate) fn explain(cell: &Cell) -> String {
 }
 
 /// Describes the follower's and the leader's value, as in `v83 (leader: v93)`.
-#[doc(hidden)]
-pub fn describe_values(cell: &Cell) -> String {
+pub(crate) fn describe_values(cell: &Cell) -> String {
     match cell.state {
         CellState::Foreign => "a value that the leader never had".to_owned(),
         _ => format!(
@@ -158,8 +157,7 @@ pub fn describe_values(cell: &Cell) -> String {
 }
 
 /// Names a value as the tables of final values do: write 84 stores `v84`, whatever version the leader gave it.
-#[doc(hidden)]
-pub fn value_label(version: Option<Version>, write: Option<WriteId>) -> String {
+pub(crate) fn value_label(version: Option<Version>, write: Option<WriteId>) -> String {
     match (write, version) {
         (Some(write), _) => format!("v{write}"),
         (None, Some(version)) => format!("version {version}"),
