@@ -36,6 +36,12 @@ fn every_round_and_every_later_addition_stays_on_processes() {
         assert!(backend["reason"].as_str().unwrap().contains("disconnect any VPN"), "{backend}");
     }
     assert!(!lab.path("data/aside.1").exists());
+    lab.run(&["report"]);
+    let page = lab.read("report/report.md");
+    assert!(
+        page.contains("on one machine. Containers were not used") && page.contains("IPv4 address pool.\n"),
+        "{page}"
+    );
 }
 
 #[test]

@@ -28,6 +28,8 @@ pub(super) struct Setup {
     /// Whether the system documents that it can lose acknowledged writes at any W.
     is_best_effort: bool,
     backend: String,
+    /// Why `auto` did not use containers, without the remedy that follows a semicolon.
+    backend_reason: Option<String>,
     seed: String,
     /// For example, `5 followers`.
     followers: String,
@@ -95,6 +97,7 @@ impl Setup {
             studies_staleness: report.studies_staleness(),
             is_best_effort: StoreModel::named(kind).is_some_and(|store| store.best_effort),
             backend: manifest.backend.name.clone(),
+            backend_reason: manifest.backend.reason.iter().flat_map(|text| text.split("; ")).next().map(str::to_owned),
             seed: manifest.seed.to_string(),
             followers: method::followers(&report.runs),
             quorums: listed(report.runs.iter().map(|run| run.quorum)),
