@@ -62,7 +62,7 @@ impl<'a> RunWatch<'a> {
         }
     }
 
-    /// Cancels `alarm` if no write succeeds in time, although no fault or impossible W stands in the way.
+    /// Cancels `alarm` if no write succeeds in time, unless the experiment has faults or an impossible W.
     pub(super) async fn expect_success(&self, experiment: &Experiment, alarm: &CancellationToken) -> Infallible {
         let followers = experiment.followers.get();
         if experiment.faults.is_empty() && self.quorum.get() <= followers {
