@@ -13,9 +13,10 @@ use crate::commands::cli::Paths;
 /// Only the repository's own file contains this variable.
 const MARKER: &str = "LABNODE_IMAGE";
 
-/// The checksums of the unedited file, and of that in a checkout of labctl 0.5.0. An embedded copy would not do, because
+/// The checksums of the unedited file, and of those of labctl 0.5.1 and 0.5.0. An embedded copy would not do, because
 /// `cargo run` would embed the user's edit.
-const UNEDITED: [&str; 2] = [
+const UNEDITED: [&str; 3] = [
+    "7e0f38ab80e3b8177b274392b604cd8dfc016050370aaa044ea2e77714c12862",
     "369ad8ec133c702150a4268ef9d46f4133329d12c5a291f5fa3c2cf5b35748f2",
     "8e5332451543d1a047743349fe6e6a1508223d9416e3d134a9f714a8600df834",
 ];
