@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn every_override_has_its_flag_and_restores_its_setting() {
-        let text = "[experiment.e]\nseed = 1\nbackend = 'sim'\nfollowers = 2\n\
+        let text = "default = 'e'\n[experiment.e]\nseed = 1\nbackend = 'sim'\nfollowers = 2\n\
                     workload = { writes = 7, concurrency = 3, keys = 2 }\n\
                     [experiment.e.network]\nmin_delay_ms = 0.3\nmax_delay_ms = 7.1\nreplication_timeout_s = 2.3\n\
                     global_request_timeout_s = 4.1\norder = 'version'\nlink = 'ordered'";
