@@ -82,7 +82,7 @@ pub struct Run {
 /// The seed that `--seed random` drew. [`Run`] is a released type, so it cannot have a field for this.
 static DRAWN_SEED: AtomicU64 = AtomicU64::new(u64::MAX);
 
-pub(in crate::commands) fn is_drawn(seed: u64) -> bool {
+pub(crate) fn is_drawn(seed: u64) -> bool {
     DRAWN_SEED.load(Ordering::Relaxed) == seed
 }
 
