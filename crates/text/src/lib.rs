@@ -37,6 +37,7 @@ pub fn count(number: u64, noun: &str) -> String {
 }
 
 /// Joins items with commas: `f1, f2`.
+#[doc(hidden)]
 pub fn list(items: impl IntoIterator<Item = impl Display>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
