@@ -21,7 +21,7 @@ fn full_disk_leaves_earlier_results_intact() {
 
     let ended = with_file_size_limit(&lab, 1, "run 1 --backend sim --seed 7");
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
-    assert!(ended.stderr.lines().nth_back(1).unwrap().contains("cannot write: File too large"), "{}", ended.stderr);
+    assert!(ended.stderr.lines().last().unwrap().contains("cannot write: File too large"), "{}", ended.stderr);
     assert_eq!(files(&lab.path("data/W1")), data);
     assert!(
         !fs::read_dir(lab.path("data")).unwrap().any(|entry| entry.unwrap().path().to_string_lossy().contains("/.W1-"))

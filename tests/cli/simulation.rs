@@ -39,7 +39,8 @@ fn written_twice(experiment: &str) -> [Files; 2] {
 #[ignore = "slow"]
 fn simulation_is_reproducible() {
     let [data, report] = written_twice("quorum");
-    assert_eq!(data.len(), 5 * 24 + 1, "five runs and the integration tests");
+    assert_eq!(data.len(), 5 * 24 + 2, "five runs, the integration tests and the flags");
+    assert_eq!(data[Path::new(".flags")], b"--backend\n");
     assert!(report.contains_key(Path::new("report.html")));
     let manifest = String::from_utf8(data[Path::new("W3/manifest.json")].clone()).unwrap();
     assert!(manifest.contains("\"name\": \"sim\""), "{manifest}");
