@@ -199,20 +199,20 @@ fn sentence(run: &CheckedRun) -> String {
     if finding.missing.is_none() && !finding.absent.is_empty() {
         counts += &format!(", but {} could not be read", listed(&finding.absent));
     }
-    let behind = match finding.behind_at_last_ack {
+    let mut clauses = vec![match finding.behind_at_last_ack {
         Some(behind) if run.consistency.at_last_ack.total.pairs() > 0 => {
             format!("{behind} differed at the last acknowledgement")
         }
         _ => "the state at the last acknowledgement is unknown".to_owned(),
-    };
-    let expected = match (run.expected_consistent, run.expectation_held) {
-        (false, _) => String::new(),
-        (true, true) => format!("; as{GLUE}expected"),
-        (true, false) => format!("; expected{GLUE}consistent"),
-    };
-    let lost = run.survival.lost.filter(|lost| lost.upper > 0).map_or_else(String::new, |lost| {
+    }];
+    if let Some(lost) = run.survival.lost.filter(|lost| lost.upper > 0) {
         let acknowledged = run.survival.acknowledged;
-        format!("; {} of {acknowledged} acknowledged writes were lost", bounds(lost, |n| n.to_string()))
-    });
-    format!("W={quorum}  {}: {counts}; {behind}{lost}{expected}", label_of(finding))
+        clauses.push(format!("{} of {acknowledged} acknowledged writes were lost", bounds(lost, |n| n.to_string())));
+    }
+    if run.expected_consistent {
+        clauses.push(if run.expectation_held { "as expected" } else { "expected consistent" }.to_owned());
+    }
+    // A long line breaks between the clauses.
+    let clauses: Vec<String> = clauses.iter().map(|clause| clause.replace(' ', GLUE)).collect();
+    format!("W={quorum}  {}: {counts}; {}", label_of(finding), clauses.join("; "))
 }

@@ -173,8 +173,9 @@ pub(crate) fn assert_replicas_wiped(lab: &Lab, fault: &str) {
     // The first five writes finish before write 12 starts.
     assert!(outcomes.iter().take(5).all(|outcome| outcome == "ok"), "{outcomes:?}");
     assert!(leader.values().all(|value| !values.iter().take(5).any(|old| old == value)));
-    let lost = verdicts.lines().find(|line| line.starts_with("W=3")).unwrap_or_default();
-    assert!(lost.contains("acknowledged writes were lost"), "{lost}");
+    // The statement on W = 3 may continue on the next line.
+    let (_, lost) = verdicts.split_once("\nW=3").unwrap_or_default();
+    assert!(lost.lines().take(2).any(|line| line.contains("acknowledged writes were lost")), "{verdicts}");
 }
 
 #[test]
