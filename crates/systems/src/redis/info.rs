@@ -76,9 +76,13 @@ impl Info {
 }
 
 fn replica(parts: &BTreeMap<&str, &str>) -> Option<(String, Replica)> {
-    let number = |name| parts.get(name).and_then(|text| text.parse::<u64>().ok());
-    let replica =
-        Replica { is_online: parts.get("state") == Some(&"online"), offset: number("offset")?, lag_s: number("lag") };
+    // Redis subtracts a precise clock from a coarse one, so the lag can be -1 just after an acknowledgement.
+    let lag_s = parts.get("lag").and_then(|text| text.parse::<i64>().ok());
+    let replica = Replica {
+        is_online: parts.get("state") == Some(&"online"),
+        offset: parts.get("offset")?.parse().ok()?,
+        lag_s: lag_s.map(|lag_s| u64::try_from(lag_s).unwrap_or(0)),
+    };
     Some(((*parts.get("ip")?).to_owned(), replica))
 }
 
@@ -132,6 +136,12 @@ mod tests {
         assert_eq!(replicas.keys().collect::<Vec<_>>(), ["f1", "f2"]);
         assert_eq!(replicas.get("f1"), Some(&Replica { is_online: true, offset: 123, lag_s: Some(0) }));
         assert_eq!(replicas.get("f2"), Some(&Replica { is_online: false, offset: 0, lag_s: Some(0) }));
+    }
+
+    #[test]
+    fn a_negative_lag_is_a_recent_acknowledgement() {
+        let info = Info(LEADER.replacen("lag=0", "lag=-1", 1));
+        assert_eq!(info.replicas()["f1"], Replica { is_online: true, offset: 123, lag_s: Some(0) });
     }
 
     #[test]
