@@ -118,7 +118,7 @@ fn run_settles_without_a_permanently_partitioned_replica() {
 #[ignore = "needs redis"]
 fn slow_link_delays_writes_that_need_the_replica() {
     require::redis();
-    let lab = with_fault("kind = \"slow\"\ndelay_ms = 200\nnode = \"f3\"\nat = 0");
+    let lab = lab_with("[[experiment.redis.fault]]\nkind = \"slow\"\ndelay_ms = 200\nnode = \"f3\"\nat = 0\n");
     let verdicts = run_and_check(&lab);
     assert_eq!(fault_events(&lab, 3), ["f3 slow +200 ms"]);
     for quorum in [1, 3] {
@@ -128,9 +128,8 @@ fn slow_link_delays_writes_that_need_the_replica() {
             "{verdicts}"
         );
     }
-    // The first writes may have been sent before the fault took effect.
     let latencies = column(&lab.read("data/W3/writes.csv"), "latency_us");
-    assert!(latencies.iter().skip(5).all(|us| us.parse::<u64>().unwrap() >= 230_000), "{latencies:?}");
+    assert!(latencies.iter().all(|us| us.parse::<u64>().unwrap() >= 230_000), "{latencies:?}");
 }
 
 /// Restricts the run to W=3 and adds enough delay for the fault to take effect during the workload.

@@ -69,6 +69,12 @@ impl Info {
         self.get("master_link_status") == Some("up")
     }
 
+    /// Whether this replica has received anything after its snapshot. The leader may list it as online, with the offset
+    /// of the snapshot, and still hold back the stream until its next acknowledgement, up to a second later.
+    pub(super) fn is_streaming(&self) -> bool {
+        self.get("repl_backlog_histlen") != Some("0")
+    }
+
     /// The leader's replicas, by the names that they announce.
     pub(super) fn replicas(&self) -> BTreeMap<String, Replica> {
         info_replicas(&self.0).filter_map(|fields| replica(&fields)).collect_btree()
@@ -157,6 +163,12 @@ mod tests {
     fn link_status_is_parsed() {
         assert!(Info("role:slave\r\nmaster_link_status:up\r\n".into()).is_linked());
         assert!(!Info("role:slave\r\nmaster_link_status:down\r\n".into()).is_linked());
+    }
+
+    #[test]
+    fn the_offset_of_a_snapshot_is_no_evidence_of_the_stream() {
+        assert!(!Info("slave_repl_offset:63\r\nrepl_backlog_histlen:0\r\n".into()).is_streaming());
+        assert!(Info("slave_repl_offset:103\r\nrepl_backlog_histlen:40\r\n".into()).is_streaming());
     }
 
     #[test]

@@ -148,7 +148,7 @@ impl RedisSession {
         Ok(())
     }
 
-    /// Succeeds once the follower has synchronized and the leader lists it as a replica.
+    /// Succeeds once the follower receives the leader's stream, and the leader lists it as a replica.
     async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
         if node.is_leader() {
             return Ok(());
@@ -158,10 +158,13 @@ impl RedisSession {
         if !replica_info.is_linked() {
             return Err(fail("the replica has not finished its initial synchronization; see its log"));
         }
-        let leader = self.leader().await?;
+        let leader = self.info(NodeId::Leader).await?;
         leader.log_id().into_iter().for_each(|id| self.logs.note(id));
+        if !replica_info.is_streaming() && replica_info.replica_position() == leader.log_end() {
+            self.extend_log().await?;
+        }
         match leader.replicas().get(&node.to_string()) {
-            Some(replica) if replica.has(1) => Ok(()),
+            Some(replica) if replica.has(1) && replica_info.is_streaming() => Ok(()),
             Some(_) => Err(fail("the leader is still synchronizing this replica")),
             None => Err(fail("the leader does not list this node among its replicas")),
         }
@@ -172,9 +175,14 @@ impl RedisSession {
     async fn leader(&self) -> Result<Info, SessionError> {
         let info = self.info(NodeId::Leader).await?;
         if log_end(&info)? == 0 {
-            let _: i64 = self.query(NodeId::Leader, cmd("PUBLISH").arg("labctl").arg("ready")).await?;
+            self.extend_log().await?;
         }
         Ok(info)
+    }
+
+    /// Replicates a message that changes no key.
+    async fn extend_log(&self) -> Result<(), SessionError> {
+        self.query(NodeId::Leader, cmd("PUBLISH").arg("labctl").arg("ready")).await
     }
 
     /// A replica's log position, which remains available after the leader has failed.
