@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use labctl_test_support::require;
+
 use crate::lab::{Ended, Lab, SMALL, files};
 use crate::program;
 
@@ -33,6 +35,20 @@ fn full_disk_leaves_earlier_results_intact() {
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
     assert!(ended.stderr.contains("File too large"), "{}", ended.stderr);
     assert_eq!(files(&lab.path("report")), report);
+}
+
+#[test]
+#[ignore = "needs strace"]
+fn a_file_system_without_locks_causes_one_warning() {
+    require::command("strace", "-V");
+    let lab = Lab::new(SMALL);
+    let without_locks = "strace -f --seccomp-bpf -o calls -e trace=flock -e inject=flock:error=ENOLCK";
+    let ended = lab.shell(&format!("{without_locks} \"$0\" run all --backend sim"));
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    // The data and the report each have a lock.
+    assert!(lab.read("calls").matches("INJECTED").count() >= 2);
+    assert_eq!(ended.stderr.matches("cannot lock").count(), 1, "{}", ended.stderr);
+    assert!(lab.path("report/report.html").exists() && !lab.path("data/.lock").exists());
 }
 
 #[test]
