@@ -50,7 +50,10 @@ impl Results {
         let tests = ExperimentTests::read(folder).ok().flatten();
         let has_tests = Manifest::newest_tests(&runs).is_some()
             || tests.is_some_and(|tests| runs.iter().any(|run| tests.apply_to_run(run)));
-        let rounds = folder.rounds().ok()?.last().map_or(1, DataFolder::round_number);
+        let mut later = folder.rounds().ok()?;
+        // Archiving leaves the directories of the rounds behind.
+        later.retain(|round| round.runs().is_ok_and(|runs| !runs.is_empty()));
+        let rounds = later.last().map_or(1, DataFolder::round_number);
         let last_round = folder.round(rounds).runs().ok()?.into_iter().map(|(quorum, _)| quorum).collect();
         let rerun = define(&first).map(|defined| {
             let planned = Planned::new(&first.experiment, &defined.experiment, &first.config, first.quorum);
