@@ -20,6 +20,7 @@ const GLUE: &str = "\0";
 pub struct DivergentKeys {
     listed: Vec<Key>,
     total: usize,
+    has_rounds: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -60,13 +61,14 @@ impl DivergentKeys {
                 followers: followers.collect(),
             });
         }
-        Self { listed, total: by_key.len() }
+        Self { listed, total: by_key.len(), has_rounds: false }
     }
 
     /// Adds the keys of a later round.
     pub fn extend(&mut self, later: &Self) {
         self.listed.extend(later.listed.iter().take(MAX_KEYS - self.listed.len()).cloned());
         self.total += later.total;
+        self.has_rounds = true;
     }
 
     pub fn is_empty(&self) -> bool {
@@ -75,8 +77,7 @@ impl DivergentKeys {
 
     /// One row per key, such as `k4  leader v94  f1 v84, f2 missing`. A row continues on further lines to fit `width`.
     pub fn lines(&self, width: usize) -> Vec<String> {
-        let has_rounds = self.listed.iter().any(|key| key.round > 1);
-        let names: Vec<String> = self.listed.iter().map(|key| key.label(has_rounds)).collect();
+        let names: Vec<String> = self.listed.iter().map(|key| key.label(self.has_rounds)).collect();
         let leaders: Vec<String> = self.listed.iter().map(|key| key.leader.label()).collect();
         let [name_width, leader_width] =
             [&names, &leaders].map(|column| column.iter().map(String::len).max().unwrap_or(0));
@@ -143,12 +144,22 @@ mod tests {
                 (NodeId::Follower(1), Value::Missing),
             ],
         };
-        let lines = DivergentKeys { listed: vec![key], total: 2 }.lines(60);
+        let lines = DivergentKeys { listed: vec![key], total: 2, has_rounds: false }.lines(60);
         let expected = [
             r#"  k\n\u{1b}[2J  leader v94  f1 "v 8\"v 8\"v 8\"v 8\"...","#,
             "                            f2 missing",
             "  and 1 more key",
         ];
         assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn the_first_round_is_named_even_if_no_later_round_diverged() {
+        let leader = Value::Written(WriteId::new(94));
+        let key =
+            Key { round: 1, name: "k4".to_owned(), leader, followers: vec![(NodeId::Follower(0), Value::Missing)] };
+        let mut keys = DivergentKeys { listed: vec![key], total: 1, has_rounds: false };
+        keys.extend(&DivergentKeys::default());
+        assert_eq!(keys.lines(100), ["  round 1: k4  leader v94  f1 missing"]);
     }
 }
