@@ -28,7 +28,7 @@ pub(super) struct Setup {
     /// Whether the system documents that it can lose acknowledged writes at any W.
     is_best_effort: bool,
     backend: String,
-    /// Why `auto` did not use containers, without the remedy that follows a semicolon.
+    /// Why `auto` did not use containers, with final punctuation and without the remedy.
     backend_reason: Option<String>,
     seed: String,
     /// For example, `5 followers`.
@@ -97,7 +97,7 @@ impl Setup {
             studies_staleness: report.studies_staleness(),
             is_best_effort: StoreModel::named(kind).is_some_and(|store| store.best_effort),
             backend: manifest.backend.name.clone(),
-            backend_reason: manifest.backend.reason.iter().flat_map(|text| text.split("; ")).next().map(str::to_owned),
+            backend_reason: manifest.backend.reason.as_deref().map(cause_sentence),
             seed: manifest.seed.to_string(),
             followers: method::followers(&report.runs),
             quorums: listed(report.runs.iter().map(|run| run.quorum)),
@@ -165,4 +165,21 @@ fn uniform_step_ms(run: &RunReport) -> Option<f64> {
         && config.network.has_instant_acks(followers)
         && config.network.links(followers).iter().all(|link| as_uniform_ms(&link.write) == Some((min, max)));
     if applies { Some(f64::from(max - min) / f64::from(followers + 1)) } else { None }
+}
+
+/// The part of an error before its remedy. A message from Docker may already end a sentence.
+fn cause_sentence(error: &str) -> String {
+    let cause = error.split_once("; ").map_or(error, |(cause, _)| cause);
+    if cause.ends_with(['.', '?', '!']) { cause.to_owned() } else { format!("{cause}.") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cause_ends_with_one_punctuation_mark() {
+        assert_eq!(cause_sentence("no address pool; disconnect any VPN"), "no address pool.");
+        assert_eq!(cause_sentence("Is the docker daemon running?"), "Is the docker daemon running?");
+    }
 }
