@@ -124,6 +124,12 @@ fn report_engine_variables(notify: Notify) {
     engine_variables().iter().for_each(|variable| notify(&format!("using {variable}")));
 }
 
+impl Deployment {
+    pub(super) fn runs_labnode(&self) -> bool {
+        matches!(&self.containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl)
+    }
+}
+
 impl Backend for Deployment {
     fn name(&self) -> &'static str {
         NAME
@@ -163,8 +169,7 @@ impl Backend for Deployment {
 
     fn node_sha256(&self) -> Option<String> {
         // Only labctl's own image contains a known executable.
-        let is_lab = matches!(&self.containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl);
-        self.own_image.program_sha256().filter(|_| is_lab)
+        if self.runs_labnode() { self.own_image.program_sha256() } else { None }
     }
 }
 

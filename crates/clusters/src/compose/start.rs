@@ -34,6 +34,8 @@ impl ComposeCluster {
                 {
                     tries += 1;
                 }
+                // Projects that start together occasionally fail through a race in the engine.
+                Err(ClusterError::Failed { .. }) if tries == 1 && self.deployment.runs_labnode() => tries += 1,
                 // Compose stops waiting for a node's health when the node exits.
                 Err(ClusterError::Failed { .. }) if self.apply_restart_policies(cancel)? => {}
                 Err(ClusterError::Interrupted) if cancel.is_cancelled() => return Err(ClusterError::Interrupted),
