@@ -131,7 +131,16 @@ pub(super) fn warn(
     capabilities: Option<Capabilities>,
     problems: &mut Problems<'_>,
 ) {
+    let followers = experiment.followers.get();
+    let stops_early = followers > 5
+        && experiment.quorums == Experiment::default().quorums
+        && problems.places_below(&format!("{path}quorums")).is_empty();
     let mut warn = |key: String, message: String| problems.warn_at(&format!("{path}{key}"), name, message);
+    if stops_early {
+        let all = labctl_text::list(1..=followers);
+        let message = format!("W goes only up to 5; to run W = N, set `quorums = [{all}]` in this experiment");
+        warn("followers".to_owned(), message);
+    }
     // A replicated log waits for a slow follower, whereas labnode gives up on a message after the replication timeout.
     let can_time_out = capabilities.is_none_or(|capabilities| !capabilities.ordered_log);
     let links = Links::new(experiment, can_time_out);
