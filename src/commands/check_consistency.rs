@@ -75,6 +75,9 @@ impl CheckedRun {
             self.keys.extend(&round.keys);
             self.expectation_held &= round.expectation_held;
             self.timed_out_messages += round.timed_out_messages;
+            if self.unmet_guarantees.is_empty() {
+                self.unmet_guarantees.clone_from(&round.unmet_guarantees);
+            }
         }
         self.rounds = findings.len();
         if let Some(finding) = Convergence::of_rounds(&findings) {

@@ -92,15 +92,24 @@ impl UnmetGuarantee {
         if expected.is_empty() {
             return Vec::new();
         }
-        ClientReads::from_run(run)
-            .into_iter()
-            .flat_map(|ClientReads { quorum, read_quorum, observed, .. }| {
-                observed.map(|result| Self { quorum, read_quorum, result })
-            })
-            .filter(|Self { result, .. }| {
-                expected.contains(&result.guarantee) && (result.violations > 0 || result.eligible_reads == 0)
-            })
-            .collect()
+        let mut all = Vec::new();
+        for ClientReads { quorum, read_quorum, observed, .. } in ClientReads::from_run(run) {
+            all.extend(observed.map(|result| Self { quorum, read_quorum, result }));
+        }
+        // A run without reads has tested no guarantee.
+        if all.is_empty() {
+            all.extend(expected.iter().map(|&guarantee| Self::untested(run, guarantee)));
+        }
+        all.retain(|Self { result, .. }| {
+            expected.contains(&result.guarantee) && (result.violations > 0 || result.eligible_reads == 0)
+        });
+        all
+    }
+
+    fn untested(run: &RunData, guarantee: Guarantee) -> Self {
+        let result =
+            GuaranteeResult { guarantee, violations: 0, eligible_reads: 0, counterexample: None, undecided_keys: 0 };
+        Self { quorum: run.manifest.quorum.get(), read_quorum: ReadQuorum::ONE.get(), result }
     }
 }
 
@@ -161,5 +170,8 @@ mod tests {
         run.manifest.config.expect.guarantees = vec![Guarantee::Linearizable, Guarantee::ReadYourWrites];
         let unmet: Vec<_> = UnmetGuarantee::find(&run).iter().map(|unmet| unmet.result.guarantee).collect();
         assert_eq!(unmet, [Guarantee::ReadYourWrites]);
+        run.history.rows.clear();
+        let unmet: Vec<_> = UnmetGuarantee::find(&run).iter().map(|unmet| unmet.result.verdict()).collect();
+        assert_eq!(unmet, ["not tested", "not tested"]);
     }
 }
