@@ -5,11 +5,12 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use labctl_core::input::{MIB, read_file};
+use labctl_core::model::VIRTUAL_TIME;
 use labctl_core::output;
 use labctl_run::execute::{Plan, Schedule};
 
 use super::flags::Planned;
-use crate::config::{Experiment, ExperimentName};
+use crate::config::{BackendChoice, Experiment, ExperimentName};
 use crate::data::{Conditions, DataFolder, ExperimentTests, Manifest};
 use crate::model::Quorum;
 
@@ -91,15 +92,28 @@ impl Results {
         self.given_flags.iter().any(|given| given == flag)
     }
 
-    /// The settings of the runs that no flag can restore, as in `workload.pacing = "batch" instead of "window"`.
-    pub(crate) fn lost_settings(&self) -> Option<String> {
-        Conditions::setting_difference(&self.first.config, &self.planned()?.experiment)
+    /// How the settings of the runs differ from `experiment`, apart from the backend.
+    pub(crate) fn difference(&self, experiment: &Experiment) -> Option<String> {
+        Conditions::setting_difference(&self.first.config, experiment)
+            .or_else(|| self.runs.iter().find_map(|run| Conditions::removed_quorum(run, experiment)))
     }
 
-    /// Whether the file has changed in a setting of the runs that no flag had replaced.
+    /// The settings of the runs that no flag can restore, as in `workload.pacing = "batch" instead of "window"`.
+    pub(crate) fn lost_settings(&self) -> Option<String> {
+        self.difference(&self.planned()?.experiment)
+    }
+
+    /// Whether the file has changed in a setting of the runs that no flag had replaced. `auto` continues on a backend
+    /// without its flag.
     pub(crate) fn predates_edit(&self) -> bool {
-        let mut flags = self.planned().into_iter().flat_map(|planned| &planned.flags);
-        flags.any(|(flag, _)| !self.was_given(flag)) || self.lost_settings().is_some()
+        let Some((definition, planned)) = &self.rerun else { return false };
+        let is_continued = definition.experiment.backend == BackendChoice::Auto && !self.is_simulated();
+        let mut edited = planned.flags.iter().filter(|(flag, _)| !self.was_given(flag));
+        edited.any(|(flag, _)| *flag != "--backend" || !is_continued) || self.lost_settings().is_some()
+    }
+
+    pub(crate) fn is_simulated(&self) -> bool {
+        self.first.backend.name == VIRTUAL_TIME
     }
 }
 

@@ -9,7 +9,7 @@ use labctl_run::execute::Plan;
 
 use super::flags::Planned;
 use super::results::{Definition, Results};
-use crate::config::{Config, ExperimentName};
+use crate::config::{BackendChoice, Config, ExperimentName};
 use crate::data::{Conditions, OutdatedRuns};
 use crate::model::Quorum;
 
@@ -130,20 +130,22 @@ impl State {
 
 impl Gaps {
     fn of(results: &Results) -> Self {
-        let Results { first, runs, .. } = results;
+        let Results { first, runs, rounds, .. } = results;
         let planned = results.planned().map(|planned| &planned.experiment);
         // A W that the file no longer lists is wanted until a run is made without it.
         let agreed = first.config.quorums.iter().filter(|w| runs.iter().all(|run| run.config.quorums.contains(w)));
-        let wanted = agreed.chain(&planned.unwrap_or(&first.config).quorums).copied();
-        let missing: BTreeSet<Quorum> = wanted.filter(|w| runs.iter().all(|run| run.quorum != *w)).collect_btree();
+        let wanted: Vec<Quorum> = agreed.chain(&planned.unwrap_or(&first.config).quorums).copied().collect();
+        let missing: BTreeSet<Quorum> =
+            wanted.iter().copied().filter(|w| runs.iter().all(|run| run.quorum != *w)).collect_btree();
         Self {
             lacks_planned_run: missing.iter().any(|w| first.config.quorums.contains(w)),
             lacks_expected_run: planned
                 .is_some_and(|planned| planned.expect.consistent_at.iter().any(|w| missing.contains(w))),
             missing,
             outdated: OutdatedRuns::among(runs).map(|outdated| outdated.quorums()),
+            round: if *rounds > 1 && !results.has_runs(*rounds, &wanted) { Some(*rounds) } else { None },
             tests: !results.has_tests && planned.is_some_and(has_integration_tests),
-            ..Self::default()
+            damaged: None,
         }
     }
 }
@@ -152,12 +154,17 @@ fn is_replaced_lab(old: &Results, now: &Results) -> bool {
     Gaps::of(old) == Gaps::default() && Conditions::of(&old.first) != Conditions::of(&now.first)
 }
 
-/// How the runs differ from the file's default experiment, apart from the backend.
+/// How the runs differ from the file's default experiment. Backends with real nodes are interchangeable.
 fn difference_from_file(results: &Results, file: &Config) -> Option<String> {
     if results.first.experiment != file.default {
         return Some(format!("experiment {} instead of {}", results.first.experiment, file.default));
     }
-    Conditions::setting_difference(&results.first.config, file.experiments.get(&file.default)?)
+    let experiment = file.experiments.get(&file.default)?;
+    let mut differences = Vec::from_iter(results.difference(experiment));
+    if results.is_simulated() != (experiment.backend == BackendChoice::Sim) {
+        differences.push(format!("backend {} instead of {}", results.first.backend.name, experiment.backend));
+    }
+    if differences.is_empty() { None } else { Some(differences.join(", ")) }
 }
 
 /// The run that makes a replaced lab again. A setting that came from the file has the value that the file has now.

@@ -123,6 +123,57 @@ fn an_edit_is_pointed_out_until_a_run_uses_it() {
 }
 
 #[test]
+fn a_simulation_differs_from_a_file_that_names_real_nodes() {
+    let lab = lab();
+    messages(&lab, "labctl run all");
+    lab.edit("experiments.toml", |text| text.replace("backend = \"sim\"", "backend = \"compose\""));
+    for script in ["", "rm -r data/W2; "] {
+        let ended = lab.shell(&format!("{script}labctl check-consistency"));
+        assert!(ended.stderr.contains("the runs have backend sim instead of compose"), "{ended:?}");
+        assert_eq!(last_command(&ended.stderr), "labctl run all");
+    }
+}
+
+#[test]
+fn a_removed_quorum_is_archived_but_one_from_the_command_line_stays() {
+    let lab = lab();
+    messages(&lab, "labctl run all --rounds 2 --no-report; labctl run 0");
+    lab.edit("experiments.toml", |text| text.replace("# quorums = [1, 2, 3, 4, 5]", "quorums = [2]"));
+    let difference = "quorums = [1, 2] instead of [2]";
+    for ended in ["check-consistency", "run 2 --no-report"].map(|command| lab.shell(&format!("labctl {command}"))) {
+        assert!(ended.code == Some(0) && ended.stderr.contains(difference), "{ended:?}");
+        assert_eq!(last_command(&ended.stderr), "labctl run all");
+    }
+    let notice = format!("was edited, so the earlier results ({difference}) were archived in data/aside.1\n");
+    assert!(messages(&lab, "labctl run all").ends_with(&notice));
+    for (run, is_archived) in [("W0", false), ("W1", true), ("W2", false), ("rounds/2/W1", true)] {
+        let places = ["data", "data/aside.1"].map(|folder| lab.path(folder).join(run).exists());
+        assert_eq!(places, [!is_archived, is_archived], "{run}");
+    }
+}
+
+#[test]
+fn a_run_that_the_last_round_lacks_is_named() {
+    let lab = lab();
+    messages(&lab, "labctl run all --rounds 2");
+    let ended = lab.shell("rm -r data/rounds/2/W2; labctl check-consistency");
+    assert!(ended.code == Some(0) && ended.stderr.contains("lacks runs of round 2"), "{ended:?}");
+    assert_eq!(last_command(&ended.stderr), "labctl run all --rounds 2 --resume");
+}
+
+#[test]
+fn more_than_five_followers_get_the_setting_for_every_quorum() {
+    let lab = lab();
+    assert_eq!(messages(&lab, "labctl run --dry-run --followers 7"), "");
+    lab.edit("experiments.toml", |text| text.replace("followers = 2", "followers = 7"));
+    for command in ["labctl run --dry-run", "labctl run --dry-run --keys 2"] {
+        assert!(messages(&lab, command).contains("set `quorums = [1, 2, 3, 4, 5, 6, 7]`"), "{command}");
+    }
+    lab.edit("experiments.toml", |text| text.replace("# quorums", "quorums"));
+    assert_eq!(messages(&lab, "labctl run --dry-run"), "");
+}
+
+#[test]
 fn an_error_in_the_file_comes_last_and_keeps_the_author() {
     let lab = lab();
     lab.ok(&["run", "all"]);

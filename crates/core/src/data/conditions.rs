@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use labctl_text::list;
 use serde_json::Value;
 
 use super::Manifest;
@@ -80,6 +81,17 @@ impl Conditions {
         let [ours, theirs] =
             [ours, theirs].map(|side| Self { variables: BTreeMap::new(), ..Self::new(side, "", None) });
         if ours == theirs { None } else { Some(ours.difference(&theirs)) }
+    }
+
+    /// The difference in `quorums`, if they listed the run's W when it was made and no longer do. A W that was only named on
+    /// the command line was never listed.
+    #[doc(hidden)]
+    pub fn removed_quorum(run: &Manifest, experiment: &Experiment) -> Option<String> {
+        let (ours, theirs) = (&run.config.quorums, &experiment.quorums);
+        if !ours.contains(&run.quorum) || theirs.contains(&run.quorum) {
+            return None;
+        }
+        Some(format!("quorums = [{}] instead of [{}]", list(ours), list(theirs)))
     }
 
     /// Whether the conditions are equal apart from the seed, which differs between rounds.

@@ -11,7 +11,7 @@ use super::own_files::foreign_in_run;
 use super::write::archive_reason;
 use super::{DataError, DataFolder, ExperimentTests, Manifest, own_files, read};
 use crate::collections::CollectBTree as _;
-use crate::config::ExperimentName;
+use crate::config::{Experiment, ExperimentName};
 use crate::model::Quorum;
 use crate::paths::list;
 
@@ -72,6 +72,23 @@ impl Placement {
         }
         found.check_permissions()?;
         Ok(found)
+    }
+
+    /// Also archives the runs of every round whose W has been removed from the experiment.
+    #[doc(hidden)]
+    pub fn add_removed_quorums(&mut self, experiment: &Experiment) -> Result<(), DataError> {
+        let first = DataFolder::at(&self.folder);
+        for round in first.rounds()?.into_iter().chain([first]) {
+            for (_, path) in round.runs()? {
+                if let Ok(run) = read::manifest(&path)
+                    && let Some(difference) = Conditions::removed_quorum(&run, experiment)
+                    && self.incompatible.iter().all(|(known, _)| *known != path)
+                {
+                    self.incompatible.push((path, difference));
+                }
+            }
+        }
+        self.check_permissions()
     }
 
     fn add_incompatible(
