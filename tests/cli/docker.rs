@@ -181,7 +181,7 @@ fn a_leftover_that_cannot_be_removed_stops_down_but_not_a_run() {
         esac"#
     );
     let ended = run(&[ENGINE, &stuck], &["run", "1", "--backend", "compose"]);
-    for expected in ["did not remove labctl-dead-w1-00 (", "): cannot kill c7\n", ": the run has started"] {
+    for expected in ["did not remove labctl-dead-w1-00 (", "): cannot kill c7\n", "W = 1: the run has started"] {
         assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     }
     let down = run(&[ENGINE, &stuck], &["down"]);

@@ -25,10 +25,11 @@ fn run(lab: &Lab, responses: &[&str], args: &str) -> (Ended, usize) {
 #[test]
 fn every_round_and_every_later_addition_stays_on_processes() {
     let lab = lab();
-    for (args, expected_starts) in [("1 --rounds 2", 1), ("3", 0), ("1,3 --resume", 0)] {
+    // The run and the control have two attempts each.
+    for (args, expected_starts, fallbacks) in [("1 --rounds 2", 4, 1), ("3", 0, 0), ("1,3 --resume", 0, 0)] {
         let (ended, starts) = run(&lab, &[ENGINE, VPN], args);
         assert_eq!((ended.code, starts), (Some(0), expected_starts), "{args}: {}", ended.stderr);
-        assert_eq!(ended.stderr.matches("on local processes instead").count(), expected_starts, "{}", ended.stderr);
+        assert_eq!(ended.stderr.matches("on local processes instead").count(), fallbacks, "{}", ended.stderr);
     }
     for run in ["W1", "W3", "rounds/2/W1"] {
         let backend = json(&lab, &format!("data/{run}/manifest.json"))["backend"].take();
@@ -45,15 +46,24 @@ fn every_round_and_every_later_addition_stays_on_processes() {
 }
 
 #[test]
-fn the_run_that_did_not_start_gives_the_cause_and_not_those_that_it_interrupted() {
-    let only_one = r#"case "$*" in
-        *-w1-*" up "*) exec sleep 600 ;;
-        *" up "*) echo 'an unheard-of failure' >&2; exit 1 ;;
-    esac"#;
-    let (ended, _) = run(&lab(), &[ENGINE, only_one], "1,3 --jobs 2");
-    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("an unheard-of failure"), "{}", ended.stderr);
-    assert_eq!(Vec::from_iter(ended.stdout.lines().map(|line| &line[..10])), ["W=1  20 ok", "W=3  20 ok"]);
+fn additions_stay_on_processes_that_the_user_chose() {
+    let lab = lab();
+    lab.ok(&["run", "all", "--backend", "process", "--no-report"]);
+    for args in ["all --resume", "3", "1,3"] {
+        let (ended, starts) = run(&lab, &[ENGINE, VPN], args);
+        assert_eq!((ended.code, starts), (Some(0), 0), "{args}: {}", ended.stderr);
+        assert!(!lab.path("data/aside.1").exists(), "{args}");
+    }
+    let (ended, _) = run(&lab, &[], "1 --seed 8 --backend sim");
+    assert!(ended.stderr.contains("were archived") && !ended.stderr.contains("was edited"), "{}", ended.stderr);
+}
+
+#[test]
+fn an_engine_that_cannot_list_its_containers_fails_the_control_too() {
+    let broken = r#"case "$*" in "ps "* | *" up "*) echo 'the engine is paused' >&2; exit 1 ;; esac"#;
+    let (ended, starts) = run(&lab(), &[ENGINE, broken], "1");
+    assert_eq!((ended.code, starts), (Some(0), 2), "{}", ended.stderr);
+    assert!(ended.stderr.contains("labnode did not work on Compose: the engine is paused"), "{}", ended.stderr);
 }
 
 #[test]

@@ -146,7 +146,14 @@ fn later_rounds_do_not_repeat_a_notice() {
     let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 200\nmax_delay_ms = 200", 1));
     let ended = lab.run(&["run", "1,3", "--rounds", "2", "--writes", "5", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert_eq!(ended.stderr.matches("measuring all 2 quorums in parallel").count(), 1, "{}", ended.stderr);
+    assert_eq!(ended.stderr.matches("measuring 2 quorums in parallel").count(), 1, "{}", ended.stderr);
+
+    // Kept runs are not announced.
+    std::fs::remove_dir_all(lab.path("data/W3")).unwrap();
+    let resumed = lab.run(&["run", "1,2,3", "--writes", "5", "--resume", "--no-report"]);
+    assert!(resumed.code == Some(0) && resumed.stderr.contains("measuring 2 quorums in parallel"), "{resumed:?}");
+    let resumed = lab.run(&["run", "1,3", "--writes", "5", "--resume", "--no-report"]);
+    assert!(resumed.code == Some(0) && !resumed.stderr.contains("measuring"), "{resumed:?}");
 }
 
 #[test]

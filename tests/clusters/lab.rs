@@ -57,37 +57,29 @@ async fn working_deployment() -> Result<&'static Deployment, String> {
 }
 
 impl Lab {
-    /// Starts a cluster on Compose or else on local processes, and waits until it is ready.
+    /// Starts a cluster on Compose, or on local processes if the control fails, and waits until it is ready.
     async fn start(quorum: i64, experiment: &Experiment) -> Self {
         static ON_COMPOSE: Once = Once::new();
         static ON_PROCESSES: Once = Once::new();
         let quorum = quorum.try_into().unwrap();
         let nodes = LabNode.nodes(experiment, quorum);
         let spec = ClusterSpec::new(&"checks".parse().unwrap(), experiment, quorum, nodes, LabNode.dialer(), true);
-        let on_compose = match working_deployment().await {
-            Ok(deployment) => Self::start_on(Box::new(ComposeCluster::new(deployment, spec.clone())), experiment).await,
-            Err(reason) => Err(reason),
-        };
-        match on_compose {
-            Ok(lab) => {
+        let mut cluster: Box<dyn Cluster + Send> = match working_deployment().await {
+            Ok(deployment) => {
                 announce("Docker Compose", &ON_COMPOSE);
-                lab
+                Box::new(ComposeCluster::new(deployment, spec))
             }
             Err(reason) => {
                 announce(&format!("local processes ({reason})"), &ON_PROCESSES);
-                let cluster = ProcessCluster::new(spec, Path::new(program::labctl()), None);
-                Self::start_on(Box::new(cluster), experiment).await.unwrap()
+                Box::new(ProcessCluster::new(spec, Path::new(program::labctl()), None))
             }
-        }
-    }
-
-    async fn start_on(mut cluster: Box<dyn Cluster + Send>, experiment: &Experiment) -> Result<Self, String> {
-        let endpoints = block_in_place(|| cluster.up(&CancellationToken::new())).map_err(|error| error.to_string())?;
+        };
+        let endpoints = block_in_place(|| cluster.up(&CancellationToken::new())).unwrap();
         let client = LabNodeClient::new(&endpoints, experiment.network.global_request_timeout_s.duration()).unwrap();
         let clock = Clock::monotonic();
         let session = LabSession::new(client.clone(), experiment, clock);
-        await_ready(&session, experiment.followers, &clock).await.map_err(|error| error.to_string())?;
-        Ok(Self { cluster, client })
+        await_ready(&session, experiment.followers, &clock).await.unwrap();
+        Self { cluster, client }
     }
 
     async fn write(&self, id: u64) -> WriteAnswer {

@@ -17,10 +17,10 @@ const FIREWALL: &str = r#"
 options='"driver_opts":{"com.docker.network.bridge.enable_icc":"false"},'
 [ "$verb" != up ] || sed -i "s/\"networks\":{\"default\":{\([^}]\)/\"networks\":{\"default\":{$options\1/" "$file"
 "#;
-const BLAME: &str = "Docker on this machine cannot run even labctl's own node: the leader reaches no follower";
+const BLAME: &str = "labnode did not work on Compose: the leader reaches no follower";
 
 /// Runs labctl with a `docker` that first runs `script`. Also returns how often the control was started.
-fn run(lab: &Lab, script: &str, args: &str) -> (Ended, usize) {
+pub(crate) fn run(lab: &Lab, script: &str, args: &str) -> (Ended, usize) {
     require::docker();
     let fake = Fake::new(&[script, REAL_CLIENT]);
     let client = "[ ! -d client ] || export DOCKER_CONFIG=$PWD/client";
@@ -34,9 +34,9 @@ fn run(lab: &Lab, script: &str, args: &str) -> (Ended, usize) {
 #[ignore = "needs docker"]
 fn the_lab_falls_back_behind_a_firewall_but_not_after_its_own_timeouts() {
     let lab = Lab::new(&SMALL.replace("backend = \"process\"\n", ""));
-    let (ended, controls) = run(&lab, FIREWALL, "run 1 --no-report");
+    let (ended, controls) = run(&lab, FIREWALL, "run 1 --writes 5 --replication-timeout-s 10 --no-report");
     assert_eq!((ended.code, controls), (Some(0), 1), "{ended:?}");
-    assert!(ended.stderr.contains(BLAME) && ended.stdout.starts_with("W=1  20 ok"), "{ended:?}");
+    assert!(ended.stderr.contains(BLAME) && ended.stdout.starts_with("W=1  5 ok"), "{ended:?}");
     assert_eq!(json(&lab, "data/W1/manifest.json")["backend"]["name"], "process");
 
     lab.edit("experiments.toml", |text| {

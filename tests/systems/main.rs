@@ -7,6 +7,7 @@ mod adapter_nodes;
 mod adapter_page;
 mod adapter_restarts;
 mod assignment_node;
+mod backend_choice;
 mod cassandra;
 mod compose;
 mod conformance;

@@ -1,9 +1,10 @@
-//! The control experiment. labnode is known to be correct, so if it fails on a Docker engine, the machine is at fault.
+//! The control experiment. If labnode fails on a Docker engine too, a failure there proves nothing about other nodes.
+//! Messages state only the observation, because in a checkout labnode itself may have been edited.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
 use tokio::sync::OnceCell;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -15,15 +16,15 @@ use crate::probe::observe::variant;
 use crate::start::formation::RETRY_PAUSE;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::model::{Followers, NodeId, SystemName, WriteOutcome};
+use labctl_core::model::{Followers, Micros, NodeId, ReplicationOutcome, SystemName, WriteOutcome};
 use labctl_systems::labnode::LabNode;
 
 /// A failed write is repeated for this long.
 const WRITE_LIMIT: Duration = Duration::from_secs(3);
 
-/// The context of an error for which neither the nodes nor the experiment are to blame.
+/// The context of the control's error.
 #[derive(Debug, thiserror::Error)]
-#[error("Docker on this machine cannot run even labctl's own node")]
+#[error("labnode did not work on Compose")]
 pub struct MachineFault;
 
 /// Runs the control at most once, and remembers why it failed.
@@ -40,7 +41,7 @@ impl Control {
         cancel: &CancellationToken,
     ) -> anyhow::Result<()> {
         // On other platforms, labnode would first have to be compiled for Linux.
-        if !is_compose(backend.as_ref()) || !cfg!(target_os = "linux") {
+        if backend.name() != BackendChoice::Compose.to_string() || !cfg!(target_os = "linux") {
             return Ok(());
         }
         match self.0.get_or_init(|| find_fault(experiment, backend, cancel)).await {
@@ -53,10 +54,6 @@ impl Control {
     pub fn has_failed(&self) -> bool {
         matches!(self.0.get(), Some(Some(_)))
     }
-}
-
-pub(crate) fn is_compose(backend: &dyn Backend) -> bool {
-    backend.name() == BackendChoice::Compose.to_string()
 }
 
 pub(crate) fn is_labnode(experiment: &Experiment) -> bool {
@@ -87,11 +84,20 @@ async fn write(trial: &Trial) -> anyhow::Result<()> {
     while trial.session.write(&write).await.outcome != WriteOutcome::Ok {
         if start.elapsed() > WRITE_LIMIT {
             let log = trial.cluster.end_of_log(NodeId::Leader).await.unwrap_or_default();
-            anyhow::bail!(
-                "the leader reaches no follower; check that no firewall blocks traffic between containers\n{log}"
-            );
+            if has_replication_timed_out(trial).await {
+                bail!(
+                    "the leader reaches no follower; check that no firewall blocks traffic between containers\n{log}"
+                );
+            }
+            bail!("no write succeeded\n{log}");
         }
         sleep(RETRY_PAUSE).await;
     }
     Ok(())
+}
+
+/// A firewall drops the leader's messages, whereas a faulty follower rejects them.
+async fn has_replication_timed_out(trial: &Trial) -> bool {
+    let Ok(Some(trace)) = trial.session.trace(NodeId::Leader, Micros::ZERO).await else { return false };
+    trace.copies.iter().any(|message| message.outcome == ReplicationOutcome::Timeout)
 }

@@ -13,7 +13,6 @@ use super::local::{MeasuredRun, Measurement, RunNodes};
 use super::remote;
 use super::removals::Removals;
 use super::turns::Turn;
-use crate::control::{is_compose, is_labnode};
 use crate::load::Progress;
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
@@ -78,19 +77,14 @@ impl ClusterRun<'_> {
         let (started, wall) = (Timestamp::now(), Instant::now());
         observer.stage("starting the nodes");
         let mut attempts = StartAttempts::new(turn.turns().has_measured());
-        let alarm = turn.turns().alarm;
         let (cluster, measurement) = loop {
             let cluster = self.cluster()?;
             let mut measurement = self.start_and_measure(&cluster, &turn, observer, cancel).await;
-            if alarm.has_fallback || !measurement.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
+            if !measurement.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
                 break (cluster, measurement);
             }
             cluster.stop().await?;
         };
-        if !turn.has_started() && !cancel.is_cancelled() && is_labnode(self.experiment) && is_compose(self.backend) {
-            alarm.failed_start.get_or_init(|| self.quorum);
-            alarm.cancel.cancel();
-        }
         let finished = Timestamp::now();
         let (turns, jobs) = (turn.turns(), turn.jobs());
         drop(turn);
@@ -144,7 +138,7 @@ impl ClusterRun<'_> {
             turn.may_measure().await;
         };
         let Some(driver) = cluster.with(|cluster| cluster.remote_driver()).await? else {
-            let nodes = RunNodes { system: self.system, cluster, turns: &turn.turns() };
+            let nodes = RunNodes { system: self.system, cluster, formation: &turn.turns().formation };
             return run.measure_on(nodes, Box::pin(may_measure), cancel, observer, self.warn);
         };
         let begin = Box::pin(async {

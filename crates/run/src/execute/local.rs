@@ -12,23 +12,21 @@ use tokio::task::block_in_place;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::turns::{Overlap, Turns};
 use super::watch::{Gaps, RunWatch};
 use crate::load::unmeasured::{accepts_unmeasured_writes, warm_up_write_path};
 use crate::load::{Progress, RunRecord, record, record_across_machines};
 use crate::machine;
 use crate::nodes::{FaultInjector, SharedCluster, explain};
+use crate::start::formation::Formation;
 use crate::start::{StartTimeout, Starting};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};
-use labctl_core::model::{Endpoints, NodeId, Quorum, StopRequest};
-use labctl_systems::{Clock, LeaderChange, SessionError, System};
+use labctl_core::model::{Endpoints, Quorum, StopRequest};
+use labctl_systems::{Clock, LeaderChange, System};
 
 /// The timeout for collecting a system's diagnostics after the run.
 const NOTES_LIMIT: Duration = Duration::from_secs(5);
-/// The time for running containers to respond, if another backend can take over.
-const FALLBACK_LIMIT: Duration = Duration::from_secs(12);
 
 /// The configuration of a run and the addresses of its nodes.
 #[derive(Serialize, Deserialize)]
@@ -59,7 +57,7 @@ pub struct Measurement {
 pub(super) struct RunNodes<'a> {
     pub(super) system: &'a dyn System,
     pub(super) cluster: &'a SharedCluster,
-    pub(super) turns: &'a Turns,
+    pub(super) formation: &'a Formation,
 }
 
 impl MeasuredRun {
@@ -73,7 +71,7 @@ impl MeasuredRun {
         progress: &dyn Progress,
         warn: fn(&str),
     ) -> anyhow::Result<Measurement> {
-        let nodes = RunNodes { system, cluster, turns: &Turns::new(Overlap::OneByOne) };
+        let nodes = RunNodes { system, cluster, formation: &Formation::default() };
         self.measure_on(nodes, may_measure, cancel, progress, warn)
     }
 
@@ -99,7 +97,7 @@ impl MeasuredRun {
 
     async fn record_when_ready(
         &self,
-        RunNodes { system, cluster, turns }: RunNodes<'_>,
+        RunNodes { system, cluster, formation }: RunNodes<'_>,
         may_measure: LocalBoxFuture<'_, ()>,
         cancel: &CancellationToken,
         progress: &dyn Progress,
@@ -109,10 +107,8 @@ impl MeasuredRun {
         let clock = Clock::monotonic();
         let session = system.connect(endpoints, experiment, quorum, clock)?;
         let starting = Starting { system, experiment, session: session.as_ref(), clock: &clock, cluster, cancel };
-        let limit = if turns.alarm.has_fallback { FALLBACK_LIMIT } else { Duration::MAX };
-        let silence = format!("the nodes did not all respond within {} s", limit.as_secs());
-        timeout(limit, starting.ready()).await.map_err(|_| SessionError::new(NodeId::Leader, "start", silence))??;
-        starting.form(&turns.formation).await;
+        starting.ready().await?;
+        starting.form(formation).await;
         if accepts_unmeasured_writes(system, experiment) {
             warm_up_write_path(session.as_ref(), experiment).await;
         }
@@ -137,7 +133,6 @@ impl MeasuredRun {
         let recorded = tokio::select! {
             recorded = recording => recorded?,
             ended = watch.ended_node(cluster, cancel) => return Err(ended.into()),
-            never = watch.expect_success(experiment, &turns.alarm.no_success) => match never {},
             never = gaps.watch(&clock) => match never {},
         };
         // Diagnostics are optional, so a timeout is not an error.

@@ -4,9 +4,6 @@
 //! [`Schedule::run`] is the loop. For each run, a [`ClusterRun`] starts and stops the nodes, and a [`MeasuredRun`] records
 //! the workload. [`remote`] records it from a container on a swarm instead.
 //!
-//! If nodes on Compose do not start or replicate, the [control](crate::control) shows whether the machine is at fault. The
-//! round then fails or, for labnode with `auto`, begins again on local processes.
-//!
 //! # Threads
 //!
 //! - The loop runs in the caller's task. It saves the runs in order and calls the [`Observer`].
@@ -17,8 +14,8 @@
 //! - Calls to Docker and to child processes block, so they use other threads of the blocking pool.
 //! - If all runs are measured together, their nodes are removed by separate tasks, which the end of the round awaits.
 
+mod choice;
 mod cluster_run;
-mod fallback;
 mod local;
 mod observer;
 mod plan;

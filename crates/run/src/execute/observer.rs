@@ -37,7 +37,7 @@ pub trait Observer {
     /// Names the step that the loop would finish after an interruption, such as `saving the run`.
     fn activity(&mut self, _doing: &'static str) {}
 
-    /// Called when the backend is ready. If the first round begins again on another backend, its earlier runs are void.
+    /// Called when the backend is ready.
     fn round_begins(&mut self, _round: &Round, _backend: &dyn Backend) {}
 
     /// Returns the receiver of one run's progress. It is dropped when the run ends.
@@ -56,13 +56,6 @@ pub trait Observer {
 
 /// Collects the runs of every round.
 impl Observer for Vec<RunData> {
-    fn round_begins(&mut self, round: &Round, backend: &dyn Backend) {
-        self.retain(|run| {
-            run.manifest.config != round.experiment.at(run.manifest.quorum)
-                || run.manifest.backend.name == backend.name()
-        });
-    }
-
     fn run_finished(&mut self, _: &Round, run: FinishedRun) {
         self.push(run.data);
     }

@@ -13,13 +13,14 @@ use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::data::{
     Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round, without_added_files,
 };
-use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, SystemName, ignore_poison};
+use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, ignore_poison};
 use labctl_metrics::Prediction;
 use tokio_util::sync::CancellationToken;
 
 use super::plan::Plan;
 use super::removals::Removals;
 use super::turns::Overlap;
+use crate::control::is_labnode;
 use crate::machine;
 use crate::nodes::SharedCluster;
 use crate::sources::Sources;
@@ -164,8 +165,8 @@ impl Round {
         Some(cluster)
     }
 
-    /// How runs may overlap on this backend. Fails if the plan asks for parallel runs and the backend cannot provide them.
-    pub(super) fn overlap(&self, backend: &dyn Backend, note: fn(&str)) -> anyhow::Result<Overlap> {
+    /// How the runs at `quorums` may overlap. Fails if the plan asks for parallel runs and the backend cannot provide them.
+    pub(super) fn overlap(&self, quorums: &[Quorum], backend: &dyn Backend, note: fn(&str)) -> anyhow::Result<Overlap> {
         match (self.parallel_runs(), backend.only_one_at_a_time()) {
             (Some(jobs), Some(why)) => bail!("--jobs {jobs}: {why}; omit --jobs to run the quorums sequentially"),
             (Some(jobs), None) => return Ok(Overlap::Runs(jobs)),
@@ -175,28 +176,23 @@ impl Round {
         }
         if self.plan.jobs.is_none()
             && !backend.is_virtual_time()
-            && let Some(runs) = u32::try_from(self.plan.quorums.len()).ok().and_then(NonZeroU32::new)
+            && let Some(runs) = u32::try_from(quorums.len()).ok().and_then(NonZeroU32::new)
             && (2..=MAX_PARALLEL_RUNS).contains(&runs.get())
-            && let Some(load) = self.parallel_cpu_load()
-            && load <= MAX_CPU_LOAD
+            && self.parallel_cpu_load(quorums).is_some_and(|load| load <= MAX_CPU_LOAD)
         {
-            note(&format!(
-                "measuring all {runs} quorums in parallel (about {:.0}% CPU load); use `--jobs 1` to run them \
-                 sequentially",
-                (100.0 * load).ceil()
-            ));
+            note(&format!("measuring {runs} quorums in parallel; use `--jobs 1` to run them sequentially"));
             return Ok(Overlap::Together(runs));
         }
         Ok(Overlap::StartWhilePreviousStops)
     }
 
     /// The CPU utilization with all runs in parallel. It is predictable only for labnode with injected delays.
-    fn parallel_cpu_load(&self) -> Option<f64> {
-        if self.experiment.system.kind.as_str() != SystemName::LABNODE {
+    fn parallel_cpu_load(&self, quorums: &[Quorum]) -> Option<f64> {
+        if !is_labnode(&self.experiment) {
             return None;
         }
         let mut rate_per_s = 0.0;
-        for &quorum in &self.plan.quorums {
+        for &quorum in quorums {
             rate_per_s += expected_rate_per_s(&self.experiment.at(quorum), quorum)?;
         }
         let cpus = thread::available_parallelism().map_or(1.0, |number| number.get() as f64);

@@ -5,8 +5,7 @@ use std::num::NonZeroU32;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
-use anyhow::Context;
-use futures_util::future::join;
+use anyhow::{Context, bail};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment, ExperimentName};
 use labctl_core::data::{ExperimentTests, IntegrationTests, Placement, RunData};
@@ -15,13 +14,13 @@ use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
+use super::choice::{Choice, explain_refusal};
 use super::cluster_run::{ClusterRun, RunObserver};
-use super::fallback::{Choice, explain_refusal};
 use super::observer::{FinishedRun, Observer};
 use super::plan::Plan;
 use super::round::{Round, RunningNodes};
-use super::turns::{Alarm, Turn, Turns};
-use crate::control::{Control, MachineFault, is_compose, is_labnode};
+use super::turns::{Turn, Turns};
+use crate::control::{Control, MachineFault, is_labnode};
 use crate::nodes::choose_backend;
 use crate::sim::simulate_watched;
 
@@ -71,163 +70,66 @@ impl Schedule {
     /// executable, so its `main` must first call `labctl::run_if_helper`.
     ///
     /// # Errors
-    /// Fails if a backend is unavailable, if a run fails, or on cancellation. The runs before that one remain saved.
+    /// Fails if a backend is unavailable, if a run fails, or on cancellation. Runs that have finished remain saved.
     pub async fn run<O: Observer>(&self, observer: &mut O, cancel: &CancellationToken) -> anyhow::Result<()> {
-        let control = Control::default();
         let mut choices = BTreeMap::new();
         for round in &self.rounds {
             let choice = choices.entry(&round.plan.name).or_insert_with(|| Choice::new(round));
-            let result = run_with_fallback(round, choice, &control, observer, cancel).await;
+            let result = run_with_fallback(round, choice, observer, cancel).await;
             result.with_context(|| format!("experiment {}", round.plan.name))?;
         }
         Ok(())
     }
 }
 
+/// The context of an error that the backend may have caused, unlike an error in the plan or in the data directory.
+#[derive(Debug, thiserror::Error)]
+enum BackendStep {
+    #[error("removing leftover resources")]
+    Cleanup,
+    #[error("W = {0}")]
+    Run(Quorum),
+}
+
+/// Runs a round. It begins again on local processes only if `auto` has saved no run, labnode failed or replicated nothing on
+/// Compose, and the [control](crate::control) fails too.
 async fn run_with_fallback<O: Observer>(
     round: &Arc<Round>,
     choice: &mut Choice,
-    control: &Control,
-    observer: &mut O,
-    cancel: &CancellationToken,
-) -> anyhow::Result<()> {
-    loop {
-        match run_round(round, choice, control, observer, cancel).await {
-            Err(error) if error.is::<MachineFault>() => choice.fall_back(round, error, O::note)?,
-            result => return result,
-        }
-    }
-}
-
-async fn run_round<O: Observer>(
-    round: &Arc<Round>,
-    choice: &Choice,
-    control: &Control,
     observer: &mut O,
     cancel: &CancellationToken,
 ) -> anyhow::Result<()> {
     observer.activity("exiting");
-    if cancel.is_cancelled() {
-        return Err(ClusterError::Interrupted.into());
-    }
+    let control = Control::default();
     let backend = prepare_backend(round, choice.backend, O::backend_note, cancel).await?;
-    round.check_resources(backend.as_ref())?;
-    observer.round_begins(round, backend.as_ref());
-    let has_fallback = choice.has_fallback(round) && is_compose(backend.as_ref());
-    let alarm = Alarm { has_fallback, cancel: cancel.child_token(), ..Alarm::default() };
-    let turns = Turns::new(round.overlap(backend.as_ref(), O::backend_note)?).with_alarm(alarm);
-    let runs = Runs { round, backend: &backend, choice, turns, control, cancel };
-    let tests = match join(run_quorums(&runs, observer), runs.answer_alarm()).await {
-        (Ok(()), ()) => run_tests(round, backend.as_ref(), O::note, cancel).await,
-        (Err(error), ()) => Err(error),
+    let error = match run_round(round, &backend, choice, &control, observer, cancel).await {
+        Err(error) if error.is::<BackendStep>() && !cancel.is_cancelled() => error,
+        result => return result,
     };
-    observer.activity("stopping the nodes");
-    let stopped = round.stop_kept_nodes().await;
-    let removed = round.removals.finish().await;
-    observer.round_finished(round, tests?);
-    Ok(stopped.and(removed)?)
+    // The round has removed its nodes, so an engine that can hold only one cluster passes the control.
+    let cause = match control.check(&round.experiment, &backend, cancel).await {
+        Err(fault) if fault.is::<MachineFault>() => format!("{fault:#}"),
+        checked => return checked.and(Err(error)),
+    };
+    O::note(&cause);
+    if choice.backend != BackendChoice::Auto || !is_labnode(&round.experiment) {
+        explain_refusal(round, O::note);
+        return Err(error);
+    }
+    O::note("running the whole experiment on local processes instead");
+    *choice = Choice { backend: BackendChoice::Process, reason: cause.lines().next().map(str::to_owned) };
+    let backend = prepare_backend(round, choice.backend, O::backend_note, cancel).await?;
+    run_round(round, &backend, choice, &control, observer, cancel).await
 }
 
-/// The runs of one round on one backend.
-struct Runs<'a> {
-    round: &'a Arc<Round>,
-    backend: &'a Arc<dyn Backend>,
-    choice: &'a Choice,
-    turns: Turns,
-    control: &'a Control,
-    cancel: &'a CancellationToken,
-}
-
-impl Runs<'_> {
-    async fn run_control(&self) -> anyhow::Result<()> {
-        self.control.check(&self.round.experiment, self.backend, self.cancel).await
-    }
-
-    /// Ends the runs early if their writes fail because of the machine.
-    async fn answer_alarm(&self) {
-        let Alarm { cancel, no_success, .. } = self.turns.alarm.as_ref();
-        if cancel.run_until_cancelled(no_success.cancelled()).await.is_some() && self.run_control().await.is_err() {
-            cancel.cancel();
-        }
-    }
-
-    /// Blames the machine if a run failed or reached no follower, and labnode fails too.
-    async fn verify(&self, measured: anyhow::Result<RunData>) -> anyhow::Result<RunData> {
-        if self.turns.alarm.failed_start.get().is_some() {
-            return measured.context(MachineFault);
-        }
-        let has_replicated =
-            |run: &RunData| run.settled.iter().any(|(node, dump)| !node.is_leader() && !dump.store.is_empty());
-        if !measured.as_ref().is_ok_and(has_replicated) {
-            self.run_control().await?;
-        }
-        let mut run = measured?;
-        run.manifest.backend.reason = run.manifest.backend.reason.or_else(|| self.choice.reason.clone());
-        Ok(run)
-    }
-}
-
-/// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs, which
-/// are still awaited so that their nodes are removed.
-async fn run_quorums<O: Observer>(runs: &Runs<'_>, observer: &mut O) -> anyhow::Result<()> {
-    let Runs { round, backend, turns, .. } = runs;
-    let Alarm { cancel, failed_start, .. } = turns.alarm.as_ref();
-    let _cancel_on_drop = cancel.drop_guard_ref();
-    let mut placement = survey_saved_runs(round, backend.as_ref(), O::note)?;
-    let kept = round.kept_quorums(backend.as_ref())?;
-
-    let mut waiting = round.plan.quorums.iter().copied().enumerate();
-    let mut active = VecDeque::new();
-    let mut result = Ok(());
-    loop {
-        while active.len() < turns.width()
-            && let Some((number, quorum)) = waiting.next()
-        {
-            let turn = turns.turn(number);
-            let thread = if kept.contains(&quorum) {
-                None
-            } else {
-                let progress = observer.progress(round, quorum);
-                Some(spawn_run(round, quorum, backend, turn, progress, O::note, cancel))
-            };
-            active.push_back((quorum, thread));
-        }
-        let Some((quorum, thread)) = active.pop_front() else { return result };
-        observer.activity("stopping the nodes");
-        let measured = match thread {
-            Some(thread) => Some(thread.await.unwrap_or_else(|error| resume_unwind(error.into_panic()))),
-            None => None,
-        };
-        // A failed start has interrupted the other runs, so only its own error matters.
-        if result.is_ok() && failed_start.get().is_none_or(|failed| *failed == quorum) {
-            let measured = match measured {
-                Some(measured) => runs.verify(measured).await.map(Some),
-                None => Ok(None),
-            };
-            observer.activity("saving the run");
-            result = measured.and_then(|data| save_run(round, quorum, data, placement.as_mut(), observer));
-            if result.as_ref().is_err_and(|error| !error.is::<MachineFault>()) {
-                result = result.with_context(|| format!("W = {quorum}"));
-            }
-        }
-        if result.is_err() {
-            cancel.cancel();
-        }
-        turns.mark_saved();
-    }
-}
-
-/// Chooses the backend, and cleans up after killed labctl processes.
 async fn prepare_backend(
     round: &Round,
     choice: BackendChoice,
     note: fn(&str),
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
-    if let Some(data) = &round.data {
-        for path in data.clear_unfinished()? {
-            note(&format!("removed {}, an incomplete run left by a killed labctl process", path.display()));
-        }
+    if cancel.is_cancelled() {
+        return Err(ClusterError::Interrupted.into());
     }
     let nodes = match round.plan.quorums.first() {
         Some(&quorum) => round.system.nodes(&round.experiment.at(quorum), quorum),
@@ -239,23 +141,103 @@ async fn prepare_backend(
     if backend.is_err() && choice == BackendChoice::Compose && !cancel.is_cancelled() {
         explain_refusal(round, note);
     }
-    let backend = backend?;
-    let (cleaner, token) = (Arc::clone(&backend), cancel.clone());
-    let cleared =
-        spawn_blocking(move || cleaner.remove_orphans(&token)).await.context("removing leftover resources")?;
-    let cleared = match cleared {
-        Err(_) if is_labnode(&experiment) && is_compose(backend.as_ref()) && !cancel.is_cancelled() => {
-            cleared.context(MachineFault)?
-        }
-        cleared => cleared?,
+    backend
+}
+
+async fn run_round<O: Observer>(
+    round: &Arc<Round>,
+    backend: &Arc<dyn Backend>,
+    choice: &mut Choice,
+    control: &Control,
+    observer: &mut O,
+    cancel: &CancellationToken,
+) -> anyhow::Result<()> {
+    remove_leftovers(round, backend, O::backend_note, cancel).await?;
+    round.check_resources(backend.as_ref())?;
+    observer.round_begins(round, backend.as_ref());
+    let tests = match run_quorums(round, backend, choice, control, observer, cancel).await {
+        Ok(()) => run_tests(round, backend.as_ref(), O::note, cancel).await,
+        Err(error) => Err(error),
     };
+    observer.activity("stopping the nodes");
+    let stopped = round.stop_kept_nodes().await;
+    let removed = round.removals.finish().await;
+    observer.round_finished(round, tests?);
+    Ok(stopped.and(removed)?)
+}
+
+/// Cleans up after killed labctl processes.
+async fn remove_leftovers(
+    round: &Round,
+    backend: &Arc<dyn Backend>,
+    note: fn(&str),
+    cancel: &CancellationToken,
+) -> anyhow::Result<()> {
+    if let Some(data) = &round.data {
+        for path in data.clear_unfinished()? {
+            note(&format!("removed {}, an incomplete run left by a killed labctl process", path.display()));
+        }
+    }
+    let (backend, cancel) = (Arc::clone(backend), cancel.clone());
+    let cleared = spawn_blocking(move || backend.remove_orphans(&cancel)).await?.context(BackendStep::Cleanup)?;
     for name in cleared.removed {
         note(&format!("removed {name}, left behind by a killed labctl process"));
     }
     for project in cleared.left_alone {
         note(&format!("did not remove {project}"));
     }
-    Ok(backend)
+    Ok(())
+}
+
+/// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs. They
+/// are still awaited, so that their nodes are removed, and are saved if they had finished.
+async fn run_quorums<O: Observer>(
+    round: &Arc<Round>,
+    backend: &Arc<dyn Backend>,
+    choice: &mut Choice,
+    control: &Control,
+    observer: &mut O,
+    cancel: &CancellationToken,
+) -> anyhow::Result<()> {
+    let kept = round.kept_quorums(backend.as_ref())?;
+    let measured: Vec<Quorum> = round.plan.quorums.iter().copied().filter(|quorum| !kept.contains(quorum)).collect();
+    let turns = Turns::new(round.overlap(&measured, backend.as_ref(), O::backend_note)?);
+    let mut placement = survey_saved_runs(round, backend.as_ref(), O::note)?;
+    let cancel_runs = cancel.child_token();
+    let _cancel_on_drop = cancel_runs.drop_guard_ref();
+
+    let mut waiting = measured.into_iter().enumerate();
+    let mut active = VecDeque::new();
+    let mut result = Ok(());
+    for &quorum in &round.plan.quorums {
+        while active.len() < turns.width()
+            && let Some((number, next)) = waiting.next()
+        {
+            let progress = observer.progress(round, next);
+            active.push_back(spawn_run(round, next, backend, turns.turn(number), progress, O::note, &cancel_runs));
+        }
+        let thread = if kept.contains(&quorum) { None } else { active.pop_front() };
+        let Some(thread) = thread else {
+            result = result.and_then(|()| load_kept_run(round, quorum, observer));
+            continue;
+        };
+        observer.activity("stopping the nodes");
+        let saved = match finish_run(thread, round, backend, control, cancel).await {
+            Ok(mut run) => {
+                run.manifest.backend.reason = run.manifest.backend.reason.or_else(|| choice.reason.clone());
+                choice.settle(&run.manifest.backend);
+                observer.activity("saving the run");
+                save_run(round, run, placement.as_mut(), observer).with_context(|| format!("W = {quorum}"))
+            }
+            Err(error) => Err(error.context(BackendStep::Run(quorum))),
+        };
+        result = result.and(saved);
+        if result.is_err() {
+            cancel_runs.cancel();
+        }
+        turns.mark_saved();
+    }
+    result
 }
 
 /// Finds the earlier results that the first new run will archive.
@@ -263,7 +245,11 @@ fn survey_saved_runs(round: &Round, backend: &dyn Backend, note: fn(&str)) -> an
     let Some(data) = &round.data else { return Ok(None) };
     let plan = &round.plan;
     ExperimentTests::adopt_from_runs(data)?;
-    let placement = Placement::survey(data, &plan.name, &plan.quorums, &round.conditions(backend), plan.resume)?;
+    let mut placement = Placement::survey(data, &plan.name, &plan.quorums, &round.conditions(backend), plan.resume)?;
+    // A plan without tests is a list of W, which keeps the other runs.
+    if plan.tests.is_some() {
+        placement.add_removed_quorums(&round.experiment)?;
+    }
     for sentence in placement.notes() {
         note(&sentence);
     }
@@ -312,20 +298,37 @@ fn spawn_run(
     })
 }
 
-/// Saves a measured run, or loads the kept run if there is no measurement, and passes the run to the observer.
+/// Waits for a run. One that replicated nothing is a result only if the control passes.
+async fn finish_run(
+    thread: JoinHandle<anyhow::Result<RunData>>,
+    round: &Round,
+    backend: &Arc<dyn Backend>,
+    control: &Control,
+    cancel: &CancellationToken,
+) -> anyhow::Result<RunData> {
+    let run = thread.await.unwrap_or_else(|error| resume_unwind(error.into_panic()))?;
+    if run.settled.iter().any(|(node, dump)| !node.is_leader() && !dump.store.is_empty()) {
+        return Ok(run);
+    }
+    match control.check(&round.experiment, backend, cancel).await {
+        Err(error) if error.is::<MachineFault>() => bail!(ClusterError::Setup("no write reached a follower".into())),
+        checked => checked.map(|()| run),
+    }
+}
+
+fn load_kept_run<O: Observer>(round: &Round, quorum: Quorum, observer: &mut O) -> anyhow::Result<()> {
+    let path = round.data.as_ref().context("a kept run needs a data directory")?.run(quorum);
+    observer.run_finished(round, FinishedRun { data: RunData::load(&path)?, path: Some(path), is_kept: true });
+    Ok(())
+}
+
 fn save_run<O: Observer>(
     round: &Round,
-    quorum: Quorum,
-    measured: Option<RunData>,
+    data: RunData,
     placement: Option<&mut Placement>,
     observer: &mut O,
 ) -> anyhow::Result<()> {
-    let path = round.data.as_ref().map(|data| data.run(quorum));
-    let Some(data) = measured else {
-        let data = RunData::load(path.as_ref().context("a kept run needs a data directory")?)?;
-        observer.run_finished(round, FinishedRun { data, path, is_kept: true });
-        return Ok(());
-    };
+    let path = round.data.as_ref().map(|folder| folder.run(data.manifest.quorum));
     if let (Some(path), Some(placement)) = (&path, placement) {
         // Earlier results are archived only after the new run has been written completely.
         let staged = data.stage(path)?;

@@ -2,15 +2,14 @@
 
 use std::cell::Cell;
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
 
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::start::formation::Formation;
 use labctl_clusters::ClusterError;
-use labctl_core::model::Quorum;
 
 /// How runs may overlap in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,20 +37,6 @@ pub struct Turns {
     /// Whether a run has already warned about CPU load.
     has_warned: Arc<AtomicBool>,
     pub(super) formation: Formation,
-    pub(super) alarm: Arc<Alarm>,
-}
-
-/// The signs that a backend does not work, which the runs of a round report to its loop.
-#[derive(Debug, Default)]
-pub(super) struct Alarm {
-    /// Whether another backend can take over, so that a failed start need not be repeated.
-    pub(super) has_fallback: bool,
-    /// Cancels the runs.
-    pub(super) cancel: CancellationToken,
-    /// Cancelled when a run's first successful write is overdue.
-    pub(super) no_success: CancellationToken,
-    /// The first run in which labnode did not start on Compose.
-    pub(super) failed_start: OnceLock<Quorum>,
 }
 
 impl Turns {
@@ -63,12 +48,7 @@ impl Turns {
             started: Arc::default(),
             has_warned: Arc::default(),
             formation: Formation::default(),
-            alarm: Arc::default(),
         }
-    }
-
-    pub(super) fn with_alarm(self, alarm: Alarm) -> Self {
-        Self { alarm: Arc::new(alarm), ..self }
     }
 
     /// The maximum number of runs that have started but have not finished measuring.
@@ -162,20 +142,17 @@ impl Turn {
 
     /// Waits until no other run can disturb this measurement.
     pub async fn may_measure(&self) {
-        self.mark_started();
         match self.turns.overlap {
             Overlap::Runs(_) => {}
-            Overlap::Together(runs) => wait_for(&self.turns.started, runs.get() as usize).await,
+            Overlap::Together(runs) => {
+                self.has_started();
+                wait_for(&self.turns.started, runs.get() as usize).await;
+            }
             Overlap::OneByOne | Overlap::StartWhilePreviousStops => wait_for(&self.turns.saved, self.number).await,
         }
     }
 
-    /// Whether the run's nodes have become ready.
-    pub(super) fn has_started(&self) -> bool {
-        self.has_started.get()
-    }
-
-    fn mark_started(&self) {
+    fn has_started(&self) {
         if !self.has_started.replace(true) {
             self.turns.started.send_modify(|started| *started += 1);
         }
@@ -184,7 +161,7 @@ impl Turn {
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        self.mark_started();
+        self.has_started();
         self.turns.measured.send_modify(|measured| *measured += 1);
     }
 }

@@ -1,9 +1,8 @@
 //! Detects conditions that invalidate a measurement: node crashes, CPU saturation, and stalls of labctl itself.
 
 use std::convert::Infallible;
-use std::future::pending;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
@@ -15,7 +14,6 @@ use crate::load::Progress;
 use crate::machine::CpuTicks;
 use crate::nodes::{SharedCluster, check_nodes};
 use labctl_clusters::ClusterError;
-use labctl_core::config::Experiment;
 use labctl_core::data::{GapFacts, GapKind, LoadCost, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use labctl_core::platform;
@@ -23,16 +21,12 @@ use labctl_systems::Clock;
 
 /// The minimum interval between node checks. Querying Docker takes CPU time away from the measurement.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The time for the first successful write, in addition to the longest delay.
-const SUCCESS_MARGIN: Duration = Duration::from_millis(1_500);
 
 /// Forwards progress, measures CPU usage, and triggers a node check after each unacknowledged write. Without that
 /// check, a crashed node could make every remaining write wait for its timeout, which could take hours.
 pub(super) struct RunWatch<'a> {
     watched: &'a dyn Progress,
-    load_began: Notify,
     write_failed: Notify,
-    has_succeeded: AtomicBool,
     begun: Mutex<Option<CpuTime>>,
     cost: Mutex<Option<LoadCost>>,
     writes: AtomicU64,
@@ -42,8 +36,8 @@ pub(super) struct RunWatch<'a> {
 
 impl<'a> RunWatch<'a> {
     pub(super) fn new(watched: &'a dyn Progress, quorum: Quorum, warn: fn(&str)) -> Self {
-        let (load_began, write_failed, has_succeeded, begun, cost, writes) = Default::default();
-        Self { watched, load_began, write_failed, has_succeeded, begun, cost, writes, quorum, warn }
+        let (write_failed, begun, cost, writes) = Default::default();
+        Self { watched, write_failed, begun, cost, writes, quorum, warn }
     }
 
     /// The CPU cost of the workload, or `None` until the workload has finished.
@@ -61,35 +55,18 @@ impl<'a> RunWatch<'a> {
             sleep(PAUSE).await;
         }
     }
-
-    /// Cancels `alarm` if no write succeeds in time, unless the experiment has faults or an impossible W.
-    pub(super) async fn expect_success(&self, experiment: &Experiment, alarm: &CancellationToken) -> Infallible {
-        let followers = experiment.followers.get();
-        if experiment.faults.is_empty() && self.quorum.get() <= followers {
-            let limit = experiment.network.longest_delay(followers) + SUCCESS_MARGIN;
-            self.load_began.notified().await;
-            sleep(limit).await;
-            if !self.has_succeeded.load(Ordering::Relaxed) {
-                alarm.cancel();
-            }
-        }
-        pending().await
-    }
 }
 
 impl Progress for RunWatch<'_> {
     fn load_begins(&self) {
         self.watched.load_begins();
-        self.load_began.notify_one();
         *ignore_poison(self.begun.lock()) = Some(CpuTime::now());
     }
 
     fn write_done(&self, row: &WriteRow) {
         self.writes.fetch_add(1, Ordering::Relaxed);
         ALL_WRITES.fetch_add(1, Ordering::Relaxed);
-        if row.outcome == WriteOutcome::Ok {
-            self.has_succeeded.store(true, Ordering::Relaxed);
-        } else {
+        if row.outcome != WriteOutcome::Ok {
             self.write_failed.notify_one();
         }
         self.watched.write_done(row);
