@@ -1,6 +1,7 @@
 //! Compatibility with earlier releases. `tests/released` contains the commands and data of 4139a31, and its
 //! subdirectories that are named after a commit contain the additions of that release: `d888df5c` is 0.2.0, `9f5a7c8d` is
-//! 0.3.0, `d230210e` is 0.4.0, `eaa73efe` is 0.5.0, and `fda93041` is 0.5.1. These files are never regenerated.
+//! 0.3.0, `d230210e` is 0.4.0, `eaa73efe` is 0.5.0, `fda93041` is 0.5.1, and `4815bd4b` is 0.5.2.
+//! These files are never regenerated.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -64,6 +65,7 @@ fn data_of_every_release_is_checked_reported_and_compared() {
         ("d230210e/data", "d230210e/experiments.toml", [0, 1]),
         ("eaa73efe/subs/anna/lab4/data", "eaa73efe/subs/anna/lab4/experiments.toml", [0, 1]),
         ("fda93041/subs/anna/lab4/data", "fda93041/subs/anna/lab4/experiments.toml", [0, 1]),
+        ("4815bd4b/lab/data", "4815bd4b/lab/experiments.toml", [0, 1]),
     ] {
         let lab = Lab::new(&fs::read_to_string(released(config)).unwrap());
         copy(&released(schema), &lab.path("data"));
@@ -77,6 +79,15 @@ fn data_of_every_release_is_checked_reported_and_compared() {
         }
         assert_eq!(files(&lab.path("data")), before, "{schema}");
     }
+}
+
+#[test]
+fn a_lab_of_4815bd4b_keeps_its_backend_and_its_flags() {
+    let lab = Lab::new("");
+    copy(&released("4815bd4b/lab"), &lab.path(""));
+    let continued = lab.run(&["run", "2", "--seed", "8", "--no-report"]);
+    assert!(continued.code == Some(0) && continued.stderr.contains("backend process"), "{continued:?}");
+    assert!(continued.stderr.ends_with("run `labctl run all --seed 8`\n"), "{continued:?}");
 }
 
 #[test]

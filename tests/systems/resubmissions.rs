@@ -95,7 +95,7 @@ fn a_grade_names_the_commit_of_a_repository() {
     assert_eq!([&grade["commit"], &grade["earlier_versions"][0]["commit"]], [&second, &first]);
 }
 
-/// A class with the grades and runs that a release saved: 0.5.0 is `eaa73efe`, and 0.5.1 is `fda93041`.
+/// A class with the grades and runs that a release saved. `tests/cli/released.rs` gives the versions.
 fn course_of(release: &str) -> Lab {
     require::docker();
     let lab = Lab::new("");
@@ -125,6 +125,9 @@ fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_chang
     // Without those files, both releases select the same, and notes and results are not among them.
     let book =
         resume_after(&course_of("fda93041"), "rm -r app/env app/store; echo >plot.py; echo {} >app/results.json");
+    assert!(book.ends_with("\"anna\",passes,10,10,100,\"\"\n"), "{book}");
+
+    let book = resume_after(&course_of("4815bd4b"), "true");
     assert!(book.ends_with("\"anna\",passes,10,10,100,\"\"\n"), "{book}");
 }
 
