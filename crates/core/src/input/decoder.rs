@@ -58,6 +58,16 @@ pub fn decode_text(content: &[u8]) -> String {
     io::read_to_string(Decoder::new(content, u64::MAX)).unwrap_or_default()
 }
 
+/// A warning if the `content` of `file` is read as Windows-1252, which may be the wrong code page.
+#[doc(hidden)]
+pub fn encoding_warning(file: &Path, content: &[u8]) -> Option<String> {
+    if matches!(Encoding::detect(content), Encoding::Utf16(_)) {
+        return None;
+    }
+    let line = 1 + content.split(|byte| *byte == b'\n').position(|line| str::from_utf8(line).is_err())?;
+    Some(format!("{}:{line}: read as Windows-1252, which may garble letters; save the file as UTF-8", file.display()))
+}
+
 /// A file's text, or an empty string if it is not a readable, regular file of at most 1 MiB.
 #[doc(hidden)]
 pub fn text_of(file: &Path) -> String {

@@ -17,7 +17,7 @@ mod tests;
 pub(crate) use credentials::{Credential, credentials};
 pub use credentials::{is_secret_name, without_passwords};
 pub(crate) use decoder::Encoding;
-pub use decoder::{decode_text, text_of};
+pub use decoder::{decode_text, encoding_warning, text_of};
 pub use excerpt::excerpt;
 pub use file::{MIB, read_file, read_limited};
 pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history, read_history_within};

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
-use labctl_core::input::{MIB, Row, Table, excerpt};
+use labctl_core::input::{MIB, Row, Table, encoding_warning, excerpt, read_file};
 
 use super::columns::Columns;
 use super::repository::{is_url, without_credentials};
@@ -56,7 +56,9 @@ impl Roster {
         if path.is_dir() {
             roster.read_directory(path)?;
         } else {
-            roster.read_table(Table::open(path, MAX_LIST_BYTES)?)?;
+            let content = read_file(path, MAX_LIST_BYTES)?;
+            roster.warnings.extend(encoding_warning(path, &content));
+            roster.read_table(Table::from_reader(&content[..], MAX_LIST_BYTES)?)?;
         }
         ensure!(
             !roster.submissions.is_empty(),

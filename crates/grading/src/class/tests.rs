@@ -79,6 +79,19 @@ fn doubtful_rows_cause_a_warning() {
 }
 
 #[test]
+fn only_a_list_that_is_not_unicode_causes_a_warning_about_its_encoding() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let list = "student,url\nZo\u{eb},https://git.example/z\nRen\u{e9},https://git.example/r\n";
+    let utf16 = format!("\u{feff}{list}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for (bytes, count) in [(list.as_bytes().to_vec(), 0), (utf16, 0), (list.chars().map(|c| c as u8).collect(), 1)] {
+        fs::write(&file, bytes).unwrap();
+        let warnings = Roster::read(file.path()).unwrap().warnings;
+        assert_eq!(warnings.len(), count, "{warnings:?}");
+        assert!(warnings.iter().all(|warning| warning.contains(":2: read as Windows-1252")), "{warnings:?}");
+    }
+}
+
+#[test]
 fn ambiguous_lists_are_rejected() {
     for (list, expected) in [
         ("anna,subs/starter,subs/anna", "line 1 contains several repositories or folders"),

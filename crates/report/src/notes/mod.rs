@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use labctl_core::input::{MIB, decode_text};
+use labctl_core::input::{MIB, decode_text, encoding_warning};
 use labctl_core::model::sha256;
 use labctl_text::without_colours;
 
@@ -36,6 +36,7 @@ const MAX_WARNINGS: usize = 20;
 pub struct Notes {
     path: PathBuf,
     source: String,
+    encoding_warning: Option<String>,
     project: Project,
     passages: Vec<Passage>,
     /// A word that cannot occur in the text or, by accident, in a report.
@@ -53,18 +54,25 @@ impl Notes {
         if path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
             return Ok(None);
         }
-        let (project, source) =
+        let (project, source, warning) =
             read_text(directory, from_report).map_err(|source| NotesError::Read { path: path.clone(), source })?;
-        Self::convert(path, source, project).map(Some)
+        Self::convert(path, source, warning, project).map(Some)
     }
 
-    fn convert(path: PathBuf, source: String, mut project: Project) -> Result<Self, NotesError> {
+    fn convert(
+        path: PathBuf,
+        source: String,
+        warning: Option<String>,
+        mut project: Project,
+    ) -> Result<Self, NotesError> {
         let (passages, mut warnings) = Converter::new(&path, &source, &mut project).run()?;
+        warnings.splice(..0, warning.clone());
         if warnings.len() > MAX_WARNINGS {
             let others = warnings.split_off(MAX_WARNINGS - 1).len();
             warnings.push(format!("{}: {others} more warnings", path.display()));
         }
-        Ok(Self { passages, marker: sha256(source.as_bytes()), warnings, path, source, project })
+        let marker = sha256(source.as_bytes());
+        Ok(Self { passages, marker, warnings, path, source, encoding_warning: warning, project })
     }
 
     /// Shows the report's own `figures` in place of their files, which are missing or from an earlier run. `optional` are the
@@ -95,7 +103,8 @@ impl Notes {
                 shown.insert(path.clone(), png);
             }
         }
-        Self::convert(self.path.clone(), self.source.clone(), self.project.with_figures(shown)).map_err(|error| {
+        let project = self.project.with_figures(shown);
+        Self::convert(self.path.clone(), self.source.clone(), self.encoding_warning.clone(), project).map_err(|error| {
             ReportError::Io { path: self.path.clone(), action: "include the notes", source: io::Error::other(error) }
         })
     }
@@ -106,7 +115,7 @@ impl Notes {
     }
 }
 
-fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, String)> {
+fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, String, Option<String>)> {
     let project = Project::new(directory, from_report)?;
     let (_, bytes) = project.read(Path::new(Notes::FILE), MAX_BYTES)?;
     let text = decode_text(&bytes);
@@ -114,7 +123,7 @@ fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, Strin
         return Err(io::Error::other("the file is not plain text; save it as Markdown in UTF-8"));
     }
     // Listings are often pasted from a terminal.
-    Ok((project, without_front_matter(without_colours(&text))))
+    Ok((project, without_front_matter(without_colours(&text)), encoding_warning(&directory.join(Notes::FILE), &bytes)))
 }
 
 /// Blanks the YAML header that some editors add, which would otherwise be read as a heading.

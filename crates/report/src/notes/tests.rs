@@ -251,15 +251,18 @@ fn files_beyond_the_limits_or_the_project_are_refused() {
 }
 
 #[test]
-fn the_encoding_does_not_matter() {
+fn the_encoding_changes_nothing_but_a_warning() {
     let lab = Lab::new();
     let clean = "## Café\n\n```\na\nb\n```\n![](gone.png)\n";
     let windows = clean.replace('\n', "\r\n");
     let with_mark = format!("\u{feff}{windows}");
     let utf16 = with_mark.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    for bytes in [with_mark.into_bytes(), utf16, windows.chars().map(|c| c as u8).collect()] {
+    for bytes in [with_mark.into_bytes(), utf16] {
         assert_eq!(lab.render(bytes), lab.render(clean));
     }
+    let mut guessed = lab.render(windows.chars().map(|c| c as u8).collect::<Vec<_>>());
+    assert_contains(&guessed.warnings.remove(0), &[":1: read as Windows-1252", "save the file as UTF-8"]);
+    assert_eq!(guessed, lab.render(clean));
 }
 
 #[test]
