@@ -15,7 +15,7 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 use super::choice::{Choice, explain_refusal};
-use super::cluster_run::{ClusterRun, RunObserver};
+use super::cluster_run::ClusterRun;
 use super::observer::{FinishedRun, Observer};
 use super::plan::Plan;
 use super::round::{Round, RunningNodes};
@@ -100,26 +100,26 @@ async fn run_with_fallback<O: Observer>(
     cancel: &CancellationToken,
 ) -> anyhow::Result<()> {
     observer.activity("exiting");
-    let control = Control::default();
     let backend = prepare_backend(round, choice.backend, O::backend_note, cancel).await?;
-    let error = match run_round(round, &backend, choice, &control, observer, cancel).await {
+    let mut attempt = Attempt { round, backend, choice, control: Control::default(), observer, cancel };
+    let error = match attempt.run().await {
         Err(error) if error.is::<BackendStep>() && !cancel.is_cancelled() => error,
         result => return result,
     };
     // The round has removed its nodes, so an engine that can hold only one cluster passes the control.
-    let cause = match control.check(&round.experiment, &backend, cancel).await {
+    let cause = match attempt.control.check(&round.experiment, &attempt.backend, cancel).await {
         Err(fault) if fault.is::<MachineFault>() => format!("{fault:#}"),
         checked => return checked.and(Err(error)),
     };
     O::note(&cause);
-    if choice.backend != BackendChoice::Auto || !is_labnode(&round.experiment) {
+    if attempt.choice.backend != BackendChoice::Auto || !is_labnode(&round.experiment) {
         explain_refusal(round, O::note);
         return Err(error);
     }
     O::note("running the whole experiment on local processes instead");
-    *choice = Choice { backend: BackendChoice::Process, reason: cause.lines().next().map(str::to_owned) };
-    let backend = prepare_backend(round, choice.backend, O::backend_note, cancel).await?;
-    run_round(round, &backend, choice, &control, observer, cancel).await
+    *attempt.choice = Choice { backend: BackendChoice::Process, reason: cause.lines().next().map(str::to_owned) };
+    attempt.backend = prepare_backend(round, BackendChoice::Process, O::backend_note, cancel).await?;
+    attempt.run().await
 }
 
 async fn prepare_backend(
@@ -144,240 +144,211 @@ async fn prepare_backend(
     backend
 }
 
-async fn run_round<O: Observer>(
-    round: &Arc<Round>,
-    backend: &Arc<dyn Backend>,
-    choice: &mut Choice,
-    control: &Control,
-    observer: &mut O,
-    cancel: &CancellationToken,
-) -> anyhow::Result<()> {
-    remove_leftovers(round, backend, O::backend_note, cancel).await?;
-    round.check_resources(backend.as_ref())?;
-    observer.round_begins(round, backend.as_ref());
-    let tests = match run_quorums(round, backend, choice, control, observer, cancel).await {
-        Ok(()) => run_tests(round, backend.as_ref(), O::note, cancel).await,
-        Err(error) => Err(error),
-    };
-    observer.activity("stopping the nodes");
-    let stopped = round.stop_kept_nodes().await;
-    let removed = round.removals.finish().await;
-    observer.round_finished(round, tests?);
-    Ok(stopped.and(removed)?)
+/// One round on one backend.
+struct Attempt<'a, O> {
+    round: &'a Arc<Round>,
+    backend: Arc<dyn Backend>,
+    choice: &'a mut Choice,
+    control: Control,
+    observer: &'a mut O,
+    cancel: &'a CancellationToken,
 }
 
-/// Cleans up after killed labctl processes.
-async fn remove_leftovers(
-    round: &Round,
-    backend: &Arc<dyn Backend>,
-    note: fn(&str),
-    cancel: &CancellationToken,
-) -> anyhow::Result<()> {
-    if let Some(data) = &round.data {
-        for path in data.clear_unfinished()? {
-            note(&format!("removed {}, an incomplete run left by a killed labctl process", path.display()));
+type RunThread = JoinHandle<anyhow::Result<RunData>>;
+
+impl<O: Observer> Attempt<'_, O> {
+    async fn run(&mut self) -> anyhow::Result<()> {
+        self.remove_leftovers().await?;
+        self.round.check_resources(self.backend.as_ref())?;
+        self.observer.round_begins(self.round, self.backend.as_ref());
+        let tests = match self.run_quorums().await {
+            Ok(()) => self.run_tests().await,
+            Err(error) => Err(error),
+        };
+        self.observer.activity("stopping the nodes");
+        let stopped = self.round.stop_kept_nodes().await;
+        let removed = self.round.removals.finish().await;
+        self.observer.round_finished(self.round, tests?);
+        Ok(stopped.and(removed)?)
+    }
+
+    /// Cleans up after killed labctl processes.
+    async fn remove_leftovers(&self) -> anyhow::Result<()> {
+        if let Some(data) = &self.round.data {
+            for path in data.clear_unfinished()? {
+                O::note(&format!("removed {}, an incomplete run left by a killed labctl process", path.display()));
+            }
+        }
+        let (backend, cancel) = (Arc::clone(&self.backend), self.cancel.clone());
+        let cleared = spawn_blocking(move || backend.remove_orphans(&cancel)).await?.context(BackendStep::Cleanup)?;
+        for name in cleared.removed {
+            O::backend_note(&format!("removed {name}, left behind by a killed labctl process"));
+        }
+        for project in cleared.left_alone {
+            O::backend_note(&format!("did not remove {project}"));
+        }
+        Ok(())
+    }
+
+    /// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs. They
+    /// are still awaited, so that their nodes are removed, and are saved if they had finished.
+    async fn run_quorums(&mut self) -> anyhow::Result<()> {
+        let quorums = &self.round.plan.quorums;
+        let kept = self.round.kept_quorums(self.backend.as_ref())?;
+        let measured: Vec<Quorum> = quorums.iter().copied().filter(|quorum| !kept.contains(quorum)).collect();
+        let turns = Turns::new(self.round.overlap(&measured, self.backend.as_ref(), O::backend_note)?);
+        let mut placement = self.survey_saved_runs()?;
+        let cancel_runs = self.cancel.child_token();
+        let _cancel_on_drop = cancel_runs.drop_guard_ref();
+
+        let mut waiting = measured.into_iter().enumerate();
+        let mut active = VecDeque::new();
+        let mut result = Ok(());
+        for &quorum in quorums {
+            while active.len() < turns.width()
+                && let Some((number, next)) = waiting.next()
+            {
+                active.push_back(self.spawn_run(next, turns.turn(number), cancel_runs.clone()));
+            }
+            if kept.contains(&quorum) {
+                result = result.and_then(|()| self.load_kept_run(quorum));
+            } else if let Some(thread) = active.pop_front() {
+                let saved = match self.await_run(thread).await {
+                    Ok(run) => self.save_run(run, placement.as_mut()).with_context(|| format!("W = {quorum}")),
+                    Err(error) => Err(error.context(BackendStep::Run(quorum))),
+                };
+                result = result.and(saved);
+                if result.is_err() {
+                    cancel_runs.cancel();
+                }
+                turns.mark_saved();
+            }
+        }
+        result
+    }
+
+    /// Finds the earlier results that the first new run will archive.
+    fn survey_saved_runs(&self) -> anyhow::Result<Option<Placement>> {
+        let Round { plan, experiment, data: Some(data), .. } = self.round.as_ref() else { return Ok(None) };
+        ExperimentTests::adopt_from_runs(data)?;
+        let conditions = self.round.conditions(self.backend.as_ref());
+        let mut placement = Placement::survey(data, &plan.name, &plan.quorums, &conditions, plan.resume)?;
+        // A plan without tests is a list of W, which keeps the other runs.
+        if plan.tests.is_some() {
+            placement.add_removed_quorums(experiment)?;
+        }
+        for sentence in placement.notes() {
+            O::note(&sentence);
+        }
+        Ok(Some(placement))
+    }
+
+    /// Starts a thread that waits for the run's turn, and then runs the workload in virtual time or on real nodes.
+    fn spawn_run(&mut self, quorum: Quorum, turn: Turn, cancel: CancellationToken) -> RunThread {
+        let round = Arc::clone(self.round);
+        let backend = Arc::clone(&self.backend);
+        let progress = self.observer.progress(&round, quorum);
+        let warn: fn(&str) = O::note;
+        spawn_blocking(move || {
+            let experiment = round.experiment.at(quorum);
+            Handle::current().block_on(turn.may_start(&cancel))?;
+            if backend.is_virtual_time() {
+                return Ok(simulate_watched(&round.plan.name, &experiment, quorum, progress.as_ref(), &cancel)?);
+            }
+            let serves_tests = round.serves_tests(quorum, backend.as_ref());
+            let sources = round.sources.as_ref().map(|sources| sources.fingerprint.files()).unwrap_or_default();
+            let run = ClusterRun {
+                name: &round.plan.name,
+                experiment: &experiment,
+                quorum,
+                system: round.system.as_ref(),
+                backend: backend.as_ref(),
+                sources: &sources,
+                running: if serves_tests { &round.kept_for_tests } else { &round.running },
+                keeps_nodes: serves_tests || round.keeps_nodes_after(quorum),
+                warn,
+            };
+            let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
+            let mut data = Handle::current().block_on(run.run_with(removals, turn, progress.as_ref(), &cancel))?;
+            data.manifest.set_project(round.project(&data.manifest));
+            if serves_tests {
+                Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
+            }
+            Ok(data)
+        })
+    }
+
+    fn load_kept_run(&mut self, quorum: Quorum) -> anyhow::Result<()> {
+        let path = self.round.data.as_ref().context("a kept run needs a data directory")?.run(quorum);
+        let data = RunData::load(&path)?;
+        self.observer.run_finished(self.round, FinishedRun { data, path: Some(path), is_kept: true });
+        Ok(())
+    }
+
+    /// A run that replicated nothing is a result only if the control passes.
+    async fn await_run(&mut self, thread: RunThread) -> anyhow::Result<RunData> {
+        self.observer.activity("stopping the nodes");
+        let run = thread.await.unwrap_or_else(|error| resume_unwind(error.into_panic()))?;
+        if run.settled.iter().any(|(node, dump)| !node.is_leader() && !dump.store.is_empty()) {
+            return Ok(run);
+        }
+        match self.control.check(&self.round.experiment, &self.backend, self.cancel).await {
+            Err(fault) if fault.is::<MachineFault>() => bail!(ClusterError::Setup("nothing was replicated".into())),
+            checked => checked.map(|()| run),
         }
     }
-    let (backend, cancel) = (Arc::clone(backend), cancel.clone());
-    let cleared = spawn_blocking(move || backend.remove_orphans(&cancel)).await?.context(BackendStep::Cleanup)?;
-    for name in cleared.removed {
-        note(&format!("removed {name}, left behind by a killed labctl process"));
-    }
-    for project in cleared.left_alone {
-        note(&format!("did not remove {project}"));
-    }
-    Ok(())
-}
 
-/// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs. They
-/// are still awaited, so that their nodes are removed, and are saved if they had finished.
-async fn run_quorums<O: Observer>(
-    round: &Arc<Round>,
-    backend: &Arc<dyn Backend>,
-    choice: &mut Choice,
-    control: &Control,
-    observer: &mut O,
-    cancel: &CancellationToken,
-) -> anyhow::Result<()> {
-    let kept = round.kept_quorums(backend.as_ref())?;
-    let measured: Vec<Quorum> = round.plan.quorums.iter().copied().filter(|quorum| !kept.contains(quorum)).collect();
-    let turns = Turns::new(round.overlap(&measured, backend.as_ref(), O::backend_note)?);
-    let mut placement = survey_saved_runs(round, backend.as_ref(), O::note)?;
-    let cancel_runs = cancel.child_token();
-    let _cancel_on_drop = cancel_runs.drop_guard_ref();
+    fn save_run(&mut self, mut data: RunData, placement: Option<&mut Placement>) -> anyhow::Result<()> {
+        self.observer.activity("saving the run");
+        self.choice.settle(&data.manifest.backend);
+        data.manifest.backend.reason = data.manifest.backend.reason.or_else(|| self.choice.reason.clone());
+        let path = self.round.data.as_ref().map(|folder| folder.run(data.manifest.quorum));
+        if let (Some(path), Some(placement)) = (&path, placement) {
+            // Earlier results are archived only after the new run has been written completely.
+            let staged = data.stage(path)?;
+            let difference = placement.difference();
+            if let Some((_, archive)) = placement.set_unlike_aside()? {
+                self.observer.archived(&difference, &archive);
+            }
+            if let Some(archive) = staged.put_in_place()? {
+                O::note(&format!("moved the previous {} to {}", path.display(), archive.display()));
+            }
+        }
+        self.observer.run_finished(self.round, FinishedRun { data, path, is_kept: false });
+        Ok(())
+    }
 
-    let mut waiting = measured.into_iter().enumerate();
-    let mut active = VecDeque::new();
-    let mut result = Ok(());
-    for &quorum in &round.plan.quorums {
-        while active.len() < turns.width()
-            && let Some((number, next)) = waiting.next()
+    /// Runs the integration tests after the first round and saves their results, unless the plan resumes and has them
+    /// already. Returns `None` if the tests do not apply or could not finish, because the measurements are valid without them.
+    async fn run_tests(&self) -> anyhow::Result<Option<IntegrationTests>> {
+        let Self { round, cancel, .. } = *self;
+        let (plan, backend) = (&round.plan, self.backend.as_ref());
+        let (1, Some(suite), Some(&last)) = (round.number, plan.tests, plan.quorums.last()) else { return Ok(None) };
+        if plan.resume
+            && let Some(data) = &round.data
+            && let Ok(Some(saved)) = ExperimentTests::read(data)
+            && saved.apply_to(&round.conditions(backend))
+            && round.changes_since(saved.fingerprint.as_ref()).is_empty()
         {
-            let progress = observer.progress(round, next);
-            active.push_back(spawn_run(round, next, backend, turns.turn(number), progress, O::note, &cancel_runs));
+            return Ok(Some(saved.tests));
         }
-        let thread = if kept.contains(&quorum) { None } else { active.pop_front() };
-        let Some(thread) = thread else {
-            result = result.and_then(|()| load_kept_run(round, quorum, observer));
-            continue;
-        };
-        observer.activity("stopping the nodes");
-        let saved = match finish_run(thread, round, backend, control, cancel).await {
-            Ok(mut run) => {
-                run.manifest.backend.reason = run.manifest.backend.reason.or_else(|| choice.reason.clone());
-                choice.settle(&run.manifest.backend);
-                observer.activity("saving the run");
-                save_run(round, run, placement.as_mut(), observer).with_context(|| format!("W = {quorum}"))
+        let nodes = round.resume_kept_nodes(cancel).await;
+        let Some(running) = suite.start(&plan.name, &round.experiment, backend, nodes, cancel) else { return Ok(None) };
+        if !backend.is_virtual_time() {
+            O::note("running the integration tests");
+        }
+        match running.await {
+            Ok((tests, one_key)) => {
+                if let Some(data) = &round.data {
+                    ExperimentTests::save(data, last, &tests, one_key)?;
+                }
+                Ok(Some(tests))
             }
-            Err(error) => Err(error.context(BackendStep::Run(quorum))),
-        };
-        result = result.and(saved);
-        if result.is_err() {
-            cancel_runs.cancel();
-        }
-        turns.mark_saved();
-    }
-    result
-}
-
-/// Finds the earlier results that the first new run will archive.
-fn survey_saved_runs(round: &Round, backend: &dyn Backend, note: fn(&str)) -> anyhow::Result<Option<Placement>> {
-    let Some(data) = &round.data else { return Ok(None) };
-    let plan = &round.plan;
-    ExperimentTests::adopt_from_runs(data)?;
-    let mut placement = Placement::survey(data, &plan.name, &plan.quorums, &round.conditions(backend), plan.resume)?;
-    // A plan without tests is a list of W, which keeps the other runs.
-    if plan.tests.is_some() {
-        placement.add_removed_quorums(&round.experiment)?;
-    }
-    for sentence in placement.notes() {
-        note(&sentence);
-    }
-    Ok(Some(placement))
-}
-
-/// Starts a thread that waits for the run's turn, and then runs the workload in virtual time or on real nodes.
-fn spawn_run(
-    round: &Arc<Round>,
-    quorum: Quorum,
-    backend: &Arc<dyn Backend>,
-    turn: Turn,
-    progress: Box<dyn RunObserver>,
-    note: fn(&str),
-    cancel: &CancellationToken,
-) -> JoinHandle<anyhow::Result<RunData>> {
-    let round = Arc::clone(round);
-    let backend = Arc::clone(backend);
-    let cancel = cancel.clone();
-    spawn_blocking(move || {
-        let experiment = round.experiment.at(quorum);
-        Handle::current().block_on(turn.may_start(&cancel))?;
-        if backend.is_virtual_time() {
-            return Ok(simulate_watched(&round.plan.name, &experiment, quorum, progress.as_ref(), &cancel)?);
-        }
-        let serves_tests = round.serves_tests(quorum, backend.as_ref());
-        let sources = round.sources.as_ref().map(|sources| sources.fingerprint.files()).unwrap_or_default();
-        let run = ClusterRun {
-            name: &round.plan.name,
-            experiment: &experiment,
-            quorum,
-            system: round.system.as_ref(),
-            backend: backend.as_ref(),
-            sources: &sources,
-            running: if serves_tests { &round.kept_for_tests } else { &round.running },
-            keeps_nodes: serves_tests || round.keeps_nodes_after(quorum),
-            warn: note,
-        };
-        let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
-        let mut data = Handle::current().block_on(run.run_with(removals, turn, progress.as_ref(), &cancel))?;
-        data.manifest.set_project(round.project(&data.manifest));
-        if serves_tests {
-            Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
-        }
-        Ok(data)
-    })
-}
-
-/// Waits for a run. One that replicated nothing is a result only if the control passes.
-async fn finish_run(
-    thread: JoinHandle<anyhow::Result<RunData>>,
-    round: &Round,
-    backend: &Arc<dyn Backend>,
-    control: &Control,
-    cancel: &CancellationToken,
-) -> anyhow::Result<RunData> {
-    let run = thread.await.unwrap_or_else(|error| resume_unwind(error.into_panic()))?;
-    if run.settled.iter().any(|(node, dump)| !node.is_leader() && !dump.store.is_empty()) {
-        return Ok(run);
-    }
-    match control.check(&round.experiment, backend, cancel).await {
-        Err(error) if error.is::<MachineFault>() => bail!(ClusterError::Setup("no write reached a follower".into())),
-        checked => checked.map(|()| run),
-    }
-}
-
-fn load_kept_run<O: Observer>(round: &Round, quorum: Quorum, observer: &mut O) -> anyhow::Result<()> {
-    let path = round.data.as_ref().context("a kept run needs a data directory")?.run(quorum);
-    observer.run_finished(round, FinishedRun { data: RunData::load(&path)?, path: Some(path), is_kept: true });
-    Ok(())
-}
-
-fn save_run<O: Observer>(
-    round: &Round,
-    data: RunData,
-    placement: Option<&mut Placement>,
-    observer: &mut O,
-) -> anyhow::Result<()> {
-    let path = round.data.as_ref().map(|folder| folder.run(data.manifest.quorum));
-    if let (Some(path), Some(placement)) = (&path, placement) {
-        // Earlier results are archived only after the new run has been written completely.
-        let staged = data.stage(path)?;
-        let difference = placement.difference();
-        if let Some((_, archive)) = placement.set_unlike_aside()? {
-            observer.archived(&difference, &archive);
-        }
-        if let Some(archive) = staged.put_in_place()? {
-            O::note(&format!("moved the previous {} to {}", path.display(), archive.display()));
-        }
-    }
-    observer.run_finished(round, FinishedRun { data, path, is_kept: false });
-    Ok(())
-}
-
-/// Runs the integration tests after the first round and saves their results, unless the plan resumes and has them already.
-/// Returns `None` if the tests do not apply or could not finish, because the measurements are valid without them.
-async fn run_tests(
-    round: &Round,
-    backend: &dyn Backend,
-    note: fn(&str),
-    cancel: &CancellationToken,
-) -> anyhow::Result<Option<IntegrationTests>> {
-    let plan = &round.plan;
-    let (1, Some(suite), Some(&last_quorum)) = (round.number, plan.tests, plan.quorums.last()) else { return Ok(None) };
-    if plan.resume
-        && let Some(data) = &round.data
-        && let Ok(Some(saved)) = ExperimentTests::read(data)
-        && saved.apply_to(&round.conditions(backend))
-        && round.changes_since(saved.fingerprint.as_ref()).is_empty()
-    {
-        return Ok(Some(saved.tests));
-    }
-    let nodes = round.resume_kept_nodes(cancel).await;
-    let Some(running) = suite.start(&plan.name, &round.experiment, backend, nodes, cancel) else { return Ok(None) };
-    if !backend.is_virtual_time() {
-        note("running the integration tests");
-    }
-    match running.await {
-        Ok((tests, one_key)) => {
-            if let Some(data) = &round.data {
-                ExperimentTests::save(data, last_quorum, &tests, one_key)?;
+            Err(_) if cancel.is_cancelled() => Ok(None),
+            Err(error) => {
+                O::note(&format!("warning: the integration tests could not finish: {error:#}"));
+                Ok(None)
             }
-            Ok(Some(tests))
-        }
-        Err(_) if cancel.is_cancelled() => Ok(None),
-        Err(error) => {
-            note(&format!("warning: the integration tests could not finish: {error:#}"));
-            Ok(None)
         }
     }
 }
