@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::RunData;
+use labctl_metrics::Claim;
 use tera::{Context, Tera, TeraResult};
 
 use crate::exports::first_round::{FirstRound, summary_csv};
@@ -15,7 +16,7 @@ use crate::layout::figures::Figures;
 use crate::layout::number::capitalized;
 use crate::layout::outline;
 use crate::layout::templates::{HTML, MARKDOWN};
-use crate::model::{AT_FULL_QUORUM, Report, ReportedRuns};
+use crate::model::{Report, ReportedRuns};
 use crate::notes::Notes;
 use crate::options::Presentation;
 use crate::prose::method;
@@ -139,7 +140,7 @@ pub fn render_with(
     let tera = presentation.templates.prose()?;
     let (context, evidence) = facts.with_wording(&tera)?;
     let prose = Prose::render(&tera, context)?;
-    if let Some(claim) = report.claims.get_mut(AT_FULL_QUORUM) {
+    if let Some(claim) = report.claims.iter_mut().find(|claim| claim.statement == Claim::CONSISTENT_AT_N) {
         claim.sentence = format!("{}.", capitalized(&evidence));
     }
 

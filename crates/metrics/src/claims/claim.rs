@@ -37,6 +37,10 @@ pub struct Claim {
 }
 
 impl Claim {
+    /// The statement of the claim on W = N, which a report words differently.
+    #[doc(hidden)]
+    pub const CONSISTENT_AT_N: &str = "Followers are consistent at W = N: they are guaranteed to converge";
+
     /// Always false, because the model is now applied only to labnode.
     #[deprecated(note = "the model is applied only to labnode")]
     pub const fn refutes_model(&self) -> bool {

@@ -108,7 +108,7 @@ pub(super) fn inconsistent_below_n(below_n: &[&Convergence]) -> Claim {
 pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Convergence>, followers: u32) -> Claim {
     let finding = verdict.is_guaranteed().map_or(NotTestable, |holds| if holds { Confirmed } else { Refuted });
     let sentence = at_n.map_or_else(|| format!("There are no results at W = {followers}."), |at_n| describe(&[at_n]));
-    let statement = "Followers are consistent at W = N: they are guaranteed to converge";
+    let statement = Claim::CONSISTENT_AT_N;
     Claim { statement, finding, sentence, evidence: evidence(at_n.as_slice(), Verdict::Consistent) }
 }
 

@@ -31,9 +31,6 @@ pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 pub(crate) use traced_write::TracedWrite;
 pub(crate) use verdicts::Outlook;
 
-/// The position of the claim on W = N among the claims.
-pub(crate) const AT_FULL_QUORUM: usize = 4;
-
 /// The input runs of a report.
 #[derive(Debug, Default)]
 pub struct ReportedRuns {

@@ -2,10 +2,10 @@
 
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, count, grouped, listed, maybe, ms};
-use crate::model::{AT_FULL_QUORUM, ComparedExperiment, ComparedRun, Report, RunReport};
+use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
 use crate::prose::labels;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Bounds, ClaimFinding, Durability, Evidence, Need};
+use labctl_metrics::{Bounds, Claim, ClaimFinding, Durability, Evidence, Need};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
 
@@ -23,10 +23,10 @@ pub(super) const GUARANTEE: Topic = Topic {
 fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
     let full_quorum = report.verdicts().full_quorum;
     let mut rows = Vec::new();
-    for (index, claim) in report.claims.iter().enumerate() {
+    for claim in &report.claims {
         let (hypothesis, verdict) = match claim.finding {
             // The claim is also confirmed if a mechanism gives the guarantee, which the table must not credit to W = N.
-            _ if index == AT_FULL_QUORUM => {
+            _ if claim.statement == Claim::CONSISTENT_AT_N => {
                 ("W = N by itself guarantees consistency", labels::full_quorum(full_quorum))
             }
             // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
