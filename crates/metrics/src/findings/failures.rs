@@ -140,11 +140,13 @@ fn cause(run: &RunData, write: &WriteRow, faults: &[Span<'_>], lost: LostMessage
     // If another coordinator rejected the write, the failed node was only a missing replica.
     let is_leaderless = run.failover.as_ref().is_some_and(|failover| failover.facts.kind == FailoverKind::AnyNode);
     let had_coordinator = is_leaderless && write.outcome == WriteOutcome::Failed;
+    // A user's node may ignore the configured timeout, so only status 504 shows that a response is due to it.
+    let may_be_timeout = config.system.kind.as_str() != "http" || write.http_status.is_none_or(|status| status == 504);
     if unavailable.contains(&NodeId::Leader) && !had_coordinator {
         FailureCause::LeaderFault
     } else if unavailable.len() > spare as usize {
         FailureCause::FollowerFaults
-    } else if waited_us >= config.network.global_request_timeout_s.span() {
+    } else if may_be_timeout && waited_us >= config.network.global_request_timeout_s.span() {
         FailureCause::RequestTimeout
     } else if is_quorum_lost && lost.timed_out > 0 {
         FailureCause::ReplicationTimeout

@@ -9,7 +9,7 @@ pub use self::simulated::{MonteCarlo, RunSpread, Simulated};
 use crate::evidence::are_writes_dependent;
 use crate::latency::open_loop::OpenLoop;
 use labctl_core::config::{Experiment, Network, Timeout};
-use labctl_core::data::RunData;
+use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::{Distribution, LinkDelays, LinkOrder, Micros, Millis, Quorum, Uniform};
 
 mod order_statistic;
@@ -112,8 +112,7 @@ pub(crate) fn with_actual_delays(run: &RunData) -> Result<Cow<'_, Experiment>, N
         return Err(NotPredicted::HeldUp);
     }
     let mut actual = Cow::Borrowed(config);
-    if run.manifest.capabilities().ordered_log {
-        // Log replication waits for a slow follower instead of timing out.
+    if !has_replication_timeout(run) {
         actual.to_mut().network.replication_timeout_s = Timeout::MAX;
     }
     if run.faults.is_empty() {
@@ -132,6 +131,14 @@ pub(crate) fn with_actual_delays(run: &RunData) -> Result<Cow<'_, Experiment>, N
             Millis::try_from(link.extra_ms.get() + f64::from(delay_ms)).map_err(|_| NotPredicted::Faults)?;
     }
     if run.faults.len() == config.faults.len() { Ok(actual) } else { Err(NotPredicted::Faults) }
+}
+
+/// Log replication waits for a slow follower. So may any system but labnode, unless it rejected a write after that time.
+fn has_replication_timeout(run: &RunData) -> bool {
+    let capabilities = run.manifest.capabilities();
+    let timeout_us = run.manifest.config.network.replication_timeout_s.span();
+    let has_expired = run.writes.iter().any(|row| row.outcome == WriteOutcome::Failed && row.latency_us >= timeout_us);
+    !capabilities.ordered_log && (capabilities.trace || has_expired)
 }
 
 /// How many acknowledgements a run's writes waited for.
