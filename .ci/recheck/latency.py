@@ -61,8 +61,11 @@ def of(run: Run) -> dict[str, Value]:
     found["latency.mean_at_least_ms"] = in_ms(mean([*values, *least.values()])) if least else None
     found |= mean_of("latency.mean", whole, dependence) | quantiles_of("latency", whole, dependence)
     found |= dependence_of("latency", dependence)
-    found["load.in_flight"] = float(in_flight(run))
-    found["load.rate_per_s"] = len(values) * 1e6 / duration_us(run)
+    # A simulated write that waits for nothing takes a microsecond, which gives no rate.
+    if max(duration_us(run), sum(write.latency_us for write in run.writes)) > len(run.writes):
+        found["load.in_flight"] = float(in_flight(run))
+        found["load.rate_per_s"] = len(values) * 1e6 / duration_us(run)
+        found["load.is_saturated"] = is_saturated(run)
     return found | of_overhead(run)
 
 
@@ -96,7 +99,6 @@ def of_overhead(run: Run) -> dict[str, Value]:
     found: dict[str, Value] = {
         "overhead.n": len(added),
         "overhead.share_of_latency": share_of_latency(run),
-        "load.is_saturated": is_saturated(run),
     }
     found |= dependence_of("overhead", dependence)
     # What the first window of writes cost, which found nothing warmed up, beside the others.

@@ -208,6 +208,11 @@ fn last_gap_ms(report: &Report, row: &SummaryRow) -> Option<f64> {
 
 impl Pace {
     fn new(report: &Report, rows: &[SummaryRow]) -> Option<Self> {
+        // A simulated W = 0 has no write rate to compare.
+        let rows = match rows {
+            [first, rest @ ..] if rest.len() > 1 && first.writes_per_s.is_none() => rest,
+            _ => rows,
+        };
         let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| last_gap_ms(report, row)).collect();
         let [first_ms, .., last_ms] = gaps_ms[..] else { return None };
         let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(last_gap_ms(report, row)?))));

@@ -211,7 +211,7 @@ pub const CLIENT_BOUND: f64 = 0.8;
 pub const MACHINE_SATURATED: f64 = 0.8;
 
 impl Load {
-    /// Returns `None` if the run took no time.
+    /// Returns `None` if the run took no time, apart from the microsecond per write that keeps a simulation in order.
     pub fn of(run: &RunData, overhead: &Overhead) -> Option<Self> {
         let end = run.writes.iter().map(WriteRow::end).max()?;
         let start = run.writes.iter().map(|row| row.start_us).min()?;
@@ -220,7 +220,10 @@ impl Load {
         let in_flight_us = |row: &WriteRow| row.latency_us.get() as f64 - row.late_by().get() as f64;
         let latency_us: f64 = run.writes.iter().map(in_flight_us).sum();
         let ok = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).count();
-        (duration_us > 0.0).then(|| Self {
+        if duration_us.max(latency_us) <= run.writes.len() as f64 {
+            return None;
+        }
+        Some(Self {
             concurrency: peak_concurrency(run),
             in_flight: latency_us / duration_us,
             rate_per_s: ok as f64 / (duration_us / 1e6),
