@@ -1,8 +1,8 @@
 //! A report on a user's node names only the causes that predict its data.
 
 use labctl::config::{Experiment, Pacing};
-use labctl::data::{IntegrationTest, IntegrationTests, OneKey, RunData, TestOutcome, TestResult};
-use labctl::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan};
+use labctl::data::{IntegrationTest, IntegrationTests, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
+use labctl::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
 use labctl::report::{self, Extras, ReportedRuns};
 
 use crate::referee::tables;
@@ -183,6 +183,36 @@ fn batches_explain_a_match_at_w_n_without_a_trace() {
     experiment.workload.pacing = Pacing::Batch;
     let text = render(&own_node_with(experiment, ReplicationOrder::Arrival), Some(OneKey::Diverged));
     assert_states(&text, &["W = 5 should give convergence only together with batches"], &["by chance"]);
+}
+
+#[test]
+fn only_labnode_is_known_to_have_the_request_timeout() {
+    const SENTENCE: &str = "longer than the request timeout of 5 s";
+    let mut runs = sample::runs("mine", &edge::with_quorums(&[1]));
+    for (write, status) in runs[0].writes.iter_mut().zip([None, Some(500), Some(504)]) {
+        write.outcome = if status.is_some() { WriteOutcome::Failed } else { WriteOutcome::Unknown };
+        (write.http_status, write.latency_us) = (status, TimeSpan::new(7_000_000));
+    }
+    assert_states(&render(&runs, None), &["by cause: request timeouts (3).", SENTENCE], &[]);
+
+    let mut run = RunData { writes: runs[0].writes.clone(), ..sample::without_trace(runs.remove(0)) };
+    run.manifest.config.system.kind = "http".to_owned().try_into().unwrap();
+    assert_states(&render(&[run], None), &["request timeouts (2) and error responses (1)"], &[SENTENCE]);
+}
+
+#[test]
+fn a_prediction_has_the_replication_timeout_only_if_the_node_showed_it() {
+    for (timeout_s, predicted) in [(2.0, "| 1667 |"), (4.0, "| 2500 |")] {
+        let mut experiment = edge::with_quorums(&[5]);
+        experiment.network.delay = uniform_ms(0, 3_000).unwrap();
+        experiment.network.replication_timeout_s = timeout_s.try_into().unwrap();
+        let mut runs = own_node_with(experiment, ReplicationOrder::Arrival);
+        runs[0].manifest.config.network.replication_timeout_s = 2.0.try_into().unwrap();
+        for write in runs[0].writes.iter_mut().filter(|write| write.outcome == WriteOutcome::Failed) {
+            write.latency_us = TimeSpan::new(2_001_000);
+        }
+        assert_states(section(&render(&runs, None), "Write latency"), &[predicted], &[]);
+    }
 }
 
 #[test]

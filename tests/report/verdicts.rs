@@ -18,12 +18,16 @@ fn runs(seed: u64, change: impl FnOnce(&mut Experiment)) -> Vec<RunData> {
     experiment.quorums.iter().map(|w| simulate(&name, &experiment, *w, &CancellationToken::new()).unwrap()).collect()
 }
 
-/// Checks that the summary, the conclusions and the table of hypotheses give this verdict and evidence.
+/// Checks that the summary and the table of hypotheses give this verdict and evidence, and the conclusions no figures.
 #[track_caller]
 fn assert_verdict(rendered: &Rendered, verdict: &str, evidence: &str) {
     let Rendered { markdown, details_markdown, .. } = rendered;
     assert_states(section(markdown, "Summary"), &["W = N does not by itself guarantee consistency", evidence], &[]);
-    assert_states(section(markdown, "Conclusions"), &[&format!("consistency is {verdict}: {evidence}")], &[]);
+    assert_states(
+        section(markdown, "Conclusions"),
+        &[&format!("consistency is {verdict}")],
+        &["%", " ms", " of 50", "estimate"],
+    );
     assert_states(
         &details_markdown.to_lowercase(),
         &[&format!("consistency | {verdict} | {evidence}").to_lowercase()],
@@ -103,6 +107,29 @@ fn the_drawn_delays_explain_an_interval_that_excludes_the_prediction() {
         "At W = 3, the confidence interval excludes the predicted mean, because those delays happened to be shorter";
     assert_states(&markdown, &["| 3 | 100 | 458 | 418 to 498 | 500 | 453 |", reason], &[]);
     assert_states(&details_markdown, &["the highest | confirmed", "(95% CI 618 to 691 ms)"], &["saturated"]);
+}
+
+#[test]
+fn one_fact_decides_whether_overhead_mattered() {
+    let small = ["The means agree with this theory", "explains the means", "without timeouts or overhead"];
+    let large = [
+        "The order of the means follows this theory, but overhead on the busy machine raised them",
+        "explains the order of the means, and overhead raised them",
+        "| n/a |",
+        "CPUs were saturated, so there is no confidence interval at W = 1.",
+    ];
+    let warning = ["latency and divergence may be distorted"];
+    for (overhead_ms, present, absent) in [([5; 3], &small[..], &large[..]), ([110, 55, 35], &large, &small)] {
+        let markdown = on_busy_machine(runs(582_013, |_| {}), overhead_ms).markdown;
+        assert_states(&markdown, &[present, &warning].concat(), absent);
+    }
+}
+
+#[test]
+fn a_simulated_w_zero_has_no_write_rate() {
+    let rendered = edge::render(&runs(693_081, |config| config.quorums.insert(0, 0.try_into().unwrap())));
+    assert_eq!(rendered.summary[0].writes_per_s, None);
+    assert_states(&edge::markdown(&rendered), &["| 0 | n/a | 50 |", "writes/s at W = 1 and"], &["000,000"]);
 }
 
 #[test]

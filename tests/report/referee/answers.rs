@@ -23,7 +23,7 @@ const LATENCY: [(&str, bool); 7] = [
 
 const NO: &str = "W = N does not by itself guarantee consistency";
 const NOT_SHOWN: &str = "These runs do not show whether W = N by itself guarantees consistency";
-const HYPOTHESIS: &str = "The hypothesis that W = N by itself guarantees consistency is {}: {}";
+const HYPOTHESIS: &str = "The hypothesis that W = N by itself guarantees consistency is {}";
 
 /// The summary's words before the evidence for each verdict on W = N.
 fn answer(verdict: &str) -> String {
@@ -49,17 +49,26 @@ pub(super) fn check(results: &Results, pages: &Pages) {
     }
     assert_eq!(conclusions.contains("The tail dominated"), verdicts[2] == "confirmed", "{conclusions}");
     assert_eq!(conclusions.contains("that the tail dominates"), verdicts[2].starts_with("observed"), "{conclusions}");
-    assert_eq!(conclusions.contains("the median was"), tail_ends(results).is_some(), "{conclusions}");
-    let [verdict, evidence] = text::find(conclusions, HYPOTHESIS).expect(conclusions);
-    assert_eq!(verdict, verdicts[4], "{conclusions}");
-    assert_eq!(hypotheses[4].cell("Evidence").to_lowercase(), format!("{evidence}.").to_lowercase());
+    assert_eq!(conclusions.contains(" at high W"), tail_ends(results).is_some(), "{conclusions}");
+    let verdict = verdicts[4];
+    let mut evidence = hypotheses[4].cell("Evidence").trim_end_matches('.').to_owned();
+    if !evidence.starts_with("W = ") {
+        evidence[..1].make_ascii_lowercase();
+    }
+    assert!(is_supported(results, verdict, &evidence), "the raw files contradict: {verdict}: {evidence}");
+    let conclusion = if verdict == "refuted" { verdict.to_owned() } else { format!("{verdict}: {evidence}") };
+    assert_eq!(text::find(conclusions, HYPOTHESIS), Some([conclusion.as_str()]), "{conclusions}");
     if verdicts[5].starts_with("necessary") {
         assert_eq!(verdicts[5] == "necessary, but not sufficient", answer(verdict).starts_with(NO), "{verdicts:?}");
     }
     if results.levels.iter().flat_map(|level| &level.runs).any(|run| !run.faults.is_empty()) {
         return;
     }
-    assert!(summary.contains(&format!("\n- {}{evidence}.", answer(verdict))), "{summary}");
+    let item = summary.lines().find(|line| line.ends_with(&format!(" {}{evidence}.", answer(verdict)))).expect(summary);
+    for other in summary.lines().filter(|line| *line != item) {
+        let Some([quorums, _]) = fields(other, "- At W = {}, the follower{}") else { continue };
+        assert!(!integers(quorums).contains(&(results.case.followers as usize)), "two items on W = N: {summary}");
+    }
     let latency: Vec<_> = LATENCY.iter().filter(|(start, _)| summary.contains(&format!("\n- {start}"))).collect();
     assert!(matches!(latency[..], [(_, rises)] if *rises == (verdicts[0] == "confirmed")), "{verdicts:?}: {summary}");
     // `sentences` requires the cause of divergence, and `causes` the cause of each match.
@@ -101,6 +110,10 @@ fn latency(results: &Results, sentence: &str) -> Option<bool> {
         "A write waits for the W-th fastest follower"
         | "Here that follower has the same delay at every W, so the theory predicts no rise in latency"
         | "With these delays, the wait for a quorum does not depend on W" => has_equal_delays,
+        "The order of the means follows this theory, but overhead on the busy machine raised them"
+        | "The wait for the W-th fastest follower explains the order of the means, and overhead raised them" => {
+            rose && case.is_machine_busy && results.may_have_overhead()
+        }
         "The means agree with this theory" | "The wait for the W-th fastest follower explains the means" => {
             rose && results.comparable().iter().all(|level| is_near_prediction(results, level))
         }
@@ -143,14 +156,9 @@ fn tail(results: &Results, sentence: &str) -> Option<bool> {
         let is_explained = |level: &Level| level.failed() == 0 && level.quantile_ms(0.95) <= 1.05 * longest_ms;
         return Some(results.levels.iter().all(|level| is_explained(level) && !level.has_lost_messages()));
     }
-    let [claim, low_share, low, high_share, high] =
-        fields(sentence, "{}: the median was {}% of p95 at W = {} and {}% at W = {}")?;
-    let [first, last] = tail_ends(results).expect(sentence);
-    assert_eq!([integers(low), integers(high)], [[first.quorum], [last.quorum]], "{sentence}");
-    assert_number(low_share, 100.0 * median_to_p95(first), sentence);
-    assert_number(high_share, 100.0 * median_to_p95(last), sentence);
+    let [first, last] = tail_ends(results)?;
     let change = median_to_p95(last) - median_to_p95(first);
-    match claim {
+    match sentence {
         "The tail dominated at high W, where a typical write was closer to the slowest ones"
         | "These runs suggest, but do not establish, that the tail dominates at high W" => Some(change > 0.0),
         "These runs do not show a dominant tail at high W" => Some(change < 1e-6),
@@ -164,25 +172,27 @@ fn full_quorum(results: &Results, sentence: &str) -> Option<bool> {
     {
         return Some(results.is_nothing_written());
     }
-    // `check` compares the summary's answer and the table of hypotheses with the conclusion.
-    if [NO, NOT_SHOWN, "Here, "].iter().any(|start| sentence.starts_with(start)) {
-        return Some(!results.is_nothing_written());
-    }
-    let [verdict, evidence] = fields(sentence, HYPOTHESIS)?;
+    // `check` compares the summary's answer and the conclusion with the table of hypotheses.
+    let starts = [NO, NOT_SHOWN, "Here, ", HYPOTHESIS.trim_end_matches("{}")];
+    if starts.iter().any(|start| sentence.starts_with(start)) { Some(!results.is_nothing_written()) } else { None }
+}
+
+/// Whether the raw files support this verdict on W = N and its evidence.
+fn is_supported(results: &Results, verdict: &str, evidence: &str) -> bool {
     let case = &results.case;
     let Some(level) = results.levels.iter().find(|level| level.quorum == case.followers as usize) else {
-        return Some(verdict == "untested" && evidence == format!("W = {} was not run", case.followers));
+        return verdict == "untested" && evidence == format!("W = {} was not run", case.followers);
     };
     if let Some((_, rest)) = evidence.split_once("W = ") {
-        assert_eq!(integers(rest.split(' ').next().unwrap()), [level.quorum], "{sentence}");
+        assert_eq!(integers(rest.split(' ').next().unwrap()), [level.quorum], "{evidence}");
     }
-    Some(match verdict {
+    match verdict {
         "refuted" if level.has_diverged() => check_divergence(level, evidence),
         "refuted" => level.has_matched() && check_possible_race(results, level, evidence),
         "not supported" => level.has_matched() && level.overwritten() == 0 && check_guarantee(results, level, evidence),
         "undecided" => case.is_users_node && level.has_matched() && evidence.starts_with("no value diverged"),
         _ => verdict == "untested" && level.divergence().is_none() && evidence.ends_with("could not be compared"),
-    })
+    }
 }
 
 fn check_divergence(level: &Level, evidence: &str) -> bool {

@@ -32,6 +32,7 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
             let is_negligible = |level: &&Level| simulated_divergence(results, &[level]) < 0.15;
             if case.is_users_node { levels.iter().all(is_negligible) } else { overtaken == 0 }
         }
+        " by chance" => overtaken > 0 && case.order == "arrival",
         " because no node held any data at the end" => levels.iter().all(|level| level.divergence() == Some((0, 0))),
         _ if cause.contains("out-of-order arrival predicts") => check_prediction(results, &levels, cause),
         _ => {
@@ -76,7 +77,15 @@ pub(super) fn check_matches(results: &Results, summary: &str, body: &str) {
         check_gap(results, quorums, paragraph);
         let is_in_headline = (cause.contains("they ignore") && summary.contains("Version checks prevented"))
             || (cause.contains("leader's order") && summary.contains("With ordered replication"));
-        assert!(is_in_headline != summary.contains(sentence), "{sentence}: {summary}");
+        // The item on W = N omits a cause or figures that its verdict gives.
+        let has_verdict = integers(quorums).contains(&(results.case.followers as usize)) && summary.contains("W = N ");
+        if has_verdict && !is_in_headline && !summary.contains(sentence) {
+            let mechanism = if cause.contains("written twice") { "each key only once" } else { "only together with" };
+            let is_by_chance = cause.starts_with(" by chance") && summary.contains("matched by chance. ");
+            assert!(is_by_chance || summary.contains(mechanism), "{sentence}: {summary}");
+        } else {
+            assert!(is_in_headline != summary.contains(sentence), "{sentence}: {summary}");
+        }
     }
     explained.sort_unstable();
     assert_eq!(explained, results.quorums(|level| level.has_matched() && !results.is_nothing_written()), "{body}");

@@ -48,6 +48,11 @@ fn check_predictions(results: &Results, section: &str) {
     let reasons: Vec<[&str; 2]> = text::sentences(section).iter().filter_map(|text| fields(text, EXCLUDES)).collect();
     for row in text::table(section) {
         let level = results.at(row.cell("W"));
+        if row.get("95% confidence") == Some("n/a") {
+            let sentences = text::sentences(section);
+            let mut missing = sentences.iter().filter_map(|text| fields(text, "{}no confidence interval at W = {}"));
+            assert!(missing.any(|[_, quorums]| integers(quorums).contains(&level.quorum)), "{section}");
+        }
         let drawn = row.get("Predicted from the drawn").filter(|cell| *cell != "n/a");
         // A simulation has no overhead, apart from the queue of an open loop.
         if let Some(drawn) = drawn.filter(|_| results.case.pacing != "open") {
@@ -69,9 +74,12 @@ fn check_predictions(results: &Results, section: &str) {
 
 fn check_rates(results: &Results, section: &str) {
     for row in text::table(section.split("\n### ").next().unwrap()) {
-        let rates: Vec<f64> = results.at(row.cell("W")).runs.iter().map(Run::sent_per_s).collect();
-        if mean(&rates).is_finite() {
+        let runs = &results.at(row.cell("W")).runs;
+        if runs.iter().all(Run::took_time) {
+            let rates: Vec<f64> = runs.iter().map(Run::sent_per_s).collect();
             assert_number(row.cell("Writes sent/s"), mean(&rates), section);
+        } else {
+            assert_eq!(row.cell("Writes sent/s"), "n/a", "{section}");
         }
     }
 }
@@ -107,7 +115,8 @@ fn check_divergence(results: &Results, section: &str) {
     assert!(explanation.contains("overwrote it") || explanation.contains("overwrites it"), "{explanation}");
     check_example(results, explanation);
     assert!(explanation.contains("![overtaking figure]"), "{explanation}");
-    let [low, .., high] = &results.levels[..] else { return };
+    let skipped = usize::from(results.levels.len() > 2 && !results.levels[0].runs[0].took_time());
+    let [low, .., high] = &results.levels[skipped..] else { return };
     const PACE: &str = "The write rate was {}, and the mean time between the last two writes to a key was {} ms at W = {} \
         and {} ms at W = {}";
     let [rates, low_gap, _, high_gap, _] = find(explanation, PACE).expect(explanation);
@@ -120,6 +129,8 @@ fn check_divergence(results: &Results, section: &str) {
     let has_slowed = high.mean_gap_ms() > 1.2 * low.mean_gap_ms();
     assert_eq!(explanation.contains("With a longer gap"), has_slowed, "{explanation}");
     assert_eq!(explanation.contains("did not space these writes further apart"), !has_slowed, "{explanation}");
+    let is_per_run = explanation.contains("In simulations") && results.case.rounds > 1;
+    assert_eq!(explanation.contains("diverge per run"), is_per_run, "{explanation}");
     assert_eq!(explanation.contains("In simulations"), section.contains("at a constant write rate"), "{section}");
 }
 

@@ -176,7 +176,8 @@ impl Run {
     }
 
     pub(super) fn took_time(&self) -> bool {
-        self.writes.iter().any(|write| write.end_us() > 0)
+        let first_us = self.writes.iter().map(|write| write.start_us).min().unwrap();
+        self.writes.iter().any(|write| write.end_us() - first_us > self.writes.len() as i64)
     }
 
     /// Whether a write started more than 5 ms late. A case has at most 100 writes, so one is enough for a warning.

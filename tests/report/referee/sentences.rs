@@ -89,11 +89,10 @@ pub(super) fn is_rise_evident(results: &Results) -> bool {
     ends(results).is_some_and(|(low, high)| high.is_wholly_slower_than(low)) && results.is_separation_conclusive()
 }
 
-fn assert_rise(results: &Results, [low, high]: [&str; 2], sentence: &str) -> f64 {
+fn assert_rise(results: &Results, [low, high]: [&str; 2], sentence: &str) {
     let (first, last) = ends(results).unwrap_or_else(|| panic!("nothing can be compared: {sentence}"));
     assert_eq!([low, high], [first.quorum.to_string(), last.quorum.to_string()], "{sentence}");
     assert!(last.mean_ms() > first.mean_ms(), "{sentence}");
-    last.mean_ms() - first.mean_ms()
 }
 
 fn assert_means(results: &Results, list: &str, sentence: &str) {
@@ -111,8 +110,6 @@ fn has_even_steps(results: &Results) -> bool {
 }
 
 fn latency(results: &Results, sentence: &str) -> bool {
-    const INCREASED: &str =
-        "A larger write quorum increased latency: the mean was {} ms higher at W = {} than at W = {}";
     const ADDED: &str = "On average, each additional acknowledgement added {} ms";
     let is_evident = is_rise_evident(results);
     if let Some([list]) = fields(sentence, "Mean write latency rose from {}") {
@@ -122,8 +119,8 @@ fn latency(results: &Results, sentence: &str) -> bool {
     } else if let Some([list]) = fields(sentence, "Mean write latency was {}") {
         assert!(!is_evident, "{sentence}");
         assert_means(results, list, sentence);
-    } else if let Some([change, high, low]) = fields(sentence, INCREASED) {
-        assert_number(change, assert_rise(results, [low, high], sentence), sentence);
+    } else if sentence == "A larger write quorum increased latency" {
+        assert!(ends(results).is_some_and(|(low, high)| high.mean_ms() > low.mean_ms()), "{sentence}");
     } else if let Some([step]) = fields(sentence, ADDED) {
         let (low, high) = ends(results).unwrap();
         assert_number(step, (high.mean_ms() - low.mean_ms()) / (high.quorum - low.quorum) as f64, sentence);
@@ -175,9 +172,8 @@ fn availability(results: &Results, sentence: &str) -> bool {
     {
         assert_eq!(integers(share), timeouts(results), "{sentence}");
         assert_number(limit, results.case.timeout_s, sentence);
-    } else if let Some([share]) = fields(sentence, "The store was not always available: {} writes failed") {
-        let totals: [usize; 2] = [Level::failed, Level::writes].map(|count| results.levels.iter().map(count).sum());
-        assert_eq!(integers(share), totals, "{sentence}");
+    } else if sentence == "Writes failed, so the store was not always available" {
+        assert!(results.levels.iter().any(|level| level.failed() > 0), "{sentence}");
     } else if let Some([list]) = fields(sentence, "Failed writes by cause: {}") {
         check_failure_causes(results, &results.levels.iter().collect::<Vec<_>>(), list);
     } else if let Some([description]) = fields(sentence, "Injected faults: {}") {
@@ -310,7 +306,6 @@ fn durability(results: &Results, sentence: &str) -> bool {
     ];
     const DOCUMENTED: &str = "By design, at W = {}, a leader failure loses no acknowledged write \
         if the most up-to-date follower is promoted";
-    const ESTIMATED: &str = "The estimated mean number of acknowledged writes that it would lose is {}";
     const OVERWRITTEN: &str = "At W = {}, every follower had received each lost write, but an older write to its key \
         arrived later and overwrote it on the most up-to-date follower";
     let lost = shares(results, |level| Some((level.measured_loss().filter(|lost| *lost > 0)?, level.acknowledged())));
@@ -324,15 +319,6 @@ fn durability(results: &Results, sentence: &str) -> bool {
             integers(quorums).iter().all(|w| results.at(&w.to_string()).estimated_loss() == Some(0.0)),
             "{sentence}"
         );
-    } else if let Some([list]) = fields(sentence, ESTIMATED) {
-        for [printed, quorum] in list.split(" and ").map(|item| fields(item, "{} at W = {}").unwrap()) {
-            if let Some(loss) = results.at(quorum).estimated_loss() {
-                assert_number(printed, loss, sentence);
-            }
-        }
-    } else if sentence.starts_with("The recorded data do not allow a useful estimate") {
-        let has_failures = results.levels.iter().all(|level| level.failed() > 0);
-        assert!(results.case.is_users_node || results.case.fault.is_some() || has_failures, "{sentence}");
     } else if let Some([quorum]) = fields(sentence, OVERWRITTEN) {
         let level = results.at(quorum);
         assert!(level.quorum == results.case.followers as usize && level.measured_loss() > Some(0), "{sentence}");
@@ -356,7 +342,9 @@ fn notes(results: &Results, sentence: &str) -> bool {
         let mut expected = vec![sizes.clone().min().unwrap(), sizes.max().unwrap()];
         expected.dedup();
         assert_eq!(integers(range), expected, "{sentence}");
-    } else if fields::<1>(sentence, "At W = {}, the machine was busy, so latency may be inflated").is_some() {
+    } else if fields::<1>(sentence, "At W = {}, the machine was busy, so latency and divergence may be distorted")
+        .is_some()
+    {
         assert!(results.case.is_machine_busy, "{sentence}");
     } else if let Some([quorums, _]) = fields(sentence, "At W = {}, writes were sent late: {}") {
         let is_late = |level: &Level| level.runs.iter().any(Run::is_behind_schedule);

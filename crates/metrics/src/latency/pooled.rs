@@ -173,6 +173,13 @@ impl PooledLatency {
         self.correlation == Some(Correlation::BusyMachine)
     }
 
+    /// Why the mean has no confidence interval, as the start of a sentence. `None` if it has one.
+    #[doc(hidden)]
+    pub fn missing_interval(&self) -> Option<&'static str> {
+        let reason = self.correlation.map_or("Too few writes succeeded", Correlation::reason);
+        if self.mean.interval_ms.lower.is_none() { Some(reason) } else { None }
+    }
+
     /// The part of the mean that the drawn or else the configured delays explain.
     pub(crate) fn delay_ms(&self) -> Option<f64> {
         self.drawn_mean_ms.or(self.predicted.map(|predicted| predicted.mean_ms))

@@ -12,6 +12,7 @@ use super::lists::{per_quorum, quorums, total_share};
 use super::theory::Theory;
 use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, per_second, percent};
 use crate::model::{Report, RunReport};
+use crate::prose::several_runs::group_quorums;
 use crate::summary::SummaryRow;
 
 /// A shorter run without delays ends before its rate is steady.
@@ -48,7 +49,9 @@ pub(super) struct Latency {
     first_waiting: LatencyAt,
     /// Whether the median is at least five percentage points closer to p95 at `last` than at `first_waiting`.
     tail_narrows: bool,
-    /// Whether p95 is within the predicted range at every W, even without an allowance for overhead.
+    /// Whether overhead on a busy machine raised the latency at some W above 0.
+    is_inflated: bool,
+    /// Whether it did not, and p95 is within the predicted range at every W.
     delays_explain_tail: bool,
     /// Whether a fault interrupted writes at any W.
     is_before_fault: bool,
@@ -64,6 +67,8 @@ pub(super) struct Latency {
     round_trips: u32,
     has_predictions: bool,
     has_intervals: bool,
+    /// Each reason for a missing interval, with its quorums. Empty if a quiet machine gave no interval at all.
+    missing_intervals: Vec<(&'static str, String)>,
     /// The quorums at which the confidence interval excludes the predicted mean, by the drawn delays' deviation.
     shorter_at: String,
     longer_at: String,
@@ -110,6 +115,8 @@ impl Latency {
         let uneven_steps = trend.map(uneven_steps).unwrap_or_default();
         let late = report.all_rounds().filter(|run| run.late_writes().is_some());
         let store = StoreModel::named(run.manifest.config.system.kind.as_str());
+        let is_inflated = all.iter().any(|latency| latency.quorum > 0 && latency.is_distorted_by_load());
+        let has_intervals = all.iter().any(|latency| latency.missing_interval().is_none());
         Some(Self {
             first: LatencyAt::new(first),
             last: LatencyAt::new(last),
@@ -129,7 +136,8 @@ impl Latency {
             theory: report.causes.latency.as_ref().map(|fit| Theory::new(report, fit)),
             first_waiting: LatencyAt::new(waiting),
             tail_narrows: median_share(last) >= median_share(waiting) + 0.05,
-            delays_explain_tail: all.iter().filter(|latency| latency.quorum > 0).all(has_predicted_p95),
+            is_inflated,
+            delays_explain_tail: !is_inflated && all.iter().filter(|latency| latency.quorum > 0).all(has_predicted_p95),
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),
             interrupted_at: quorums(rows, |row| row.latency.value().is_some_and(|latency| latency.is_before_fault)),
             throughput: throughput(run, rows),
@@ -137,13 +145,19 @@ impl Latency {
             blocked: total_share(rows, |row| (row.blocked_writes, row.writes)),
             round_trips: store.map_or(1, |store| store.max_round_trips),
             has_predictions: run.has_delays() && all.iter().any(|latency| latency.predicted.is_some()),
-            has_intervals: all.iter().any(|latency| latency.mean.interval_ms.lower.is_some()),
+            has_intervals,
+            missing_intervals: if has_intervals || is_inflated { missing_intervals(all) } else { Vec::new() },
             shorter_at: missed_at(all, "shorter"),
             longer_at: missed_at(all, "longer"),
             unexplained_at: missed_at(all, "other"),
             table: all.iter().map(LatencyAt::new).collect(),
         })
     }
+}
+
+fn missing_intervals(all: &[PooledLatency]) -> Vec<(&'static str, String)> {
+    let reasons = group_quorums(all.iter().filter_map(|latency| Some((latency.quorum, latency.missing_interval()?))));
+    reasons.into_iter().map(|(reason, quorums)| (reason, listed(quorums))).collect()
 }
 
 /// Why the confidence interval of a mean excludes the prediction: the drawn delays were `shorter` or `longer`, or `other`.

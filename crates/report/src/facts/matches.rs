@@ -12,6 +12,7 @@ use crate::summary::{MatchCause, SummaryRow};
 #[derive(Serialize)]
 pub(super) struct Match {
     quorums: String,
+    includes_n: bool,
     cause: MatchCause,
     is_guaranteed: bool,
     /// The mechanism of a guaranteed match, as a clause that can follow "because".
@@ -46,6 +47,7 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
         let last = report.causes.last_writes(|quorum| quorums.contains(&quorum));
         let predicted: Option<f64> = quorums.iter().map(|quorum| report.predicted_values(*quorum)).sum();
         matches.push(Match {
+            includes_n: report.runs.iter().any(|run| quorums.contains(&run.followers())),
             quorums: listed(quorums),
             cause,
             is_guaranteed: mechanism.is_some(),

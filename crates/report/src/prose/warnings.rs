@@ -51,7 +51,7 @@ pub(crate) fn table_notes(report: &Report) -> Vec<String> {
         let has_stalled = disturbed.iter().any(|run| !run.manifest.gaps.is_empty());
         let state = if has_stalled { "busy or stalled" } else { "busy" };
         let quorums = at_quorums(disturbed.iter().map(|run| run.quorum));
-        notes.insert(0, format!("{quorums}, the machine was {state}, so latency may be inflated."));
+        notes.insert(0, format!("{quorums}, the machine was {state}, so latency and divergence may be distorted."));
     }
     notes
 }
@@ -231,7 +231,7 @@ fn saturated(runs: &[&RunReport]) -> Option<String> {
     };
     Some(format!(
         "{}, CPU utilization on this machine was {utilization} (the warning threshold is {}). The nodes and labctl \
-         competed for CPU time, so latency may be too high and throughput too low. Close other programs, or {remedy}.",
+         competed for CPU time, so latency, throughput and divergence may be distorted. Close other programs, or {remedy}.",
         at_quorums(busy.iter().map(|run| run.quorum)),
         percent(MACHINE_SATURATED)
     ))
