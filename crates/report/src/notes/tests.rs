@@ -181,6 +181,8 @@ fn every_spelling_of_an_image_is_embedded() {
     symlink("img/my shot.png", lab.path("link.png")).unwrap();
     for source in [
         "![a](img/my%20shot.png)",
+        "![a](img/my shot.png)",
+        "[![a](img\\my shot.png \"b\")](https://example.com)",
         "![a](<./img/my shot.png?raw=true>)",
         "![a]\n\n[a]: /img\\my%20shot.png",
         "| x |\n|---|\n| [![a](link.png)](https://example.com) |",
@@ -195,6 +197,20 @@ fn every_spelling_of_an_image_is_embedded() {
             assert!(!page.contains("alert") && !page.contains("center") && pages.warnings.is_empty(), "{pages:?}");
         }
     }
+}
+
+#[test]
+fn a_file_name_may_have_spaces_except_in_listings() {
+    let lab = Lab::new();
+    fs::write(lab.path("Shot 1 (2).png"), PNG).unwrap();
+    let pages = lab.render("a &amp; (![b](Shot 1 (2).png)) c ![d](no such.png) e");
+    assert_contains(&pages.markdown, &[r"a &amp; (![b](../Shot%201%20%282%29.png)) c \[image: d\] e"]);
+    assert_contains(&pages.html, &["a &amp; (<img src=", ">) c [image: d] e"]);
+    assert_contains(&pages.warnings.concat(), &[":1: cannot show the image no such.png"]);
+
+    let text = "`![a](b c.png)` \\![a](b c.png) vec![0] (a b)\n\n```\n![a](b c.png)\n```\n\n    ![a](b c.png)";
+    let pages = lab.render(text);
+    assert!(pages.markdown.contains(text) && pages.warnings.is_empty(), "{pages:?}");
 }
 
 #[test]
@@ -292,7 +308,7 @@ const SYNTAX: &[&str] = &[
     "\n", "\n", "\n\n", " ", "    ", "\t", "é", "a", "# ", "## ", "Conclusions", "---", "> ", "- ", "1. ", "```", "`", "*", "\\", "|",
     "|-|", "[", "]", "(", ")", "!", "<", ">", "\"", "[a]", "[^a]", "[a]: ", "[^a]: ", "javascript:x", "](javascript:x)",
     "<JavaScript:x>", "java&#9;script:x", "<script>", "</script>", "<!--", "-->", "<div>", "<br>", "<img src=", "<img src=x onerror=x>",
-    "![a](img/my%20shot.png)", "https://example.com", "&lt;",
+    "![a](img/my%20shot.png)", "![a](img/my shot.png)", "![", "](a b)", "https://example.com", "&lt;",
 ];
 
 proptest! {
