@@ -141,6 +141,22 @@ fn lookalike_characters_are_named_and_located() {
 }
 
 #[test]
+fn only_a_syntax_error_in_a_number_explains_numbers() {
+    let is_explained = |line: &&str| {
+        let found = problems(&format!("default = \"a\"\n[experiment.a]\n{line}\n"));
+        matches!(&found[..], [(_, _, message)] if message.starts_with("write a number as 1000 or 2.5"))
+    };
+    for value in ["2,5", "1,000", "10 000", "1000ms", "1000 ms", "1,2,3", "[1-5]", "[1 2]", "[ 1..5 ]", "[\n  1-5,\n]"]
+    {
+        assert!(is_explained(&format!("quorums = {value}").as_str()), "{value}");
+    }
+    assert!(is_explained(&"network = { min_delay_ms = 0,1, max_delay_ms = 5 }"));
+    assert!(is_explained(&"network = { min_delay_ms = 1ms, max_delay_ms = 5 }"));
+    let others = ["backend = sim", "a = \"--port=80\\q\"", "a = { b = 1, b = 2 }", "a = 1\r[b]", "a = 1\na = 2", "a ="];
+    assert_eq!(others.into_iter().find(is_explained), None);
+}
+
+#[test]
 fn a_problem_shows_the_line_and_marks_the_text() {
     let problem = &parse_alone(&network("order = \"random\"")).unwrap_err()[0];
     let shown = problem.to_string();

@@ -113,10 +113,11 @@ fn text(content: Vec<u8>) -> Result<String, Problem> {
     })
 }
 
-/// Explains a syntax error. Unlike the TOML parser, it recognizes look-alike characters and Markdown fences.
+/// Explains a syntax error. Unlike the TOML parser, it recognizes look-alike characters, Markdown fences and numbers.
 fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
     let span = error.span().unwrap_or(0..0);
-    let line_start = input[..input.floor_char_boundary(span.start)].rfind('\n').map_or(0, |newline| newline + 1);
+    let start = input.floor_char_boundary(span.start);
+    let line_start = input[..start].rfind('\n').map_or(0, |newline| newline + 1);
     let line = input[line_start..].lines().next().unwrap_or_default();
     if let Some((at, message)) = saved_text::lookalike_in(line) {
         return Problem::at(input, line_start + at..line_start + at + 1, message);
@@ -128,7 +129,22 @@ fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
             "this line is a Markdown code fence; remove it",
         );
     }
+    if is_in_number(line, start - line_start) {
+        let message = "write a number as 1000 or 2.5, without a unit; a list as [1, 2, 3]; and text in quotes";
+        return Problem::at(input, span, message);
+    }
     Problem::at(input, span, error.message().replace('\n', ", "))
+}
+
+/// Whether the byte `at` of a line belongs to a value or a list that starts with a digit, and not to a string or a key.
+fn is_in_number(line: &str, at: usize) -> bool {
+    let Some((before, after)) = line.split_at_checked(at) else { return false };
+    let value = &line[before.rfind('=').map_or(0, |sign| sign + 1)..];
+    let is_key = after.split([',', '#']).next().is_some_and(|word| word.contains('='));
+    value.trim_start_matches([' ', '\t', '[']).starts_with(|c: char| c.is_ascii_digit())
+        && before.matches(['"', '\'']).count().is_multiple_of(2)
+        && !line.contains('\r')
+        && !is_key
 }
 
 /// Parses the text of an `experiments.toml`. Files that it names are read with `read_file`; `kinds` are the systems that
