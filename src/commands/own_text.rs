@@ -16,19 +16,24 @@ fn file(paths: &Paths) -> PathBuf {
     project(paths).join(Notes::FILE)
 }
 
+/// A recipe is part of a generated report, so the next report would archive any edit in its directory.
+pub(super) fn is_recipe(paths: &Paths) -> bool {
+    paths.config.ends_with("recipe.toml")
+}
+
 pub(super) fn read(paths: &Paths, presentation: &Presentation) -> Result<Option<Notes>, NotesError> {
     presentation.read_notes(project(paths))
 }
 
 /// The line that follows the report's location while there are no notes.
 pub(super) fn hint(paths: &Paths) -> Option<String> {
-    let file = file(paths);
-    if file.exists() {
+    if file(paths).exists() {
         return None;
     }
+    let place = if project(paths) == "" { Path::new("the current directory") } else { project(paths) }.display();
     Some(match similar_file(&Path::new(".").join(project(paths)), Notes::FILE) {
         Some(similar) => format!("To include {similar} in the report, rename it to {}.", Notes::FILE),
-        None => format!("To add your own text, listings and images, write {}.", file.display()),
+        None => format!("To add your own text, listings and images, write {} in {place}.", Notes::FILE),
     })
 }
 

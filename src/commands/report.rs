@@ -70,7 +70,7 @@ fn summary(rendered: &Rendered, lab: &Lab, data: &Path, report: &Path, has_autho
         report.join("details.html").display(),
         data.display(),
     );
-    if data == lab.paths.data {
+    if data == lab.paths.data && !own_text::is_recipe(&lab.paths) {
         if !has_author && lab.file.is_some() {
             text += &format!(
                 "\nThe report has no author. Set `author` under `[report]` in {}.",
@@ -167,7 +167,7 @@ pub(super) fn write(
     add_others(&mut all, &paths.data, name)?;
     let rendered = report::render_with(all, extras, &presentation)?;
     rendered.notes_warnings.iter().for_each(|warning| lab.remark(format!("warning: {warning}")));
-    let edited_page = if is_default { own_text::edited_page(folder) } else { None };
+    let edited_page = if is_default && !own_text::is_recipe(paths) { own_text::edited_page(folder) } else { None };
     let files = rendered.write(folder)?;
     if let Some(previous) = cover.replace_templates(name, presentation.templates_dir.as_deref()) {
         lab.remark(format!(

@@ -65,7 +65,9 @@ const NOTES: &str =
 fn notes_join_only_the_default_report_and_leave_no_trace() {
     let lab = Lab::new(SMALL);
     let printed = lab.ok(&["run", "--backend", "sim"]);
-    assert!(printed.ends_with("write report-notes.md.\n"), "{printed}");
+    assert!(printed.ends_with("write report-notes.md in the current directory.\n"), "{printed}");
+    let printed = lab.ok(&["report", "--config", "report/recipe.toml", "--report", "again"]);
+    assert!(!printed.contains("report-notes.md") && !printed.contains("author"), "{printed}");
     let without_notes = files(&lab.path("report"));
 
     fs::write(lab.path("report-notes.md.txt"), NOTES).unwrap();
