@@ -47,6 +47,28 @@ fn mistakes_that_need_the_labs_workload_or_the_first_follower_are_caught() {
 
 #[test]
 #[ignore = "needs python"]
+fn a_leader_that_outwaits_labctl_fails_not_early_only_if_it_counts_itself() {
+    thread::scope(|scope| {
+        for (mode, failed, expected) in [
+            ("waits-for-all,counts-itself", "not-early, no-quorum", "--only not-early,no-quorum --seed"),
+            ("waits-for-all", "", "2 of 2 checks passed"),
+        ] {
+            scope.spawn(move || {
+                // labctl gives up after 3 s, and the node after 5 s.
+                let lab = Lab::new(&CONFIG.replace("followers = 3\nquorums = [1, 2, 3]", "followers = 1"));
+                submit(&lab, "", mode);
+                // The killed follower has a log, which says nothing about the fault.
+                lab.edit("node.py", |code| format!("print('starting', flush=True)\n{code}"));
+                let ended = conformance(&lab, "--only not-early,no-quorum --write json=out");
+                assert_result(&lab, &ended, failed, expected);
+                assert!(!ended.stdout.contains("its log") && !ended.stderr.contains("not-early: passes"), "{ended:?}");
+            });
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs python"]
 fn a_fault_is_charged_once_and_the_evidence_chooses_the_hint() {
     thread::scope(|scope| {
         for (mode, only, failed, expected) in [

@@ -32,6 +32,8 @@ if "dumps" in MODES:
     replaced["answer"] = lambda request, answer=honest.answer: (200, honest.store) if request.path == ["all"] else answer(request)
 if "counts-itself" in MODES:
     replaced["QUORUM"] = QUORUM - 1
+if "waits-for-all" in MODES:
+    replaced["replicate"] = lambda write: lab.replicate(FOLLOWERS, DELAY, lambda follower: honest.send(follower, write), len(FOLLOWERS))
 if "skips-last" in MODES:
     replaced["FOLLOWERS"] = FOLLOWERS[:-1]
 if "counts-errors" in MODES:

@@ -6,7 +6,7 @@ use labctl_run::discovery::Scope;
 
 use crate::candidate::shorten_delay;
 use crate::rules::delay::{can_set_minimum, measured_delay};
-use crate::rules::{Part, client, concurrency, quorum, replication};
+use crate::rules::{Observed, Part, client, concurrency, quorum, replication};
 use crate::test_cluster::{End, TestCluster};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
@@ -153,7 +153,7 @@ impl Check {
     /// Runs the check once, at the cluster's W.
     pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
         for part in self.parts {
-            if let Err(finding) = part.run(cluster, &mut None).await {
+            if let Err(finding) = part.run(cluster, &mut Observed::default()).await {
                 return finding.into();
             }
         }
@@ -329,8 +329,8 @@ pub const CHECKS: &[Check] = &[
         needs: Scope::Everything,
         impact: Impact::Disturbed,
         parts: &[
-            Part::Rule(|cluster| Box::pin(quorum::not_early(cluster, End::Last))),
-            Part::Rule(|cluster| Box::pin(quorum::not_early(cluster, End::First))),
+            Part::NotEarly(End::Last),
+            Part::NotEarly(End::First),
             Part::Workload(|workload| workload.stored_in_time),
         ],
         ..PRECONDITION

@@ -18,8 +18,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::finding::{Checked, Finding};
-use crate::rules::Part;
-use crate::rules::workload::Workload;
+use crate::rules::{Observed, Part};
 use crate::startup::{is_port_conflict, truncate_lines};
 use crate::test_cluster::{NodeControl, TestCluster};
 
@@ -33,7 +32,7 @@ pub(crate) struct LiveCluster {
     acks_unseen: bool,
     /// Carried from one check to the next, so that no key is written twice.
     written: u64,
-    workload: Option<Workload>,
+    pub(crate) observed: Observed,
     /// Whether the nodes served discovery or a workload first. That may have damaged them, so only a pass counts.
     pub(crate) is_used: bool,
 }
@@ -78,7 +77,16 @@ impl LiveCluster {
         let nodes = system.nodes(&experiment, quorum);
         let stop_signal = nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal;
         let injector = FaultInjector { cluster, session, cancel: cancel.clone(), stop_signal, restart };
-        Ok(Self { experiment, quorum, injector, clock, acks_unseen, written: 0, workload: None, is_used })
+        Ok(Self {
+            experiment,
+            quorum,
+            injector,
+            clock,
+            acks_unseen,
+            written: 0,
+            observed: Observed::default(),
+            is_used,
+        })
     }
 
     pub(crate) fn matches(&self, experiment: &Experiment) -> bool {
@@ -97,7 +105,7 @@ impl LiveCluster {
             written: AtomicU64::new(self.written),
             has_shown: AtomicBool::new(false),
         };
-        let result = timeout(CHECK_TIMEOUT, part.run(&cluster, &mut self.workload)).await.unwrap_or_else(|_elapsed| {
+        let result = timeout(CHECK_TIMEOUT, part.run(&cluster, &mut self.observed)).await.unwrap_or_else(|_elapsed| {
             let got = format!("the check did not finish in {} s", CHECK_TIMEOUT.as_secs());
             Err(Finding::suspected(format!("requests at W = {}", self.quorum), got, "nodes must respond to requests"))
         });
@@ -118,6 +126,10 @@ impl LiveCluster {
         };
         let Some(crash) = crash else {
             let Some(node) = failing else { return finding };
+            // A follower that is down although it did not crash was killed by the check.
+            if !node.is_leader() && session.ready(node).await.is_err() {
+                return finding;
+            }
             let Some(log) = cluster.end_of_log(node).await else { return finding };
             return finding.edit(|broken| broken.got = format!("{}\n{log}", broken.got));
         };

@@ -175,17 +175,22 @@ impl TestCluster<'_> {
     }
 
     /// Sends a write that should fail. If it succeeds, returns the write and a description that quotes the response.
-    pub(crate) async fn try_write(&self) -> Option<(PlannedWrite, String)> {
+    /// The outcome of any other write is unknown only if there was no response.
+    pub(crate) async fn try_write(&self) -> Result<(PlannedWrite, String), WriteOutcome> {
         let write = self.new_write();
         let Some(explained) = self.session.explain(ProbeStep::Write(&write)).await else {
-            return self.write_once(&write).await.is_ok().then(|| (write, "success".to_owned()));
+            let outcome = self.session.write(&write).await.outcome;
+            return if outcome == WriteOutcome::Ok { Ok((write, "success".to_owned())) } else { Err(outcome) };
         };
+        if explained.status.is_none() && explained.answer.is_empty() {
+            return Err(WriteOutcome::Unknown);
+        }
         // An adapter's rejection is a valid response too, so the result must name the outcome `ok`.
-        explained.result.ok().filter(|outcome| outcome.starts_with("ok"))?;
+        explained.result.ok().filter(|outcome| outcome.starts_with("ok")).ok_or(WriteOutcome::Failed)?;
         let status = explained.status.map(|status| format!("status {status}"));
         let response: Vec<String> =
             status.into_iter().chain([explained.answer]).filter(|part| !part.is_empty()).collect();
-        Some((write, format!("success ({})", response.join(": "))))
+        Ok((write, format!("success ({})", response.join(": "))))
     }
 
     /// For example, `a write of c1 = v2 at W = 3`.

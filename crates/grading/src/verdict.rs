@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use labctl_core::config::{CheckName, Marking, Secrets};
 
+/// The rule of `no-quorum`, whose evidence can also fail `not-early`.
+pub(crate) const NO_QUORUM: &str = "a write must fail while fewer than W followers are running";
+
 /// The outcome of a check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
@@ -235,14 +238,22 @@ impl CheckReport {
                 lines.push(format!("rule:   {}", finding.rule));
                 lines.extend(finding.usually.iter().map(|usually| format!("hint:   {usually}")));
                 let seed = self.failed_seeds.first().copied().unwrap_or_default();
-                lines.push(format!("repeat: {repeat} --only {} --seed {seed}", self.check));
+                let other = self.witness().map(|check| format!(",{check}")).unwrap_or_default();
+                lines.push(format!("repeat: {repeat} --only {}{other} --seed {seed}", self.check));
                 lines
             }
         }
     }
 
+    /// The other check that observed this failure, if any.
+    fn witness(&self) -> Option<CheckName> {
+        let is_borrowed = self.check == CheckName::NotEarly && self.failure()?.rule == NO_QUORUM;
+        is_borrowed.then_some(CheckName::NoQuorum)
+    }
+
     pub(crate) fn is_hidden(&self, marking: &Marking) -> bool {
-        self.failure().is_some() && marking.hide_reasons.contains(&self.check)
+        self.failure().is_some()
+            && marking.hide_reasons.iter().any(|check| *check == self.check || Some(*check) == self.witness())
     }
 
     /// Like [`Self::lines`], unless the teacher has hidden the details. A platform may show any output to the student.
@@ -295,6 +306,15 @@ mod tests {
             verdict(vec![check(true, CheckVerdict::not_judged("busy")), check(true, fails())]),
             NodeVerdict::Fails
         );
+    }
+
+    #[test]
+    fn hidden_evidence_is_not_shown_by_the_check_that_borrows_it() {
+        let marking = Marking { hide_reasons: [CheckName::NoQuorum].into(), ..Marking::default() };
+        for (rule, is_hidden) in [(NO_QUORUM, true), ("its own rule", false)] {
+            let failed = check(true, CheckVerdict::fails("s", "g", rule, None));
+            assert_eq!(CheckReport { check: CheckName::NotEarly, ..failed }.is_hidden(&marking), is_hidden);
+        }
     }
 
     #[test]

@@ -14,6 +14,7 @@ use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::live_cluster::LiveCluster;
 use crate::rules::Part;
 use crate::rules::client::accepts_a_write;
+use crate::rules::delay::can_set_maximum;
 use crate::schedule::Overlap;
 use crate::startup::diagnose;
 use crate::verdict::{CheckReport, CheckVerdict};
@@ -179,18 +180,27 @@ impl<'a> Lane<'a> {
 
     /// Until a write has reached a follower, a failure counts only if labnode works on this machine.
     async fn attempt_with_control(&mut self, check: &Check, setup: Setup) -> anyhow::Result<Checked> {
-        let GradingRun { candidate, backend, control, stop, .. } = self.run;
-        let result = if control.has_failed() { Ok(()) } else { self.attempt(check, setup).await? };
+        let GradingRun { candidate, control, .. } = self.run;
+        if control.has_failed()
+            && let Err(finding) = self.run_control().await
+        {
+            return Ok(Err(finding));
+        }
+        let result = self.attempt(check, setup).await?;
         let is_doubtful = result.as_ref().is_err_and(Finding::is_failure)
             && !self.is_unscored(check)
             && !candidate.formation.has_replicated();
-        if (is_doubtful || control.has_failed())
-            && let Some(backend) = backend.get()
-            && let Err(error) = control.check(&candidate.experiment, backend, stop).await
-        {
-            return Ok(if stop.is_cancelled() { out_of_time() } else { Err(diagnose(&error, &candidate.experiment)) });
+        Ok(if is_doubtful || control.has_failed() { self.run_control().await.and(result) } else { result })
+    }
+
+    async fn run_control(&self) -> Checked {
+        let GradingRun { candidate, backend, control, stop, .. } = self.run;
+        let Some(backend) = backend.get() else { return Ok(()) };
+        match control.check(&candidate.experiment, backend, stop).await {
+            Ok(()) => Ok(()),
+            Err(_) if stop.is_cancelled() => out_of_time(),
+            Err(error) => Err(diagnose(&error, &candidate.experiment)),
         }
-        Ok(result)
     }
 
     async fn attempt(&mut self, check: &Check, setup: Setup) -> anyhow::Result<Checked> {
@@ -229,6 +239,9 @@ impl<'a> Lane<'a> {
             Err(finding) => return Ok(Err(finding.in_preparation())),
         }
         let result = self.run_part(part).await;
+        if self.cluster.as_ref().is_some_and(|cluster| cluster.observed.is_unanswered) {
+            self.run.known().sheet.unanswered.insert(setup.quorum);
+        }
         if matches!(result, Ok(()) | Err(Finding::DoesNotApply(_))) {
             self.is_disturbed |= check.impact != Impact::None;
             return Ok(result);
@@ -312,7 +325,10 @@ impl<'a> Lane<'a> {
                 backend.get_or_init(|| chosen)
             }
         };
-        let progress = format!("checking W = {quorum}, delay {}", experiment.network.common_delays_in_words());
+        let mut progress = format!("checking W = {quorum}");
+        if can_set_maximum(&experiment) {
+            progress += &format!(", delay {}", experiment.network.common_delays_in_words());
+        }
         if progress != self.progress {
             self.run.notify(&progress);
             self.progress = progress;

@@ -44,7 +44,7 @@ pub(crate) fn can_set_minimum(experiment: &Experiment) -> bool {
     has_effect(experiment, (1, 2))
 }
 
-fn can_set_maximum(experiment: &Experiment) -> bool {
+pub(crate) fn can_set_maximum(experiment: &Experiment) -> bool {
     has_effect(experiment, (0, 3))
 }
 
@@ -74,7 +74,7 @@ pub(super) async fn delays_follow_the_range(cluster: &TestCluster<'_>) -> Checke
     let Some(bounds) = bounds(cluster.experiment) else {
         return Err(Finding::DoesNotApply("the leader does not add a widely varying random delay".into()));
     };
-    let setting = format!("with the delay set to {}", cluster.experiment.network.common_delays_in_words());
+    let setting = format!("with an expected delay of {}", cluster.experiment.network.common_delays_in_words());
     let mut samples = Vec::new();
     let mut failures = 0;
     loop {

@@ -15,7 +15,7 @@ use futures_util::future::BoxFuture;
 
 use self::workload::Workload;
 use crate::finding::Checked;
-use crate::test_cluster::TestCluster;
+use crate::test_cluster::{End, TestCluster};
 
 pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>;
 
@@ -23,15 +23,29 @@ pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>
 #[derive(Clone, Copy)]
 pub(crate) enum Part {
     Rule(Rule),
+    NotEarly(End),
     /// Selects one result of the lab's workload.
     Workload(fn(Workload) -> Checked),
 }
 
+/// The observations on one cluster that outlast a part.
+#[derive(Default)]
+pub(crate) struct Observed {
+    /// Kept so that the workload's writes are sent only once.
+    workload: Option<Workload>,
+    /// Whether the writes of `not-early` got no response.
+    pub(crate) is_unanswered: bool,
+}
+
 impl Part {
-    /// `known` keeps the results of the workload on these nodes, so that its writes are sent only once.
-    pub(crate) async fn run(self, cluster: &TestCluster<'_>, known: &mut Option<Workload>) -> Checked {
+    pub(crate) async fn run(self, cluster: &TestCluster<'_>, observed: &mut Observed) -> Checked {
+        let known = &mut observed.workload;
         match (self, &known) {
             (Self::Rule(rule), _) => rule(cluster).await,
+            (Self::NotEarly(end), _) => {
+                observed.is_unanswered |= quorum::not_early(cluster, end).await?;
+                Ok(())
+            }
             (Self::Workload(select), Some(workload)) => select(workload.clone()),
             (Self::Workload(select), None) => select(known.insert(workload::run(cluster).await?).clone()),
         }

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
-use labctl_core::model::{NodeAction, NodeId};
+use labctl_core::model::{NodeAction, NodeId, WriteOutcome};
 use labctl_text::list;
 
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{DECISIVE_LEAD, End, TestCluster};
+use crate::verdict::NO_QUORUM;
 
 pub(crate) const NOT_LATE: &str =
     "the leader must respond as soon as W followers have acknowledged, without waiting for the others";
@@ -72,22 +73,23 @@ async fn succeeds_within(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: 
     })
 }
 
-/// With only W - 1 followers running, a write does not succeed.
-pub(crate) async fn not_early(cluster: &TestCluster<'_>, end: End) -> Checked {
+/// With only W - 1 followers running, a write does not succeed. Returns whether the writes got no response.
+pub(crate) async fn not_early(cluster: &TestCluster<'_>, end: End) -> Checked<bool> {
     let paused = cluster.followers_at(end, cluster.spare_followers() + 1);
     if end == End::First && paused.len() != 1 {
-        return Ok(());
+        return Ok(false);
     }
     cluster.control_write().await?;
-    cluster.while_paused(&paused, rejected_without(cluster, &paused)).await?;
+    let is_unanswered = cluster.while_paused(&paused, rejected_without(cluster, &paused)).await?;
     allow_rejoining(cluster, &paused).await;
-    Ok(())
+    Ok(is_unanswered)
 }
 
-async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Checked {
+async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Checked<bool> {
     let count = cluster.required_acks().min(OVERLAPPING_WRITES);
-    let successes = join_all((0..count).map(|_| cluster.try_write())).await;
-    let Some((write, response)) = successes.into_iter().flatten().next() else { return Ok(()) };
+    let results = join_all((0..count).map(|_| cluster.try_write())).await;
+    let is_unanswered = results.iter().all(|result| matches!(result, Err(WriteOutcome::Unknown)));
+    let Some((write, response)) = results.into_iter().flatten().next() else { return Ok(is_unanswered) };
     let others = if count > 1 { format!(", as one of {count} concurrent writes") } else { String::new() };
     // Pausing has no effect if the start command only launches a server that runs elsewhere.
     let reads = paused.iter().map(|node| cluster.session.read(*node, &write.key));
@@ -96,7 +98,7 @@ async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Check
     }
     let followers = cluster.followers().len();
     let got = format!("{response}, although {} of {followers} followers could respond", followers - paused.len());
-    let cause = if count > 1 && cluster.try_write().await.is_none() {
+    let cause = if count > 1 && cluster.try_write().await.is_err() {
         "a write that is sent alone fails, as it should, so the leader counts the acknowledgements of other writes, in \
          a counter or a queue that all writes share"
     } else {
@@ -218,21 +220,18 @@ pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Check
 
 pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
     let killed = kill(cluster, end, cluster.spare_followers() + 1).await?;
-    if let Some((write, response)) = cluster.try_write().await {
+    if let Ok((write, response)) = cluster.try_write().await {
         let sent = format!("{}, after killing {}", cluster.describe(&write), list(&killed));
-        let cause = "the leader counts a failed request as an acknowledgement, lowers W to the number of running \
+        let cause = "the leader counts itself or a failed request as an acknowledgement, lowers W to the number of running \
                      followers, or does not check the count before it responds";
-        let cause = cause_of_success(&response, cause);
-        return Err(
-            Finding::proven(sent, response, "a write must fail while fewer than W followers are running").hint(cause)
-        );
+        return Err(Finding::proven(sent, &response, NO_QUORUM).hint(cause_of_success(&response, cause)));
     }
     cluster.apply(&killed, NodeAction::Start).await?;
     await_recovery(cluster, &format!("after restarting {}", list(&killed))).await
 }
 
 pub(crate) async fn impossible_quorum(cluster: &TestCluster<'_>) -> Checked {
-    let Some((write, response)) = cluster.try_write().await else { return Ok(()) };
+    let Ok((write, response)) = cluster.try_write().await else { return Ok(()) };
     let sent = format!("{}, with {} followers", cluster.describe(&write), cluster.experiment.followers);
     let cause = cause_of_success(
         &response,
