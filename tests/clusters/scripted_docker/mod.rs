@@ -100,9 +100,14 @@ fn up_and_down_run_the_expected_docker_commands() {
 }
 
 #[test]
-fn a_start_is_repeated_only_while_the_engine_finds_no_free_port() {
+fn a_start_of_labnode_is_repeated_once_or_while_the_engine_finds_no_free_port() {
     let taken = "listen tcp4 127.0.0.1:33002: bind: address already in use";
-    let cases = [("--no-build leader", taken, true, 2), (" up ", taken, false, 5), (" up ", "no space", false, 1)];
+    let cases = [
+        ("--no-build leader", taken, true, 2),
+        (" up ", taken, false, 5),
+        ("--no-build leader", "network not found", true, 2),
+        (" up ", "no space", false, 2),
+    ];
     for (failing, reason, starts, tries) in cases {
         let fails = format!(r#"case "$*" in *"{failing}"*) echo '{reason}' >&2; exit 1 ;; esac"#);
         let fake = Fake::new(&[ENGINE, RUNNING, &fails]);
@@ -201,7 +206,7 @@ fn failed_up_shows_the_engine_error_and_cleans_up() {
     let mut cluster = cluster(&fake);
     let error = cluster.up(&CancellationToken::new()).unwrap_err().to_string();
     assert!(error.starts_with("no space left on device\n    `"), "{error}");
-    assert!(error.ends_with("up --detach --no-build leader f1 f2` failed (exit status 18)"), "{error}");
+    assert!(error.ends_with("--no-build --force-recreate leader f1 f2` failed (exit status 18)"), "{error}");
     drop(cluster);
     assert!(fake.calls("?").iter().any(|call| call.contains(" down ")));
 }
