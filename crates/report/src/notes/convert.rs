@@ -14,7 +14,7 @@ use super::output::{Output, Text, link_end, literal, with_links};
 use super::project::{Project, Target, heading_fragment};
 use super::tags::{self, Image, Piece, attribute};
 
-const GITHUB: Options = Options::ENABLE_TABLES
+pub(super) const GITHUB: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_FOOTNOTES)
     .union(Options::ENABLE_STRIKETHROUGH)
     .union(Options::ENABLE_TASKLISTS)
@@ -129,7 +129,10 @@ impl<'a> Converter<'a> {
                 continue;
             }
             match event {
-                Event::Text(text) => self.text_with_images(text, range.clone())?,
+                Event::Text(text) => {
+                    self.output.push_html(if self.is_in_link { escape_xml(text) } else { with_links(text) });
+                    self.output.escape_delimiters(range.clone());
+                }
                 Event::InlineHtml(html) => {
                     let markdown = self.raw_html(html, range.start, literal)?;
                     self.output.replace(range.clone(), if markdown.is_empty() { EMPTY_COMMENT } else { &markdown });
@@ -146,30 +149,6 @@ impl<'a> Converter<'a> {
             rest = after;
         }
         Ok(())
-    }
-
-    /// The parser leaves an image as text if its file name has spaces, as the names of screenshots do.
-    fn text_with_images(&mut self, mut text: &str, range: Range<usize>) -> Result<(), NotesError> {
-        let mut position = range.start;
-        for (offset, _) in self.source[range.clone()].match_indices("![") {
-            let start = range.start + offset;
-            if !self.source[..start].ends_with('\\')
-                && let Some((image, syntax)) = leading_image(&self.source[start..range.end])
-                && let Some((before, after)) = text.split_once(syntax)
-            {
-                self.text(before, position..start);
-                position = start + syntax.len();
-                self.markdown_image(&image, start..position)?;
-                text = after;
-            }
-        }
-        self.text(text, position..range.end);
-        Ok(())
-    }
-
-    fn text(&mut self, text: &str, range: Range<usize>) {
-        self.output.push_html(if self.is_in_link { escape_xml(text) } else { with_links(text) });
-        self.output.escape_angle_brackets(range);
     }
 
     /// Converts an element that is handled as a whole. `element` includes its start and its end.
@@ -193,7 +172,17 @@ impl<'a> Converter<'a> {
             }
             Tag::Link { dest_url, title, .. } => self.link(dest_url, title, range, &element[1..element.len() - 1])?,
             Tag::Image { dest_url, title, .. } => {
-                self.markdown_image(&Image::new(dest_url, &plain(element), title), range)?;
+                let image = Image {
+                    source: dest_url.to_string(),
+                    alt: plain(element),
+                    title: title.to_string(),
+                    ..Image::default()
+                };
+                let markdown = match self.image(&image, range.start)? {
+                    Some(url) => format!("![{}{}", literal(&image.alt), link_end(&url, title)),
+                    None => literal(&placeholder(&image)),
+                };
+                self.output.replace(range, &markdown);
             }
             Tag::HtmlBlock => self.html_block(&plain(element), range)?,
             _ => self.output.events.extend(element.iter().map(|(event, _)| event.clone())),
@@ -222,15 +211,6 @@ impl<'a> Converter<'a> {
         self.output.push_html("</a>".to_owned());
         let text_end = text.last().map_or(range.start + 1, |(_, last)| last.end);
         self.output.replace(text_end..range.end, &link_end(&url, title));
-        Ok(())
-    }
-
-    fn markdown_image(&mut self, image: &Image, range: Range<usize>) -> Result<(), NotesError> {
-        let markdown = match self.image(image, range.start)? {
-            Some(url) => format!("![{}{}", literal(&image.alt), link_end(&url, &image.title)),
-            None => literal(&placeholder(image)),
-        };
-        self.output.replace(range, &markdown);
         Ok(())
     }
 
@@ -330,24 +310,6 @@ fn split_element<'s, 'a>(events: &'s [Spanned<'a>]) -> Option<(&'s [Spanned<'a>]
         depth += i32::from(matches!(event, Event::Start(_))) - i32::from(matches!(event, Event::End(_)));
         if depth == 0 {
             return Some(events.split_at(index + 1));
-        }
-    }
-    None
-}
-
-/// Reads `![alt](file "title")` up to the next `![`, and returns the image with its syntax. The name may contain `(1)`.
-fn leading_image(text: &str) -> Option<(Image, &str)> {
-    let (alt, rest) = text.split("![").nth(1)?.split_once(']')?;
-    let rest = rest.strip_prefix('(')?;
-    let mut depth = 1;
-    for (end, parenthesis) in rest.match_indices(['(', ')']) {
-        depth += if parenthesis == "(" { 1 } else { -1 };
-        if depth == 0 {
-            let (source, title) = rest[..end].split_once(" \"").unwrap_or((&rest[..end], ""));
-            return Some((
-                Image::new(source, alt, title.trim_end_matches('"')),
-                &text[.."![]()".len() + alt.len() + end],
-            ));
         }
     }
     None

@@ -5,6 +5,7 @@
 
 mod convert;
 mod error;
+mod file_names;
 mod output;
 mod placement;
 mod project;
@@ -123,7 +124,8 @@ fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, Strin
         return Err(io::Error::other("the file is not plain text; save it as Markdown in UTF-8"));
     }
     // Listings are often pasted from a terminal.
-    Ok((project, without_front_matter(without_colours(&text)), encoding_warning(&directory.join(Notes::FILE), &bytes)))
+    let source = file_names::enclose(&without_front_matter(without_colours(&text)));
+    Ok((project, source, encoding_warning(&directory.join(Notes::FILE), &bytes)))
 }
 
 /// Blanks the YAML header that some editors add, which would otherwise be read as a heading.

@@ -40,14 +40,17 @@ impl<'a> Output<'a> {
         self.events.push(Event::InlineHtml(html.into()));
     }
 
-    /// A `<` that is text in the source could start a tag once the text after it has been rewritten.
-    pub(super) fn escape_angle_brackets(&mut self, text: Range<usize>) {
+    /// A `<` or a backtick that is text in the source could start a tag or a listing once the text after it has been rewritten.
+    pub(super) fn escape_delimiters(&mut self, text: Range<usize>) {
         let source = self.source;
-        for (offset, _) in source[text.clone()].match_indices('<') {
+        for (offset, found) in source[text.clone()].match_indices(['<', '`']) {
             let position = text.start + offset;
             let backslashes = source[..position].bytes().rev().take_while(|byte| *byte == b'\\').count();
-            if backslashes.is_multiple_of(2) && !source[position + 1..].starts_with([' ', '=']) {
-                self.replace(position..position + 1, "&lt;");
+            if backslashes.is_multiple_of(2)
+                && !source[position..].starts_with("< ")
+                && !source[position..].starts_with("<=")
+            {
+                self.replace(position..position + 1, if found == "<" { "&lt;" } else { "\\`" });
             }
         }
     }

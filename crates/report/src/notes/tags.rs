@@ -26,10 +26,6 @@ pub(super) struct Image {
 }
 
 impl Image {
-    pub(super) fn new(source: &str, alt: &str, title: &str) -> Self {
-        Self { source: source.to_owned(), alt: alt.to_owned(), title: title.to_owned(), ..Self::default() }
-    }
-
     /// The tag that shows this image from `url`, which must be percent-encoded.
     pub(super) fn tag(&self, url: &str) -> String {
         let optional = [("title", &self.title), ("width", &self.width), ("height", &self.height)];

@@ -182,6 +182,7 @@ fn every_spelling_of_an_image_is_embedded() {
     for source in [
         "![a](img/my%20shot.png)",
         "![a](img/my shot.png)",
+        "![*`a`*](img/my shot.png)",
         "[![a](img\\my shot.png \"b\")](https://example.com)",
         "![a](<./img/my shot.png?raw=true>)",
         "![a]\n\n[a]: /img\\my%20shot.png",
@@ -208,9 +209,15 @@ fn a_file_name_may_have_spaces_except_in_listings() {
     assert_contains(&pages.html, &["a &amp; (<img src=", ">) c [image: d] e"]);
     assert_contains(&pages.warnings.concat(), &[":1: cannot show the image no such.png"]);
 
-    let text = "`![a](b c.png)` \\![a](b c.png) vec![0] (a b)\n\n```\n![a](b c.png)\n```\n\n    ![a](b c.png)";
+    let text =
+        "`![a](b c.png)` \\![a](b c.png) vec![0](a b) [a](b c.png)\n\n```\n![a](b c.png)\n```\n\n    ![a](b c.png)";
     let pages = lab.render(text);
     assert!(pages.markdown.contains(text) && pages.warnings.is_empty(), "{pages:?}");
+}
+
+#[test]
+fn omitted_html_cannot_turn_backticks_into_a_listing() {
+    assert_contains(&Lab::new().render("```<!--`-->").markdown, &[r"\`\`\`<!-- -->"]);
 }
 
 #[test]
