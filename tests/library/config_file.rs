@@ -146,7 +146,8 @@ fn only_a_syntax_error_in_a_number_explains_numbers() {
         let found = problems(&format!("default = \"a\"\n[experiment.a]\n{line}\n"));
         matches!(&found[..], [(_, _, message)] if message.starts_with("write a number as 1000 or 2.5"))
     };
-    for value in ["2,5", "1,000", "10 000", "1000ms", "1000 ms", "1,2,3", "[1-5]", "[1 2]", "[ 1..5 ]", "[\n  1-5,\n]"]
+    for value in
+        ["2,5", "1,000", "10 000", "1000ms", "1000 ms", "042", "1,2,3", "[1-5]", "[1 2]", "[ 1..5 ]", "[\n  1-5,\n]"]
     {
         assert!(is_explained(&format!("quorums = {value}").as_str()), "{value}");
     }
@@ -154,6 +155,7 @@ fn only_a_syntax_error_in_a_number_explains_numbers() {
     assert!(is_explained(&"network = { min_delay_ms = 1ms, max_delay_ms = 5 }"));
     let others = ["backend = sim", "a = \"--port=80\\q\"", "a = { b = 1, b = 2 }", "a = 1\r[b]", "a = 1\na = 2", "a ="];
     assert_eq!(others.into_iter().find(is_explained), None);
+    assert_eq!(["a = { b = 10", "a = [1, 2", "1. Set the seed"].into_iter().find(is_explained), None);
 }
 
 #[test]

@@ -129,8 +129,10 @@ fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
             "this line is a Markdown code fence; remove it",
         );
     }
-    if is_in_number(line, start - line_start) {
-        let message = "write a number as 1000 or 2.5, without a unit; a list as [1, 2, 3]; and text in quotes";
+    let is_incomplete = error.message().starts_with("unclosed") || error.message().starts_with("key with no value");
+    if !is_incomplete && is_in_number(line, start - line_start) {
+        let message =
+            "write a number as 1000 or 2.5, without a unit or a leading zero; a list as [1, 2, 3]; and text in quotes";
         return Problem::at(input, span, message);
     }
     Problem::at(input, span, error.message().replace('\n', ", "))
