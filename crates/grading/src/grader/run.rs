@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
 
+use labctl_core::config::CheckName;
 use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
 use labctl_run::nodes::are_independent;
 use labctl_run::systems::system_of;
@@ -65,6 +66,11 @@ impl GradingRun<'_> {
         steps.extend(measured);
         lane.run(steps).await?;
         let mut reports: Vec<CheckReport> = checks.iter().map(|check| self.known().sheet.report(check)).collect();
+        // Without responses, the verdict of `not-early` had to wait for `no-quorum`.
+        let has_waited = !self.known().sheet.unanswered.is_empty() && !self.stop.is_cancelled();
+        if has_waited && let Some(report) = reports.iter().find(|report| report.check == CheckName::NotEarly) {
+            self.announce(report.clone());
+        }
         hints::refine(&mut reports, &self.candidate.experiment.system);
         Ok(reports)
     }
