@@ -88,6 +88,12 @@ impl Results {
         self.rounds > round || (self.rounds == round && quorums.iter().all(|quorum| self.last_round.contains(quorum)))
     }
 
+    /// The last round, if it is not the first and has only some of these quorums.
+    pub(crate) fn incomplete_round(&self, quorums: &[Quorum]) -> Option<u32> {
+        let has_begun = self.rounds > 1 && quorums.iter().any(|quorum| self.last_round.contains(quorum));
+        if has_begun && !self.has_runs(self.rounds, quorums) { Some(self.rounds) } else { None }
+    }
+
     pub(crate) fn was_given(&self, flag: &str) -> bool {
         self.given_flags.iter().any(|given| given == flag)
     }

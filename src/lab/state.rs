@@ -130,7 +130,7 @@ impl State {
 
 impl Gaps {
     fn of(results: &Results) -> Self {
-        let Results { first, runs, rounds, .. } = results;
+        let Results { first, runs, .. } = results;
         let planned = results.planned().map(|planned| &planned.experiment);
         // A W that the file no longer lists is wanted until a run is made without it.
         let agreed = first.config.quorums.iter().filter(|w| runs.iter().all(|run| run.config.quorums.contains(w)));
@@ -143,7 +143,7 @@ impl Gaps {
                 .is_some_and(|planned| planned.expect.consistent_at.iter().any(|w| missing.contains(w))),
             missing,
             outdated: OutdatedRuns::among(runs).map(|outdated| outdated.quorums()),
-            round: if *rounds > 1 && !results.has_runs(*rounds, &wanted) { Some(*rounds) } else { None },
+            round: results.incomplete_round(&wanted),
             tests: !results.has_tests && planned.is_some_and(has_integration_tests),
             damaged: None,
         }
@@ -151,7 +151,8 @@ impl Gaps {
 }
 
 fn is_replaced_lab(old: &Results, now: &Results) -> bool {
-    Gaps::of(old) == Gaps::default() && Conditions::of(&old.first) != Conditions::of(&now.first)
+    // Later rounds are an addition to a complete lab.
+    Gaps { round: None, ..Gaps::of(old) } == Gaps::default() && Conditions::of(&old.first) != Conditions::of(&now.first)
 }
 
 /// How the runs differ from the file's default experiment. Backends with real nodes are interchangeable.

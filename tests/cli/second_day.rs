@@ -159,6 +159,11 @@ fn a_run_that_the_last_round_lacks_is_named() {
     let ended = lab.shell("rm -r data/rounds/2/W2; labctl check-consistency");
     assert!(ended.code == Some(0) && ended.stderr.contains("lacks runs of round 2"), "{ended:?}");
     assert_eq!(last_command(&ended.stderr), "labctl run all --rounds 2 --resume");
+    assert_eq!(last_command(&messages(&lab, "labctl run 1 --seed 9")), "labctl run all --rounds 2");
+
+    // The file's lab has no second round here.
+    messages(&lab, "labctl run all");
+    assert!(!messages(&lab, "labctl run 0 --rounds 2").contains("lacks"));
 }
 
 #[test]

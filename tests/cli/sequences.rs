@@ -109,12 +109,14 @@ fn assert_complete(lab: &Lab, settings: &Settings, follows_file: bool, history: 
     let data = DataFolder::at(lab.path("data"));
     let runs: Vec<_> = data.runs().unwrap().iter().map(|(_, path)| RunData::load(path).unwrap().manifest).collect();
     let config = &runs.first().ok_or(history).unwrap().config;
-    let wanted: Vec<u32> = serde_json::from_str(settings.quorums).unwrap();
+    let mut wanted: Vec<u32> = serde_json::from_str(settings.quorums).unwrap();
+    wanted.retain(|quorum| *quorum <= config.followers.get());
+    let has_run = |round: &DataFolder, quorum: &u32| round.path().join(format!("W{quorum}")).exists();
     let last_round = data.rounds().unwrap().into_iter().rfind(|round| !round.runs().unwrap().is_empty());
-    for quorum in wanted.iter().copied().filter(|quorum| *quorum <= config.followers.get()) {
+    let last_round = last_round.filter(|round| wanted.iter().any(|quorum| has_run(round, quorum)));
+    for &quorum in &wanted {
         assert!(runs.iter().any(|run| run.quorum.get() == quorum), "no W = {quorum} after:{history}");
-        let is_saved = |round: &DataFolder| round.path().join(format!("W{quorum}")).exists();
-        assert!(last_round.as_ref().is_none_or(is_saved), "no W = {quorum} in the last round after:{history}");
+        assert!(last_round.iter().all(|round| has_run(round, &quorum)), "a round lacks W = {quorum} after:{history}");
     }
     assert!(runs.iter().all(|run| run.seed == config.seed && run.config.workload == config.workload), "{history}");
     let is_tested = runs.iter().any(|run| run.integration_tests.is_some());
