@@ -10,7 +10,7 @@ use crate::model::{Report, RunReport};
 use labctl_metrics::{Interval, Mean, MonteCarlo, PooledLatency, PredictedFigures, Quantile, RunSpread};
 
 /// The basis of the predictions.
-pub(super) const BASIS: &str = "the injected delays and the timeouts";
+pub(super) const BASIS: &str = "the injected delays";
 
 /// The columns that [`beside_prediction`] fills.
 pub(super) const BESIDE_PREDICTION: [&str; 8] =
