@@ -106,14 +106,14 @@ fn an_oversized_image_is_refused_before_the_run() {
 #[test]
 #[ignore = "slow"]
 fn dropped_templates_and_archived_edits_are_pointed_out_once() {
-    let lab = Lab::new(SMALL);
+    let lab = Lab::new(&SMALL.replace("\"process\"", "\"sim\""));
     fs::create_dir(lab.path("course")).unwrap();
     // A layout that knows nothing about notes still shows them.
     let layout = "{% for section in document.sections %}{% for block in section.blocks %}\
                   {% if block.kind == 'paragraph' %}{{ block.text }}{% endif %}{% endfor %}{% endfor %}";
     fs::write(lab.path("course/report.html"), layout).unwrap();
     fs::write(lab.path("report-notes.md"), "My *words*").unwrap();
-    lab.ok(&["run", "--backend", "sim", "--templates", "course"]);
+    lab.ok(&["run", "--templates", "course"]);
     assert!(lab.read("report/report.html").contains("My <em>words</em>"));
 
     lab.edit("report/report.md", |text| text + "My edit");
