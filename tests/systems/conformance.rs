@@ -255,20 +255,6 @@ fn feedback_quotes_a_response_that_should_have_been_an_error() {
 
 #[test]
 #[ignore = "needs python"]
-fn progress_names_a_delay_only_if_labctl_sets_it() {
-    let fixed = "delays = 'own'\nwrite = { request = 'PUT /kv/{key}', json = { value = '{value}' } }\n\
-                 read = { request = 'GET /kv/{key}', value = '.value' }\n\
-                 environment = { ROLE = '{role}', FOLLOWERS = '{followers}', WRITE_QUORUM = '{quorum}' }";
-    for (mapping, line) in [("preset = 'lab'", "checking W = 1, delay 0 to 200 ms\n"), (fixed, "checking W = 1\n")] {
-        let lab = Lab::new(&CONFIG.replace("preset = \"lab\"", mapping));
-        submit(&lab, "", "sound");
-        let ended = conformance(&lab, "--only unknown-key");
-        assert!(ended.stderr.contains(line), "{ended:?}");
-    }
-}
-
-#[test]
-#[ignore = "needs python"]
 fn the_teacher_sees_how_a_mapping_affects_the_mark() {
     let lab = Lab::new(CONFIG);
     let start = "[system.own]\nkind = 'http'\nstart.command = ['python3', 'node.py', '{port}']";

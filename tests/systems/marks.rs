@@ -91,3 +91,17 @@ fn a_fault_is_charged_once_and_the_evidence_chooses_the_hint() {
         }
     });
 }
+
+#[test]
+#[ignore = "needs python"]
+fn progress_names_a_delay_only_if_labctl_sets_it() {
+    let fixed = "delays = 'own'\nwrite = { request = 'PUT /kv/{key}', json = { value = '{value}' } }\n\
+                 read = { request = 'GET /kv/{key}', value = '.value' }\n\
+                 environment = { ROLE = '{role}', FOLLOWERS = '{followers}', WRITE_QUORUM = '{quorum}' }";
+    for (mapping, line) in [("preset = 'lab'", "checking W = 1, delay 0 to 200 ms\n"), (fixed, "checking W = 1\n")] {
+        let lab = Lab::new(&CONFIG.replace("preset = \"lab\"", mapping));
+        submit(&lab, "", "sound");
+        let ended = conformance(&lab, "--only unknown-key");
+        assert!(ended.stderr.contains(line), "{ended:?}");
+    }
+}
