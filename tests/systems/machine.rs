@@ -62,8 +62,10 @@ fn a_node_that_never_starts_is_blamed_only_if_the_control_passes() {
 #[test]
 #[ignore = "needs docker and python"]
 fn a_sound_node_passes_behind_a_proxy_without_a_control() {
-    // The leader addresses these followers by IP address, which no list of exemptions contains.
-    let lab = submission(&project(&json!({}), &json!({ "environment": { "REGISTERS": "1" } })));
+    // The leader addresses these followers by IP address, which no list of exemptions contains. They exit if they try to
+    // register before the leader listens.
+    let follower = json!({ "environment": { "REGISTERS": "1" }, "restart": "on-failure" });
+    let lab = submission(&project(&json!({}), &follower));
     // Without its own opener, the node obeys the proxy variables.
     lab.edit("node.py", |code| code.replace("ProxyHandler({})", "ProxyHandler()"));
     fs::create_dir(lab.path("client")).unwrap();
