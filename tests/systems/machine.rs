@@ -67,10 +67,25 @@ fn a_sound_node_passes_behind_a_proxy_without_a_control() {
     let follower = json!({ "environment": { "REGISTERS": "1" }, "restart": "on-failure" });
     let lab = submission(&project(&json!({}), &follower));
     // Without its own opener, the node obeys the proxy variables.
-    lab.edit("node.py", |code| code.replace("ProxyHandler({})", "ProxyHandler()"));
+    assert_passes_behind_a_proxy(&lab, "ProxyHandler()");
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn a_node_that_obeys_https_proxy_without_tls_passes_behind_a_proxy() {
+    let lab = submission(&project(&json!({}), &json!({})));
+    // gRPC and WebSocket clients choose their proxy in this way.
+    assert_passes_behind_a_proxy(&lab, "ProxyHandler({'http': os.environ['https_proxy']})");
+}
+
+/// Gives the node another proxy handler, and Docker's client a proxy that refuses every connection.
+#[track_caller]
+fn assert_passes_behind_a_proxy(lab: &Lab, handler: &str) {
+    const PROXY: &str = "http://127.0.0.1:9";
+    lab.edit("node.py", |code| code.replace("ProxyHandler({})", handler));
     fs::create_dir(lab.path("client")).unwrap();
-    let config = json!({ "proxies": { "default": { "httpProxy": "http://127.0.0.1:9" } } });
+    let config = json!({ "proxies": { "default": { "httpProxy": PROXY, "httpsProxy": PROXY } } });
     fs::write(lab.path("client/config.json"), config.to_string()).unwrap();
-    let (ended, controls) = run(&lab, "", "conformance --only read-after-write");
+    let (ended, controls) = run(lab, "", "conformance --only read-after-write");
     assert_eq!((ended.code, controls), (Some(0), 0), "{ended:?}");
 }

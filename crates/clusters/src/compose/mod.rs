@@ -9,6 +9,7 @@ mod faults;
 mod health;
 mod inside;
 mod libraries;
+mod no_proxy;
 mod orphans;
 mod own_image;
 mod project;
@@ -172,6 +173,7 @@ impl ComposeCluster {
             labels: labels.into(),
             first_port: self.first_port,
             inside: inside.as_ref(),
+            client_proxies: no_proxy::client_proxies(|| docker.engine_address(cancel)),
         };
         // The files must be in a directory that the engine can access.
         let is_seen = inside.as_ref().is_none_or(|inside| inside.host_path(&env::temp_dir()).is_some());

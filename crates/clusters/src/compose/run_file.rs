@@ -7,6 +7,7 @@ use std::path::Path;
 use serde_json::{Map, Value, json};
 
 use super::inside::OwnContainer;
+use super::no_proxy::bypass_proxies;
 use super::project::control_port;
 use crate::folder::write_node_file;
 use crate::network::{PROXY_COMMAND, ProxiedLink, mesh_environment};
@@ -36,6 +37,8 @@ pub(super) struct ComposeSettings<'a> {
     pub(super) first_port: Option<u16>,
     /// The container in which labctl itself runs, if any.
     pub(super) inside: Option<&'a OwnContainer>,
+    /// The proxy settings of Docker's client, or null.
+    pub(super) client_proxies: Value,
 }
 
 impl ComposeSettings<'_> {
@@ -64,25 +67,11 @@ impl ComposeSettings<'_> {
     }
 
     pub(super) fn write(&self, file: &Path, mut content: Value) -> Result<(), ClusterError> {
-        disable_http_proxy(&mut content);
+        bypass_proxies(&mut content, &self.client_proxies);
         if let Some(inside) = self.inside {
             inside.translate(&mut content);
         }
         fs::write(file, content.to_string()).map_err(ClusterError::temporary)
-    }
-}
-
-/// Keeps this machine's HTTP proxy out of the traffic between containers. Compose copies the proxies of Docker's client
-/// configuration into every service that does not set these variables. `NO_PROXY` would not do: some clients ignore it, and
-/// nodes may use addresses that are not known in advance.
-fn disable_http_proxy(content: &mut Value) {
-    for service in content["services"].as_object_mut().into_iter().flat_map(Map::values_mut) {
-        for name in ["HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"] {
-            let environment = &mut service["environment"];
-            if !environment.is_array() && environment[name].is_null() {
-                environment[name] = json!("");
-            }
-        }
     }
 }
 
@@ -243,21 +232,4 @@ const fn peer_port(port: u16) -> u16 {
 /// The name of the volume for a node's persistent data.
 fn volume(node: NodeId) -> String {
     format!("{node}-storage")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn proxy_variables_are_empty_unless_the_service_sets_them() {
-        let own = json!({ "HTTP_PROXY": "http://cache:3128", "all_proxy": null, "NO_PROXY": "*" });
-        let mut content = json!({ "services": { "leader": { "environment": own }, "f1": {} } });
-        disable_http_proxy(&mut content);
-        let mut expected = json!({ "HTTP_PROXY": "", "http_proxy": "", "ALL_PROXY": "", "all_proxy": "" });
-        assert_eq!(content["services"]["f1"]["environment"], expected);
-        expected["HTTP_PROXY"] = own["HTTP_PROXY"].clone();
-        expected["NO_PROXY"] = own["NO_PROXY"].clone();
-        assert_eq!(content["services"]["leader"]["environment"], expected);
-    }
 }
