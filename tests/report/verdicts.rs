@@ -18,16 +18,13 @@ fn runs(seed: u64, change: impl FnOnce(&mut Experiment)) -> Vec<RunData> {
     experiment.quorums.iter().map(|w| simulate(&name, &experiment, *w, &CancellationToken::new()).unwrap()).collect()
 }
 
-/// Checks that the summary and the table of hypotheses give this verdict and evidence, and the conclusions no figures.
+/// Checks that the summary, the conclusions and the table of hypotheses give this verdict and evidence.
 #[track_caller]
 fn assert_verdict(rendered: &Rendered, verdict: &str, evidence: &str) {
     let Rendered { markdown, details_markdown, .. } = rendered;
     assert_states(section(markdown, "Summary"), &["W = N does not by itself guarantee consistency", evidence], &[]);
-    assert_states(
-        section(markdown, "Conclusions"),
-        &[&format!("consistency is {verdict}")],
-        &["%", " ms", " of 50", "estimate"],
-    );
+    let conclusion = format!("consistency is {verdict}: {evidence}");
+    assert_states(section(markdown, "Conclusions"), &[&conclusion], &["%", " ms", "estimate"]);
     assert_states(
         &details_markdown.to_lowercase(),
         &[&format!("consistency | {verdict} | {evidence}").to_lowercase()],

@@ -56,7 +56,7 @@ pub(super) fn check(results: &Results, pages: &Pages) {
         evidence[..1].make_ascii_lowercase();
     }
     assert!(is_supported(results, verdict, &evidence), "the raw files contradict: {verdict}: {evidence}");
-    let conclusion = if verdict == "refuted" { verdict.to_owned() } else { format!("{verdict}: {evidence}") };
+    let conclusion = format!("{verdict}: {evidence}");
     assert_eq!(text::find(conclusions, HYPOTHESIS), Some([conclusion.as_str()]), "{conclusions}");
     if verdicts[5].starts_with("necessary") {
         assert_eq!(verdicts[5] == "necessary, but not sufficient", answer(verdict).starts_with(NO), "{verdicts:?}");
