@@ -102,7 +102,7 @@ fn renders_a_single_quorum() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[3])));
     let main_results = main_results(&rendered);
     assert!(main_results.starts_with("Waiting for 3 of 5 followers (W = 3), a write took "), "{main_results}");
-    assert!(main_results.contains("where the injected delays predict 500.0 ms."), "{main_results}");
+    assert!(main_results.contains("where the injected delays and any timeouts predict 500.0 ms."), "{main_results}");
     assert!(!main_results.contains("additional acknowledgement"), "{main_results}");
     assert!(markdown(&rendered).contains("labctl run all -e quorum"));
 }

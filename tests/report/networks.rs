@@ -39,7 +39,9 @@ fn simulated_predictions_are_labelled() {
     ] {
         let (markdown, json) = (crate::edge::markdown(rendered), &rendered.json);
         assert!(markdown.contains(delays), "{markdown:.2000}");
-        assert!(markdown.contains("predicted from the injected delays, by simulation of 100,000 writes"));
+        assert!(
+            markdown.contains("predicted from the injected delays and any timeouts, by simulation of 100,000 writes")
+        );
         assert!(markdown.contains("A dashed line is an acknowledgement in transit."));
         let summary: serde_json::Value = serde_json::from_str(json).unwrap();
         assert_eq!(Schema::committed().problems(&summary), Vec::<String>::new(), "{delays}");

@@ -59,6 +59,14 @@ fn divergent_values_of_failed_writes_are_not_presented_as_the_race() {
 }
 
 #[test]
+fn the_caption_of_a_capped_prediction_names_the_timeouts() {
+    let rendered = edge::render(&runs(627_453, |config| config.network.delay = uniform_ms(0, 3_000).unwrap()));
+    // The delays alone predict 2,500 ms at W = 5.
+    let expected = ["the mean predicted from the injected delays and any timeouts", "| 1667 |"];
+    assert_states(&rendered.markdown, &expected, &["| 2500 |"]);
+}
+
+#[test]
 fn without_a_successful_write_there_is_no_conclusion() {
     let runs = runs(5, |config| config.network.delay = uniform_ms(2_100, 3_000).unwrap());
     let Rendered { markdown, details_markdown, terminal, .. } = edge::render(&runs);

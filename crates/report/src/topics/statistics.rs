@@ -9,8 +9,8 @@ use crate::model::metrics::{MEAN, MEDIAN, P95, P99};
 use crate::model::{Report, RunReport};
 use labctl_metrics::{Interval, Mean, MonteCarlo, PooledLatency, PredictedFigures, Quantile, RunSpread};
 
-/// The basis of the predictions.
-pub(super) const BASIS: &str = "the injected delays";
+/// The basis of the predictions. A timeout can cap them, but a user's node may have none.
+pub(super) const BASIS: &str = "the injected delays and any timeouts";
 
 /// The columns that [`beside_prediction`] fills.
 pub(super) const BESIDE_PREDICTION: [&str; 8] =
