@@ -3,7 +3,7 @@
 use labctl_test_support::lab::{Ended, Lab, SMALL};
 use labctl_test_support::results::json;
 
-use crate::machine::run;
+use crate::machine::{BLAME, run};
 
 fn lab() -> Lab {
     Lab::new(&SMALL.replace("backend = \"process\"\n", ""))
@@ -66,12 +66,11 @@ fn a_later_round_does_not_move_to_processes() {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_rejected_message_is_not_attributed_to_a_firewall() {
-    // The leader replicates to itself, and rejects the messages as a faulty follower would.
-    let misdirected = "[ \"$verb\" != up ] || sed -i 's|http://f[0-9]*:|http://leader:|g' \"$file\"\n";
+fn a_refused_connection_names_the_firewall_and_an_edited_labnode() {
+    // The followers do not listen on this port, so connections fail at once, as with a firewall that rejects them.
+    let refused = "[ \"$verb\" != up ] || sed -i -E 's|(http://f[0-9]+):[0-9]+|\\1:9|g' \"$file\"\n";
     let lab = lab();
-    let (ended, _) = run(&lab, misdirected, "run 1 --followers 1 --backend compose --no-report");
+    let (ended, _) = run(&lab, refused, "run 1 --followers 1 --backend compose --no-report");
     assert!(ended.code == Some(3) && !lab.path("data/W1").exists(), "{ended:?}");
-    assert!(ended.stderr.contains("labnode did not work on Compose: no write succeeded"), "{ended:?}");
-    assert!(!ended.stderr.contains("firewall"), "{ended:?}");
+    assert!(ended.stderr.contains(BLAME) && ended.stderr.contains("any edits to labnode"), "{ended:?}");
 }

@@ -17,7 +17,7 @@ const FIREWALL: &str = r#"
 options='"driver_opts":{"com.docker.network.bridge.enable_icc":"false"},'
 [ "$verb" != up ] || sed -i "s/\"networks\":{\"default\":{\([^}]\)/\"networks\":{\"default\":{$options\1/" "$file"
 "#;
-const BLAME: &str = "labnode did not work on Compose: the leader reaches no follower";
+pub(crate) const BLAME: &str = "labnode did not work on Compose: no write succeeded; check that no firewall";
 
 /// Runs labctl with a `docker` that first runs `script`. Also returns how often the control was started.
 pub(crate) fn run(lab: &Lab, script: &str, args: &str) -> (Ended, usize) {

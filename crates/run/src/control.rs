@@ -16,7 +16,7 @@ use crate::probe::observe::variant;
 use crate::start::formation::RETRY_PAUSE;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::model::{Followers, Micros, NodeId, ReplicationOutcome, SystemName, WriteOutcome};
+use labctl_core::model::{Followers, NodeId, SystemName, WriteOutcome};
 use labctl_systems::labnode::LabNode;
 
 /// A failed write is repeated for this long.
@@ -84,20 +84,12 @@ async fn write(trial: &Trial) -> anyhow::Result<()> {
     while trial.session.write(&write).await.outcome != WriteOutcome::Ok {
         if start.elapsed() > WRITE_LIMIT {
             let log = trial.cluster.end_of_log(NodeId::Leader).await.unwrap_or_default();
-            if has_replication_timed_out(trial).await {
-                bail!(
-                    "the leader reaches no follower; check that no firewall blocks traffic between containers\n{log}"
-                );
-            }
-            bail!("no write succeeded\n{log}");
+            bail!(
+                "no write succeeded; check that no firewall blocks traffic between containers, and review any edits to \
+                 labnode\n{log}"
+            );
         }
         sleep(RETRY_PAUSE).await;
     }
     Ok(())
-}
-
-/// A firewall drops the leader's messages, whereas a faulty follower rejects them.
-async fn has_replication_timed_out(trial: &Trial) -> bool {
-    let Ok(Some(trace)) = trial.session.trace(NodeId::Leader, Micros::ZERO).await else { return false };
-    trace.copies.iter().any(|message| message.outcome == ReplicationOutcome::Timeout)
 }
