@@ -95,12 +95,14 @@ fn unrelated_files_in_the_data_directory_are_kept() {
     fs::create_dir_all(lab.path("data/W1/logs")).unwrap();
     fs::write(lab.path("data/W1/logs/train.log"), "mine").unwrap();
     fs::write(lab.path("data/train.csv"), "mine").unwrap();
-    let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
-    assert_eq!(ended.code, Some(2), "{ended:?}");
-    assert!(
-        ended.stderr.contains("data/W1: cannot save a run here because the folder contains unrelated files"),
-        "{ended:?}"
-    );
+    for selection in [&["1"][..], &["all", "--resume"]] {
+        let ended = lab.run(&[&["run", "--backend", "sim", "--no-report"], selection].concat());
+        assert_eq!(ended.code, Some(2), "{ended:?}");
+        assert!(
+            ended.stderr.contains("data/W1: cannot save a run here because the folder contains unrelated files"),
+            "{ended:?}"
+        );
+    }
     assert_eq!(lab.read("data/W1/logs/train.log"), "mine");
     // Unrelated files outside the run directories are allowed.
     fs::remove_dir_all(lab.path("data/W1")).unwrap();

@@ -194,10 +194,11 @@ impl<O: Observer> Attempt<'_, O> {
     /// are still awaited, so that their nodes are removed, and are saved if they had finished.
     async fn run_quorums(&mut self) -> anyhow::Result<()> {
         let quorums = &self.round.plan.quorums;
+        // The survey refuses a directory that is not a run, which `kept_quorums` would report as a damaged run.
+        let mut placement = self.survey_saved_runs()?;
         let kept = self.round.kept_quorums(self.backend.as_ref())?;
         let measured: Vec<Quorum> = quorums.iter().copied().filter(|quorum| !kept.contains(quorum)).collect();
         let turns = Turns::new(self.round.overlap(&measured, self.backend.as_ref(), O::backend_note)?);
-        let mut placement = self.survey_saved_runs()?;
         let cancel_runs = self.cancel.child_token();
         let _cancel_on_drop = cancel_runs.drop_guard_ref();
 
