@@ -125,6 +125,16 @@ fn a_single_mistake_is_reported_once() {
 }
 
 #[test]
+fn a_seed_above_the_maximum_is_refused() {
+    let file = |seed: u64| format!("default = \"a\"\n[experiment.a]\nseed = {seed}\n");
+    assert_eq!(parse_alone(&file(MAX_SEED)).unwrap().experiments.values().next().unwrap().seed, MAX_SEED);
+    for seed in [MAX_SEED + 1, u64::MAX] {
+        let message = format!("experiment.a.seed must be a whole number from 0 to {MAX_SEED}, not {seed}");
+        assert_eq!(problems(&file(seed)), [(3, 8, message)]);
+    }
+}
+
+#[test]
 fn lookalike_characters_are_named_and_located() {
     for (line, column, cause) in [
         ("seed = 3\u{200b}", 9, "U+200B: invisible character; remove it"),

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use clap::ValueEnum;
+use serde::de::IntoDeserializer as _;
 use serde::{Deserialize, Serialize};
 
 use super::backend::BackendChoice;
@@ -16,9 +17,9 @@ use super::secrets::VariableError;
 use super::setting::{Setting, choice, is_default, settings};
 use super::system::SystemConfig;
 use super::workload::Workload;
-use crate::model::{Followers, LinkOrder, NodeAction, NodeId, Quorum};
+use crate::model::{Accepted as _, Followers, LinkOrder, NodeAction, NodeId, Quorum};
 
-/// The largest seed: TOML has no larger integers.
+/// The largest seed: TOML guarantees no larger integers.
 pub const MAX_SEED: u64 = i64::MAX.cast_unsigned();
 
 settings! {
@@ -37,7 +38,7 @@ settings! {
         #[serde(default, skip_serializing_if = "is_default")]
         followers_by_quorum: FollowersByQuorum = FollowersByQuorum(false), words_if_changed "{}";
         /// Seed for all random delays, keys and arrival times.
-        seed: u64 = 42;
+        seed: u64 = 42, read_by read_seed;
         /// Where the nodes run.
         backend: BackendChoice = BackendChoice::Auto;
         /// Delays, timeouts and replication order.
@@ -59,6 +60,14 @@ settings! {
         #[serde(default, skip_serializing_if = "is_default")]
         clients: Clients = Clients::default(), words_if_changed "{}";
     }
+}
+
+/// The TOML parser accepts every `u64`, so the limit needs its own check.
+fn read_seed(fields: &mut Fields<'_>, key: &'static str, default: u64, problems: &mut Problems<'_>) -> u64 {
+    let seed = fields.parsed(key, &u64::accepted(), problems, |value| {
+        u64::deserialize(value.into_deserializer()).ok().filter(|seed| *seed <= MAX_SEED)
+    });
+    seed.map_or(default, |seed| seed.value)
 }
 
 impl Experiment {
