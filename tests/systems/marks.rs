@@ -70,6 +70,15 @@ fn a_leader_that_outwaits_labctl_fails_not_early_only_if_it_counts_itself() {
 
 #[test]
 #[ignore = "needs python"]
+fn the_traceback_of_a_running_follower_is_quoted_although_it_is_not_ready() {
+    let lab = Lab::new(&CONFIG.replace("followers = 3\nquorums = [1, 2, 3]", "followers = 1"));
+    submit(&lab, "", "reads-raise");
+    let ended = conformance(&lab, "--only replication --write json=out");
+    assert_result(&lab, &ended, "replication", "TypeError");
+}
+
+#[test]
+#[ignore = "needs python"]
 fn a_fault_is_charged_once_and_the_evidence_chooses_the_hint() {
     thread::scope(|scope| {
         for (mode, only, failed, expected) in [

@@ -80,6 +80,10 @@ if "any-role" in MODES:
         replaced["replicate"] = lambda write: QUORUM
 if "unreadable" in MODES and not lab.LEADER:
     replaced["read"] = lambda key: None
+if "reads-raise" in MODES and not lab.LEADER:
+    replaced["answer"] = lambda request, answer=honest.answer: (
+        len(None) if honest.store and request.method == "GET" else answer(request)
+    )
 if "validates-w" in MODES and lab.LEADER and QUORUM > len(FOLLOWERS):
     sys.exit("W exceeds the number of followers")
 if "one-or-all" in MODES and QUORUM < len(FOLLOWERS):

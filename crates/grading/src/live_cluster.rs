@@ -1,5 +1,7 @@
 //! Starts real nodes at one W and runs checks on them.
 
+use std::collections::BTreeSet;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
@@ -8,7 +10,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent};
-use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest};
+use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest, ignore_poison};
 use labctl_run::load::Injector as _;
 use labctl_run::nodes::{FaultInjector, SharedCluster, await_exit, check_nodes};
 use labctl_run::probe::Trial;
@@ -28,6 +30,8 @@ pub(crate) struct LiveCluster {
     experiment: Experiment,
     quorum: Quorum,
     injector: FaultInjector,
+    /// The nodes that a check has killed and not restarted.
+    killed: Mutex<BTreeSet<NodeId>>,
     clock: Clock,
     acks_unseen: bool,
     /// Carried from one check to the next, so that no key is written twice.
@@ -81,6 +85,7 @@ impl LiveCluster {
             experiment,
             quorum,
             injector,
+            killed: Mutex::default(),
             clock,
             acks_unseen,
             written: 0,
@@ -98,7 +103,7 @@ impl LiveCluster {
             session: self.injector.session.as_ref(),
             experiment: &self.experiment,
             quorum: self.quorum,
-            power: &self.injector,
+            power: &KillRecorder { injector: &self.injector, killed: &self.killed },
             clock: self.clock,
             acks_unseen: self.acks_unseen,
             seed: self.experiment.seed,
@@ -116,7 +121,8 @@ impl LiveCluster {
         }
     }
 
-    /// Adds the log of a node that has crashed or failed to serve a request. A check that was prevented by a crash fails.
+    /// Adds the log of a node that has crashed or failed to serve a request, unless labctl killed it. A check that was
+    /// prevented by a crash fails.
     async fn add_log(&self, finding: Finding) -> Finding {
         let FaultInjector { cluster, session, cancel, .. } = &self.injector;
         let failing = session.failing_node();
@@ -126,8 +132,7 @@ impl LiveCluster {
         };
         let Some(crash) = crash else {
             let Some(node) = failing else { return finding };
-            // A follower that is down although it did not crash was killed by the check.
-            if !node.is_leader() && session.ready(node).await.is_err() {
+            if ignore_poison(self.killed.lock()).contains(&node) {
                 return finding;
             }
             let Some(log) = cluster.end_of_log(node).await else { return finding };
@@ -145,6 +150,27 @@ impl LiveCluster {
 
     pub(crate) fn into_nodes(self) -> SharedCluster {
         self.injector.cluster
+    }
+}
+
+/// Injects faults, and records which nodes are down because of them.
+struct KillRecorder<'a> {
+    injector: &'a FaultInjector,
+    killed: &'a Mutex<BTreeSet<NodeId>>,
+}
+
+impl NodeControl for KillRecorder<'_> {
+    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
+        if act == NodeAction::Kill {
+            ignore_poison(self.killed.lock()).insert(node);
+        } else if act == NodeAction::Start {
+            ignore_poison(self.killed.lock()).remove(&node);
+        }
+        self.injector.apply(node, act)
+    }
+
+    fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
+        self.injector.apply_all(nodes, act)
     }
 }
 
