@@ -116,7 +116,7 @@ fn the_drawn_delays_explain_an_interval_that_excludes_the_prediction() {
 
 #[test]
 fn one_fact_decides_whether_overhead_mattered() {
-    let small = ["The means agree with this theory", "explains the means", "without timeouts or overhead"];
+    let small = ["The means agree with this theory", "explains the means", "explain most of the tail"];
     let large = [
         "The order of the means follows this theory, but overhead on the busy machine raised them",
         "explains the order of the means, and overhead raised them",

@@ -151,7 +151,7 @@ fn tail_ends(results: &Results) -> Option<[&Level; 2]> {
 }
 
 fn tail(results: &Results, sentence: &str) -> Option<bool> {
-    if sentence == "The replication delays are enough to explain the tail, without timeouts or overhead" {
+    if sentence == "The replication delays explain most of the tail" {
         let longest_ms = results.case.delay_range_ms().map_or(f64::INFINITY, |(_, max_ms)| max_ms);
         let is_explained = |level: &Level| level.failed() == 0 && level.quantile_ms(0.95) <= 1.05 * longest_ms;
         return Some(results.levels.iter().all(|level| is_explained(level) && !level.has_lost_messages()));

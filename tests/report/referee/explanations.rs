@@ -146,6 +146,7 @@ fn check_example(results: &Results, explanation: &str) {
     let level: &Level = results.at(quorum);
     let [older, newer] =
         level.runs.iter().find_map(|run| final_writes(run, follower, key, [older, newer])).expect(explanation);
+    assert!(explanation.contains("Times count from the first of these two writes."), "{explanation}");
     let start_us = older.sent_us().min(newer.sent_us());
     for (write, sent, end) in [(older, older_sent, older_end), (newer, newer_sent, newer_end)] {
         assert_number(sent, (write.sent_us() - start_us) as f64 / 1000.0, explanation);

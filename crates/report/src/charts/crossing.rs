@@ -39,7 +39,8 @@ impl Crossing {
         let end = times.flatten().fold(0.01, f64::max) * 1.15;
         let x = Scale::new((0.0, end), (LEFT, right));
         let frame = Frame { left: LEFT, right, top: top - 14.0, bottom: top + FOLLOWER + 18.0 };
-        frame.x_axis_with_grid(&mut scene, x, (0.0, end), (width / 100).min(8), "Time since the first write (ms)");
+        let label = "Time since the first of the two writes (ms)";
+        frame.x_axis_with_grid(&mut scene, x, (0.0, end), (width / 100).min(8), label);
 
         let (leader, follower) = (top + LEADER, top + FOLLOWER);
         for (write, y) in self.writes.iter().zip([top, top + REQUEST_GAP]) {
