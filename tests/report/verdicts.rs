@@ -63,7 +63,7 @@ fn the_caption_of_a_capped_prediction_names_the_timeouts() {
     let rendered = edge::render(&runs(627_453, |config| config.network.delay = uniform_ms(0, 3_000).unwrap()));
     // The delays alone predict 2,500 ms at W = 5.
     let expected = ["the mean predicted from the injected delays and any timeouts", "| 1667 |"];
-    assert_states(&rendered.markdown, &expected, &["| 2500 |"]);
+    assert_states(&rendered.markdown, &expected, &["| 2500 |", "injected delays predict"]);
 }
 
 #[test]

@@ -89,7 +89,7 @@ fn latency(results: &Results, sentence: &str) -> Option<bool> {
     let rose = ends(results).is_some_and(|(low, high)| high.mean_ms() > low.mean_ms());
     let has_equal_delays = case.delay.contains("constant") && !case.has_graded_delays;
     if let Some([low_ms, low, high_ms, high]) =
-        fields(sentence, "The injected delays predict {} ms at W = {} and {} ms at W = {}")
+        fields(sentence, "The injected delays and any timeouts predict {} ms at W = {} and {} ms at W = {}")
     {
         for (printed, quorum) in [(low_ms, low), (high_ms, high)] {
             if let Some(predicted_ms) = predicted_mean_ms(results, results.at(quorum)) {

@@ -51,7 +51,8 @@ fn check_rises(results: &Results, row: &Row<'_>, steps: &[(&Level, &Level)]) {
     let is_right = match row.cell("Verdict") {
         "confirmed" => rose,
         "refuted" => {
-            !steps.is_empty() && (!rose || row.cell("Evidence").contains("whereas the injected delays predict"))
+            !steps.is_empty()
+                && (!rose || row.cell("Evidence").contains("whereas the injected delays and any timeouts predict"))
         }
         "observed but inconclusive" => rose && !(is_evident && results.is_separation_conclusive()),
         "inconclusive" => !rose,

@@ -51,7 +51,9 @@ fn describe(change: &LatencyChange) -> String {
         Direction::Equal => format!("{quorums}, the mean did not change."),
         Direction::Unclear => format!("{changed}, which is within sampling noise."),
         Direction::NoRise => match change.predicted_rise_ms {
-            Some(predicted_ms) => format!("{changed}, whereas the injected delays predict {}.", duration(predicted_ms)),
+            Some(predicted_ms) => {
+                format!("{changed}, whereas the injected delays and any timeouts predict {}.", duration(predicted_ms))
+            }
             None => format!("{changed}."),
         },
         Direction::Unknown => {
