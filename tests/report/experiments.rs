@@ -41,7 +41,7 @@ fn summaries_of_simulations_state_the_findings_of_the_tutorial() {
         &["16 of 50 at every W", "At a constant write rate, a larger W did not prevent divergence"],
     );
     let everywhere = "every follower matched the leader at W = 1, 2, 3, 4 and 5";
-    assert_summary(&simulated("versioned", |_| {}), &["Version checks prevented divergence", everywhere]);
+    assert_summary(&simulated("versioned", |_| {}), &["With version checks", everywhere]);
     assert_summary(&simulated("ordered", |_| {}), &["With ordered replication", everywhere]);
     let failover = simulated("lab-ordered-failover", |_| {});
     assert_summary(&failover, &["One acknowledgement was enough: no acknowledged write was lost at W = 1, 3 and 5"]);

@@ -34,7 +34,7 @@ fn the_terminal_and_both_reports_show_the_same_table() {
 fn the_headline_names_the_finding_of_the_experiment() {
     for (experiment, finding) in [
         ("partition", "Injected faults: partition f2"),
-        ("versioned", "Version checks prevented divergence"),
+        ("versioned", "With version checks, every follower matched"),
         ("lab-ordered-failover", "One acknowledgement was enough: no acknowledged write was lost at W = 1, 3 and 5."),
     ] {
         let headline = rendered(experiment).answer.sentence;

@@ -1,7 +1,7 @@
 //! The answers under settings that a teacher might assign.
 
 use labctl::config::{Experiment, Pacing};
-use labctl::data::{LoadCost, RunData};
+use labctl::data::{LoadCost, RunData, without_trace};
 use labctl::model::{ReplicationOrder, TimeSpan, uniform_ms};
 use labctl::report::{self, Extras, Notes, Presentation, Rendered, ReportedRuns};
 use labctl::sim::simulate;

@@ -4,6 +4,7 @@ use super::raw::{Level, Results, Run};
 use super::text::{self, assert_number, fields, integers};
 
 const MATCHED: &str = "At W = {}, the follower{} matched{}";
+const IN_ORDER: &str = " because no message arrived after a newer write to its key";
 
 /// Checks a sentence that explains a match. Returns false for any other sentence.
 pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
@@ -18,13 +19,15 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
     );
     let overtaken: usize = levels.iter().map(|level| level.overtaken()).sum();
     let is_supported = match cause {
-        " because they ignore a write that is older than the stored one" => case.order == "version",
+        " because they ignore a write that is older than the stored one" => {
+            case.order == "version" && levels.iter().all(|level| has_ignored_a_message(level))
+        }
         " because they receive writes in the leader's order" => case.link == "ordered" && overtaken == 0,
         " because no key was written twice" => case.keys >= case.writes,
         " because each write reached all of them before the next write to its key started" => {
             overtaken == 0 && integers(quorums) == [case.followers as usize]
         }
-        " because no message arrived after a newer write to its key" => overtaken == 0,
+        IN_ORDER => overtaken == 0,
         " because the delay does not vary, so the messages to a follower stay in order" => {
             overtaken == 0 && (case.has_graded_delays || case.delay.contains("constant"))
         }
@@ -45,7 +48,11 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
     true
 }
 
-fn simulated_divergence(results: &Results, levels: &[&Level]) -> f64 {
+fn has_ignored_a_message(level: &Level) -> bool {
+    level.runs.iter().flat_map(|run| &run.arrivals).any(|arrival| !arrival.applied)
+}
+
+pub(super) fn simulated_divergence(results: &Results, levels: &[&Level]) -> f64 {
     let (min_ms, max_ms) = results.case.delay_range_ms().unwrap();
     levels.iter().flat_map(|level| &level.runs).map(|run| run.simulated_divergence(max_ms - min_ms)).sum()
 }
@@ -75,7 +82,11 @@ pub(super) fn check_matches(results: &Results, summary: &str, body: &str) {
         explained.extend(integers(quorums));
         check_match(results, sentence);
         check_gap(results, quorums, paragraph);
-        let is_in_headline = (cause.contains("they ignore") && summary.contains("Version checks prevented"))
+        let has_idle_versions = cause == IN_ORDER && results.case.order == "version" && !results.case.is_users_node;
+        assert_eq!(paragraph.contains("Version checks would have ignored"), has_idle_versions, "{paragraph}");
+        assert!(!has_idle_versions || !paragraph.contains("This is guaranteed"), "{paragraph}");
+        let is_in_headline = ((has_idle_versions || cause.contains("they ignore"))
+            && summary.contains("With version checks"))
             || (cause.contains("leader's order") && summary.contains("With ordered replication"));
         // The item on W = N omits a cause or figures that its verdict gives.
         let has_verdict = integers(quorums).contains(&(results.case.followers as usize)) && summary.contains("W = N ");

@@ -189,7 +189,7 @@ fn divergence(results: &Results, sentence: &str) -> bool {
     const MATCHED: [&str; 4] = [
         "Every follower matched the leader at W = {}",
         "Every follower that could be read matched the leader at W = {}",
-        "Version checks prevented divergence: every follower matched the leader at W = {}",
+        "With version checks, every follower matched the leader at W = {}",
         "With ordered replication, every follower matched the leader at W = {}",
     ];
     if let Some([list]) = fields(sentence, "Divergent values fell from {}") {
@@ -212,7 +212,7 @@ fn divergence(results: &Results, sentence: &str) -> bool {
         assert!(results.causes().is_empty(), "{sentence}");
         let is_partial = results.levels.iter().any(|level| level.has_matched() && level.has_absent_follower());
         assert_eq!(sentence.contains("that could be read"), is_partial, "{sentence}");
-        assert!(!sentence.starts_with("Version") || results.case.order == "version", "{sentence}");
+        assert!(!sentence.starts_with("With version") || results.case.order == "version", "{sentence}");
         assert!(!sentence.starts_with("With ordered") || results.case.link == "ordered", "{sentence}");
     } else if let Some([quorums, reason]) = fields(sentence, "Convergence was guaranteed at W = {}, because {}") {
         check_mechanism(results, reason);
@@ -222,6 +222,8 @@ fn divergence(results: &Results, sentence: &str) -> bool {
         }
     } else if let Some([quorums]) = fields(sentence, "The match at W = {} does not establish a guarantee") {
         assert!(integers(quorums).iter().all(|w| results.at(&w.to_string()).has_matched()), "{sentence}");
+    } else if sentence == "Version checks would have ignored such a message" {
+        assert_eq!(results.case.order, "version", "{sentence}");
     } else if sentence == "Version checks do not help a follower that misses a write" {
         let has_lost_messages = results.levels.iter().any(|level| level.has_lost_messages());
         assert!(has_lost_messages || results.case.fault.is_some(), "{sentence}");

@@ -9,7 +9,7 @@ use labctl_metrics::{
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
-use super::matches::{Match, matches};
+use super::matches::{Match, guarantees, matches};
 use super::race::RaceFacts;
 use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, per_second, percent};
 use crate::model::{FollowerOrder, Report, decline};
@@ -32,6 +32,8 @@ pub(super) struct Consistency {
     unguaranteed_at: String,
     /// Why the followers matched, with one entry per reason.
     matches: Vec<Match>,
+    /// Each mechanism that guaranteed a match, as a clause that can follow "because", with its quorums.
+    guarantees: Vec<(&'static str, String)>,
     /// Whether some follower could not be compared at a W at which the others matched.
     has_absent_followers: bool,
     unknown_at: String,
@@ -151,6 +153,7 @@ impl Consistency {
             matched_at: quorums(rows, |row| row.consistency.has_matched()),
             unguaranteed_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Matched),
             matches: matches(report, rows),
+            guarantees: guarantees(rows),
             has_absent_followers: report
                 .convergence
                 .iter()

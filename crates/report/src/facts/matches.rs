@@ -1,5 +1,6 @@
 //! Template variables that explain why followers matched the leader.
 
+use labctl_core::model::CatchUp;
 use labctl_metrics::{Mechanism, Spacing};
 use serde::Serialize;
 
@@ -14,6 +15,8 @@ pub(super) struct Match {
     quorums: String,
     includes_n: bool,
     cause: MatchCause,
+    /// Whether the cause is `versions`, but the trace shows that the version checks had no message to ignore.
+    has_idle_versions: bool,
     is_guaranteed: bool,
     /// The mechanism of a guaranteed match, as a clause that can follow "because".
     guarantee: Option<&'static str>,
@@ -37,10 +40,11 @@ pub(super) struct Match {
 pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
     let reasons = rows.iter().filter_map(|row| {
         let is_partial = !row.consistency.absent.is_empty();
-        Some((row.quorum, (row.match_cause?, outlook(report, row), row.convergence, is_partial)))
+        let is_idle = has_idle_versions(report, row);
+        Some((row.quorum, (row.match_cause?, is_idle, outlook(report, row), row.convergence, is_partial)))
     });
     let mut matches = Vec::new();
-    for ((cause, outlook, mechanism, is_partial), quorums) in group_quorums(reasons) {
+    for ((cause, has_idle_versions, outlook, mechanism, is_partial), quorums) in group_quorums(reasons) {
         let own = rows.iter().filter(|row| quorums.contains(&row.quorum));
         let spacing = Spacing::total(own.clone().map(|row| row.spacing));
         let replaced: u64 = own.map(|row| row.replaced_messages).sum();
@@ -50,6 +54,7 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
             includes_n: report.runs.iter().any(|run| quorums.contains(&run.followers())),
             quorums: listed(quorums),
             cause,
+            has_idle_versions,
             is_guaranteed: mechanism.is_some(),
             guarantee: mechanism.map(Mechanism::reason),
             is_partial,
@@ -63,6 +68,19 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
         });
     }
     matches
+}
+
+/// The reason for each guaranteed match, with its quorums.
+pub(super) fn guarantees(rows: &[SummaryRow]) -> Vec<(&'static str, String)> {
+    let reasons = group_quorums(rows.iter().filter_map(|row| Some((row.quorum, row.convergence?.reason()))));
+    reasons.into_iter().map(|(reason, quorums)| (reason, listed(quorums))).collect()
+}
+
+fn has_idle_versions(report: &Report, row: &SummaryRow) -> bool {
+    // `Spacing` omits catch-up messages, which the leader sends only after a loss or a fault.
+    let has_catch_up = report.runs.iter().any(|run| run.manifest.config.network.catch_up != CatchUp::Off);
+    let is_complete = row.spacing.messages > 0 && (!has_catch_up || row.convergence.is_some());
+    row.match_cause == Some(MatchCause::Versions) && is_complete && row.spacing.overtaken == 0
 }
 
 /// `None` if a mechanism explains the match, or a trace shows that it was luck.
