@@ -40,11 +40,57 @@ fn version_checks_get_the_credit_for_convergence() {
 }
 
 #[test]
-fn an_unlikely_race_still_refutes_the_guarantee() {
+fn version_checks_are_the_cause_of_a_match_only_where_they_ignored_a_message() {
+    let runs = runs(9_911, |config| {
+        config.network.order = ReplicationOrder::Version;
+        config.workload.keys = 30.try_into().unwrap();
+    });
+    let has_ignored: Vec<bool> = runs.iter().map(|run| run.arrivals.iter().any(|row| !row.applied)).collect();
+    assert_eq!(has_ignored, [true, false, false]);
+    let Rendered { markdown, json, .. } = edge::render(&runs);
+    let expected = [
+        "With version checks, every follower matched the leader at W = 1, 3 and 5.",
+        "At W = 1, the followers matched because they ignore a write that is older than the stored one. This is guaranteed",
+        "At W = 3 and 5, the followers matched because no message arrived after a newer write to its key. Version checks \
+         would have ignored such a message. A match is guaranteed once",
+        "Convergence was guaranteed at W = 1, 3 and 5, because",
+    ];
+    assert_states(&markdown, &expected, &["prevented"]);
+    assert_eq!(json.matches("\"match_cause\": \"versions\"").count(), 3);
+
+    let untraced = edge::render(&runs.into_iter().map(without_trace).collect::<Vec<_>>()).markdown;
+    assert_states(
+        &untraced,
+        &["At W = 1, 3 and 5, the followers matched because they ignore"],
+        &["would have ignored"],
+    );
+}
+
+#[test]
+fn only_a_race_that_is_not_very_unlikely_refutes_the_hypothesis() {
     let rendered = edge::render(&runs(830_417, |config| config.workload.keys = 90.try_into().unwrap()));
     let evidence = "the followers apply writes in order of arrival, so the race is possible at W = 5, although this \
         workload and these delays make it very unlikely";
-    assert_verdict(&rendered, "refuted", evidence);
+    assert_verdict(&rendered, "not supported", evidence);
+    let json: serde_json::Value = serde_json::from_str(&rendered.json).unwrap();
+    assert_eq!(json["claims"][4]["finding"], "refuted");
+
+    let likely = edge::render(&runs(42, |_| {})).markdown;
+    assert_states(
+        &likely,
+        &["| 5 | 11 | 50 |", "consistency is refuted: at W = 5, older writes temporarily replaced"],
+        &[],
+    );
+}
+
+#[test]
+fn a_tail_close_to_the_median_is_not_called_far() {
+    let rendered = edge::render(&runs(582_013, |config| config.network.delay = uniform_ms(800, 1_000).unwrap()));
+    assert_states(
+        &rendered.markdown,
+        &["92% of p95 at W = 1", "the tail is further from the typical write"],
+        &["far from"],
+    );
 }
 
 #[test]

@@ -3,8 +3,9 @@
 use serde_json::Value;
 
 use super::Pages;
+use super::answers::is_unlikely;
 use super::raw::{Level, Results, Run};
-use super::text::{self, fields, integers};
+use super::text::{self, Row, fields, integers};
 
 pub(super) fn check(results: &Results, pages: &Pages) {
     let json: Value = serde_json::from_str(&pages.json).unwrap();
@@ -12,7 +13,7 @@ pub(super) fn check(results: &Results, pages: &Pages) {
     check_terminal(pages, &json);
     check_latency(pages, hypotheses[0].cell("Verdict"));
     check_rows(pages, &json);
-    check_guarantees(results, pages, &json, hypotheses[4].cell("Verdict"));
+    check_guarantees(results, pages, &json, &hypotheses[4]);
     check_warnings(results, pages);
 }
 
@@ -72,7 +73,7 @@ fn check_rows(pages: &Pages, json: &Value) {
     }
 }
 
-fn check_guarantees(results: &Results, pages: &Pages, json: &Value, verdict_at_n: &str) {
+fn check_guarantees(results: &Results, pages: &Pages, json: &Value, at_n: &Row<'_>) {
     if results.is_nothing_written() {
         return;
     }
@@ -90,7 +91,9 @@ fn check_guarantees(results: &Results, pages: &Pages, json: &Value, verdict_at_n
 
     let is_guaranteed_at_n = guaranteed.contains(&(results.case.followers as usize));
     let finding = &json["claims"][4]["finding"];
-    assert_eq!([finding == "confirmed", finding == "refuted"], [is_guaranteed_at_n, verdict_at_n == "refuted"]);
+    let verdict_at_n = at_n.cell("Verdict");
+    let can_diverge = verdict_at_n == "refuted" || is_unlikely(at_n.cell("Evidence"));
+    assert_eq!([finding == "confirmed", finding == "refuted"], [is_guaranteed_at_n, can_diverge]);
     assert!(!is_guaranteed_at_n || verdict_at_n == "not supported", "{verdict_at_n}");
     assert!(!is_guaranteed_at_n || !pages.details.contains("A loss is possible even at W = N"));
 }

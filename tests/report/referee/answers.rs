@@ -2,6 +2,7 @@
 //! hypotheses agree with them.
 
 use super::Pages;
+use super::causes::simulated_divergence;
 use super::hypotheses::{check_mechanism, median_to_p95};
 use super::raw::{Level, Results, Run};
 use super::sentences::{ends, is_rise_evident};
@@ -26,12 +27,16 @@ const NOT_SHOWN: &str = "These runs do not show whether W = N by itself guarante
 const HYPOTHESIS: &str = "The hypothesis that W = N by itself guarantees consistency is {}";
 
 /// The summary's words before the evidence for each verdict on W = N.
-fn answer(verdict: &str) -> String {
+fn answer(verdict: &str, evidence: &str) -> String {
     match verdict {
-        "refuted" => format!("{NO}: "),
+        _ if verdict == "refuted" || is_unlikely(evidence) => format!("{NO}: "),
         "not supported" => format!("{NO}. Here, "),
         _ => format!("{NOT_SHOWN}: "),
     }
+}
+
+pub(super) fn is_unlikely(evidence: &str) -> bool {
+    evidence.contains("make it very unlikely")
 }
 
 pub(super) fn check(results: &Results, pages: &Pages) {
@@ -59,12 +64,19 @@ pub(super) fn check(results: &Results, pages: &Pages) {
     let conclusion = format!("{verdict}: {evidence}");
     assert_eq!(text::find(conclusions, HYPOTHESIS), Some([conclusion.as_str()]), "{conclusions}");
     if verdicts[5].starts_with("necessary") {
-        assert_eq!(verdicts[5] == "necessary, but not sufficient", answer(verdict).starts_with(NO), "{verdicts:?}");
+        assert_eq!(
+            verdicts[5] == "necessary, but not sufficient",
+            answer(verdict, &evidence).starts_with(NO),
+            "{verdicts:?}"
+        );
     }
     if results.levels.iter().flat_map(|level| &level.runs).any(|run| !run.faults.is_empty()) {
         return;
     }
-    let item = summary.lines().find(|line| line.ends_with(&format!(" {}{evidence}.", answer(verdict)))).expect(summary);
+    let item = summary
+        .lines()
+        .find(|line| line.ends_with(&format!(" {}{evidence}.", answer(verdict, &evidence))))
+        .expect(summary);
     for other in summary.lines().filter(|line| *line != item) {
         let Some([quorums, _]) = fields(other, "- At W = {}, the follower{}") else { continue };
         assert!(!integers(quorums).contains(&(results.case.followers as usize)), "two items on W = N: {summary}");
@@ -187,6 +199,9 @@ fn is_supported(results: &Results, verdict: &str, evidence: &str) -> bool {
         assert_eq!(integers(rest.split(' ').next().unwrap()), [level.quorum], "{evidence}");
     }
     match verdict {
+        _ if is_unlikely(evidence) => {
+            verdict == "not supported" && level.has_matched() && check_possible_race(results, level, evidence)
+        }
         "refuted" if level.has_diverged() => check_divergence(level, evidence),
         "refuted" => level.has_matched() && check_possible_race(results, level, evidence),
         "not supported" => level.has_matched() && level.overwritten() == 0 && check_guarantee(results, level, evidence),
@@ -226,8 +241,10 @@ fn check_possible_race(results: &Results, level: &Level, evidence: &str) -> bool
     let case = &results.case;
     if let Some([reason, _]) = fields(evidence, "{} possible at W = {}") {
         let can_race = case.order == "arrival" && case.link == "independent" && case.keys < case.writes;
-        if evidence.ends_with("make it very unlikely") {
+        if is_unlikely(evidence) {
             assert!(case.is_users_node || level.overwritten() == 0, "{evidence}");
+            let is_rare = !case.has_uniform_delays() || simulated_divergence(results, &[level]) < 0.15;
+            assert!(is_rare, "{evidence}");
         }
         return can_race && reason.starts_with("the race that appeared") == case.is_users_node;
     }

@@ -179,6 +179,10 @@ impl Case {
         if is_bounded && !self.has_graded_delays { Some((bounds[0], bounds[bounds.len() - 1])) } else { None }
     }
 
+    pub(super) fn has_uniform_delays(&self) -> bool {
+        self.delay.contains("uniform") && !self.has_graded_delays
+    }
+
     fn shipped_toml(&self) -> String {
         let (min_ms, max_ms) = self.delay_range_ms().unwrap();
         let mut lines: Vec<String> = labctl::catalog::LAB.lines().map(str::to_owned).collect();

@@ -7,9 +7,6 @@ use crate::labels;
 use crate::layout::number::{grouped, percent};
 use crate::model::{Report, RunReport};
 
-/// The race is very unlikely if it predicts fewer divergent values per run, so that over 99% of runs have none.
-const VERY_FEW_VALUES: f64 = 0.01;
-
 /// `wording.md` adds `latency_statement`, `consistency_statement` and `full_quorum.reason`.
 #[derive(Serialize)]
 pub(super) struct Answers {
@@ -34,6 +31,7 @@ struct FullQuorum {
     verdict: FullQuorumVerdict,
     /// `refuted`, `not supported`, `undecided` or `untested`, as in the table of hypotheses.
     label: &'static str,
+    /// Whether the followers diverged or could have, even if that is very unlikely.
     is_refuted: bool,
     /// The mechanism of `guaranteed` and `presumed`, as a clause that can follow "because".
     guarantee: Option<&'static str>,
@@ -81,13 +79,10 @@ impl FullQuorum {
         let quorum = report.runs.last().map_or(0, RunReport::followers);
         let values = report.causes.last_writes(|other| other == quorum);
         let overwritten = finding.and_then(|finding| finding.overwritten);
-        // With a trace, a simulated divergence may also come from timeouts.
-        let is_race = overwritten.is_none() || (overwritten == Some(0) && finding.is_some_and(|at_n| at_n.allows_race));
-        let very_few = VERY_FEW_VALUES * report.rounds_at(quorum).count() as f64;
-        let is_rare = report.predicted_values(quorum).is_some_and(|predicted| predicted < very_few);
+        let is_unlikely = report.is_race_unlikely();
         Self {
             verdict,
-            label: labels::full_quorum(verdict),
+            label: labels::full_quorum(verdict, is_unlikely),
             is_refuted: verdict.is_guaranteed() == Some(false),
             guarantee: match verdict {
                 FullQuorumVerdict::Guaranteed(mechanism) | FullQuorumVerdict::Presumed(mechanism) => {
@@ -100,7 +95,7 @@ impl FullQuorum {
             compared: grouped(values.compared),
             of_failed_writes: unless_zero(values.of_failed_writes),
             overwritten: overwritten.and_then(unless_zero),
-            is_unlikely: verdict == FullQuorumVerdict::Luck && is_race && is_rare,
+            is_unlikely,
         }
     }
 }

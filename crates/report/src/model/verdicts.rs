@@ -10,6 +10,8 @@ use serde::Serialize;
 
 use super::{FollowerOrder, Report, RunReport};
 
+/// The race is very unlikely if it predicts fewer divergent values per run, so that over 99% of runs have none.
+const VERY_FEW_VALUES: f64 = 0.01;
 /// A match is luck unless the race predicts fewer divergent values than this.
 const NEGLIGIBLE_VALUES: f64 = 0.1;
 /// A race that predicts this many divergent values leaves none in fewer than 1% of experiments.
@@ -90,6 +92,16 @@ impl Report {
         }
         let can_race = self.predicted_values(run.quorum) > Some(0.0);
         if can_race && self.has_observed_reordering() { FullQuorumVerdict::Luck } else { verdict }
+    }
+
+    /// Whether the followers matched at W = N and the race is possible there, but it neither occurred nor is likely.
+    pub(crate) fn is_race_unlikely(&self) -> bool {
+        let Some((run, finding)) = self.at_full_quorum() else { return false };
+        // With a trace, a simulated divergence may also come from timeouts.
+        let is_race = finding.overwritten.is_none_or(|count| count == 0 && finding.allows_race);
+        let very_few = VERY_FEW_VALUES * self.rounds_at(run.quorum).count() as f64;
+        let is_rare = self.predicted_values(run.quorum).is_some_and(|predicted| predicted < very_few);
+        self.full_quorum_verdict() == FullQuorumVerdict::Luck && is_race && is_rare
     }
 
     /// The first run and the finding at W = N. A majority-based system has no such run unless N is 1.

@@ -27,7 +27,7 @@ fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
         let (hypothesis, verdict) = match claim.finding {
             // The claim is also confirmed if a mechanism gives the guarantee, which the table must not credit to W = N.
             _ if claim.statement == Claim::CONSISTENT_AT_N => {
-                ("W = N by itself guarantees consistency", labels::full_quorum(full_quorum))
+                ("W = N by itself guarantees consistency", labels::full_quorum(full_quorum, report.is_race_unlikely()))
             }
             // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
             ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => {
