@@ -76,10 +76,10 @@ fn check_rates(results: &Results, section: &str) {
     for row in text::table(section.split("\n### ").next().unwrap()) {
         let runs = &results.at(row.cell("W")).runs;
         if runs.iter().all(Run::took_time) {
-            let rates: Vec<f64> = runs.iter().map(Run::sent_per_s).collect();
-            assert_number(row.cell("Writes sent/s"), mean(&rates), section);
+            let rates: Vec<f64> = runs.iter().map(Run::writes_per_s).collect();
+            assert_number(row.cell("Writes/s"), mean(&rates), section);
         } else {
-            assert_eq!(row.cell("Writes sent/s"), "n/a", "{section}");
+            assert_eq!(row.cell("Writes/s"), "n/a", "{section}");
         }
     }
 }
@@ -121,7 +121,7 @@ fn check_divergence(results: &Results, section: &str) {
         and {} ms at W = {}";
     let [rates, low_gap, _, high_gap, _] = find(explanation, PACE).expect(explanation);
     for row in text::table(section).iter().filter(|row| rates.contains(&format!("at W = {}", row.cell("W")))) {
-        let rate = format!("{} writes/s at W = {}", row.cell("Writes sent/s"), row.cell("W"));
+        let rate = format!("{} writes/s at W = {}", row.cell("Writes/s"), row.cell("W"));
         assert!(rates.contains(&rate), "{rates}: {row:?}");
     }
     assert_number(low_gap, low.mean_gap_ms(), explanation);

@@ -136,8 +136,8 @@ impl Run {
         failed.filter(|write| dumps.iter().any(|dump| dump.store.get(&write.key) == Some(&write.value))).count()
     }
 
-    /// The writes sent per second, from the first request, or the start if all failed, to the last response.
-    pub(super) fn sent_per_s(&self) -> f64 {
+    /// The writes per second, from the first request, or the start if all failed, to the last response.
+    pub(super) fn writes_per_s(&self) -> f64 {
         let first_us = self.writes.iter().map(|write| write.start_us).min().unwrap();
         let start_us = if self.acknowledged().next().is_some() { first_us } else { 0 };
         1e6 * self.writes.len() as f64 / (self.writes.iter().map(Write::end_us).max().unwrap() - start_us) as f64

@@ -91,7 +91,7 @@ pub(super) struct Consistency {
 #[derive(Serialize)]
 struct ConsistencyRow {
     quorum: u32,
-    /// The writes sent per second.
+    /// The writes per second until the last response, including the failed ones.
     rate: String,
     compared: String,
     /// The values that differed when the last write completed.

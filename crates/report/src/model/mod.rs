@@ -290,7 +290,7 @@ impl Report {
         self.all_rounds().filter(move |run| run.quorum == quorum)
     }
 
-    /// Returns the writes sent per second at one W, including the failed ones, averaged over the rounds.
+    /// Returns the writes per second at one W, including the failed ones, averaged over the rounds.
     pub(crate) fn send_rate(&self, quorum: u32) -> Option<f64> {
         let mut total = 0.0;
         for run in self.rounds_at(quorum) {
