@@ -161,6 +161,30 @@ fn the_drawn_delays_explain_an_interval_that_excludes_the_prediction() {
 }
 
 #[test]
+fn sampling_error_is_not_called_overhead() {
+    let traced = runs(42, |config| config.quorums.truncate(1));
+    let mut untraced = without_trace(traced[0].clone());
+    untraced.manifest.system.as_mut().unwrap().capabilities.own_delays = true;
+    for runs in [traced, vec![untraced]] {
+        assert_states(&edge::render(&runs).markdown, &["| 1 | 100 | 187 | 154 to 221 | 167 |"], &["do not explain"]);
+        let slow = on_busy_machine(runs, [40; 3]).markdown;
+        assert_states(&slow, &["The mean was 60.4 ms above the prediction"], &[]);
+    }
+}
+
+#[test]
+fn overhead_is_named_without_a_confidence_interval() {
+    let traced = runs(7, |config| config.network.delay = uniform_ms(0, 1).unwrap());
+    let mut untraced: Vec<RunData> = traced.iter().cloned().map(without_trace).collect();
+    untraced.iter_mut().for_each(|run| run.manifest.system.as_mut().unwrap().capabilities.own_delays = true);
+    for runs in [traced, untraced] {
+        let expected =
+            ["no confidence interval at W = 1, 3 and 5", "The means were", "the configured delays do not explain"];
+        assert_states(&on_busy_machine(runs, [3; 3]).markdown, &expected, &[]);
+    }
+}
+
+#[test]
 fn one_fact_decides_whether_overhead_mattered() {
     let small = ["The means agree with this theory", "explains the means", "explain most of the tail"];
     let large = [

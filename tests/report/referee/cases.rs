@@ -42,6 +42,8 @@ pub(super) struct Case {
     pub(super) request_timeout_s: f64,
     /// Whether the runs record a saturated machine, which a simulation cannot produce by itself.
     pub(super) is_machine_busy: bool,
+    /// The time added to the latency of every simulated write.
+    pub(super) overhead_ms: u32,
     pub(super) order: &'static str,
     pub(super) link: &'static str,
     pub(super) fault: Option<Fault>,
@@ -100,6 +102,7 @@ impl Case {
             timeout_s: 2.0,
             request_timeout_s: 5.0,
             is_machine_busy: false,
+            overhead_ms: 0,
             order: "arrival",
             link: "independent",
             fault: None,
@@ -261,6 +264,9 @@ impl Case {
                 if self.is_machine_busy {
                     let machine_busy = Some(0.9 + f64::from(quorum.get()) / 100.0);
                     data.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::ZERO, machine_busy });
+                }
+                for write in &mut data.writes {
+                    write.latency_us += TimeSpan::new(1_000 * u64::from(self.overhead_ms));
                 }
                 data.save(&dir).unwrap();
                 let mut data = RunData { round, ..RunData::load(&dir).unwrap() };

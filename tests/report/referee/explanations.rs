@@ -1,5 +1,7 @@
 //! Checks that the report has each explanation that the assignment asks for, and that its numbers are right.
 
+use super::hypotheses::median_to_p95;
+use super::intervals::half_width;
 use super::raw::{Level, Results, Run, Write, mean};
 use super::text::{self, assert_number, fields, find, integers};
 
@@ -33,6 +35,10 @@ fn check_latency(results: &Results, section: &str) {
     assert!(section.contains("(p95 and p99), which the slowest 5% and 1% exceed"), "{section}");
     check_timeouts(results, section);
     check_predictions(results, section);
+    check_overhead(results, section);
+    if let Some([_, distance]) = find(section, "With a small quorum, {}, so the tail is {} the typical write") {
+        assert!(distance == "further from" && median_to_p95(low) < median_to_p95(high), "{section}");
+    }
     let [share, rest] = find(section, "The median was {}% of p95 at W = {}").expect(section);
     let ends = fields(rest, "{} and {}% at W = {}").unwrap_or([rest, share, rest]);
     for (level, quorum, share) in [(low, ends[0], share), (high, ends[2], ends[1])] {
@@ -56,7 +62,7 @@ fn check_predictions(results: &Results, section: &str) {
         let drawn = row.get("Predicted from the drawn").filter(|cell| *cell != "n/a");
         // A simulation has no overhead, apart from the queue of an open loop.
         if let Some(drawn) = drawn.filter(|_| results.case.pacing != "open") {
-            assert_number(drawn, level.mean_ms(), section);
+            assert_number(drawn, level.mean_ms() - f64::from(results.case.overhead_ms), section);
         }
         let cells = ["95% confidence", "Predicted mean"].map(|heading| row.get(heading).unwrap_or_default());
         let numbers: Vec<f64> = cells.join(" ").split(' ').filter_map(|word| word.parse().ok()).collect();
@@ -67,9 +73,50 @@ fn check_predictions(results: &Results, section: &str) {
                 assert!(is_excluded && reason.contains("shorter") == (upper < predicted), "{section}");
             }
             Some(_) => assert!(is_excluded && (drawn.is_none() || results.case.pacing == "open"), "{section}"),
+            // `check_overhead` requires the sentence that explains such an interval.
+            None if results.case.overhead_ms > 0 => {}
             None => assert!(!is_excluded || drawn.is_none() || results.case.pacing == "open", "{section}"),
         }
     }
+}
+
+/// Time that the delays "do not explain" must exceed the drawn delays or, without a trace, the sampling error.
+fn check_overhead(results: &Results, section: &str) {
+    const OVERHEAD: &str = "The mean{} above the prediction, which is time that the configured delays do not explain";
+    let Some([claim]) = find(section, OVERHEAD) else { return assert_eq!(results.case.overhead_ms, 0, "{section}") };
+    let mut rows = text::table(section);
+    rows.retain(|row| row.cell("W") != "0" && results.at(row.cell("W")).acknowledged() >= 10);
+    assert!(claim.starts_with(if rows.len() == 1 { " was " } else { "s were " }), "{section}");
+    let mut excess_ms = Vec::new();
+    for row in &rows {
+        let level = results.at(row.cell("W"));
+        let predicted_ms: f64 = row.cell("Predicted mean").parse().unwrap();
+        let explained_ms = if results.case.is_users_node {
+            predicted_ms + half_width(level)
+        } else {
+            drawn_mean_ms(level) + predicted_ms / 10.0
+        };
+        assert!(level.mean_ms() > explained_ms, "{section}");
+        excess_ms.push(level.mean_ms() - predicted_ms);
+    }
+    // The predictions in the table are rounded.
+    for printed in claim.split(' ').filter_map(|word| word.parse::<f64>().ok()) {
+        assert!(excess_ms.iter().any(|ms| (printed - ms).abs() <= 0.01 + 0.06 * ms), "{excess_ms:?}: {section}");
+    }
+}
+
+/// The mean of each acknowledged write's W-th smallest delay.
+fn drawn_mean_ms(level: &Level) -> f64 {
+    let mut waits_ms = Vec::new();
+    for run in &level.runs {
+        for write in run.acknowledged() {
+            let own = run.messages.iter().filter(|message| Some(message.version) == write.version);
+            let mut delays_us: Vec<u64> = own.map(|message| message.delay_us).collect();
+            delays_us.sort_unstable();
+            waits_ms.push(delays_us[level.quorum - 1] as f64 / 1000.0);
+        }
+    }
+    mean(&waits_ms)
 }
 
 fn check_rates(results: &Results, section: &str) {

@@ -1,4 +1,4 @@
-//! Recomputes the 95% confidence interval of a difference in mean latency.
+//! Recomputes the 95% confidence interval of a mean latency, or of a difference between two.
 
 use std::f64::consts::FRAC_PI_2;
 
@@ -38,6 +38,12 @@ fn paired(low: &[f64], high: &[f64]) -> f64 {
 fn welch(low: &[f64], high: &[f64]) -> f64 {
     let ((a, a_freedom), (b, b_freedom)) = (variance(low), variance(high));
     (a + b).sqrt() * critical_value((a + b).powi(2) / (a * a / a_freedom + b * b / b_freedom))
+}
+
+/// The half-width of the interval of one mean, if the writes are independent.
+pub(super) fn half_width(level: &Level) -> f64 {
+    let (variance, freedom) = variance(&level.latencies_ms());
+    variance.sqrt() * critical_value(freedom)
 }
 
 fn round_means(level: &Level) -> Vec<f64> {

@@ -28,8 +28,9 @@ pub(super) struct Write {
 
 #[derive(Deserialize)]
 pub(super) struct Message {
-    version: u64,
+    pub(super) version: u64,
     follower: String,
+    pub(super) delay_us: u64,
     pub(super) outcome: String,
 }
 

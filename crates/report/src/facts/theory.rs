@@ -1,6 +1,6 @@
 //! Template variables that compare the measured latency with the theory.
 
-use labctl_metrics::{FitVerdict, LatencyCause, LatencyFit, LeaderDefect, ThroughputLimit};
+use labctl_metrics::{FitVerdict, LatencyCause, LatencyFit, LeaderDefect, PooledLatency, ThroughputLimit};
 use serde::Serialize;
 
 use crate::layout::number::{compact_ms, listed, per_second, range};
@@ -13,9 +13,11 @@ pub(super) struct Theory {
     verdict: FitVerdict,
     /// For example, `371 ms above the prediction at W = 1 and 315 ms below it at W = 5`: the extreme differences.
     differences: String,
-    /// The range of the measured minus the predicted mean, above any limit on throughput. `None` if it is small
-    /// compared with the predictions.
+    /// The range of the measured minus the predicted mean, above any limit on throughput. `None` if, at some W, it
+    /// is small compared with the predictions or may be sampling error.
     overhead_ms: Option<String>,
+    /// Whether `overhead_ms` describes only one W.
+    has_one_mean: bool,
     /// The causes that fit a departure, such as `queueing`.
     causes: Vec<LatencyCause>,
     /// The defect that is known to cause the departure, such as `waits_for_all`.
@@ -52,12 +54,16 @@ impl Theory {
         let predicted_ms = report.latencies.iter().filter_map(|latency| Some(latency.predicted?.mean_ms));
         let noticeable_ms = predicted_ms.fold(0.0, f64::max) / 10.0;
         let limited = fit.limit.as_ref().map_or(0, |limit| limit.quorums.len());
-        let excess_ms = fit.excess_ms[limited..].iter().map(|(_, excess_ms)| *excess_ms);
-        let has_overhead = excess_ms.clone().all(|excess_ms| excess_ms > noticeable_ms);
+        let points = &fit.excess_ms[limited..];
+        let excess_ms = points.iter().map(|(_, excess_ms)| *excess_ms);
+        let mut latencies = points.iter().filter_map(|(quorum, _)| report.latency_at(*quorum));
+        let has_overhead = excess_ms.clone().all(|excess_ms| excess_ms > noticeable_ms)
+            && !latencies.any(|latency| may_be_sampling_error(latency, noticeable_ms));
         Self {
             verdict: fit.verdict,
             differences: differences(&fit.excess_ms),
             overhead_ms: if has_overhead { range(excess_ms, compact_ms) } else { None },
+            has_one_mean: points.len() == 1,
             causes: fit.causes.clone(),
             defect: defects.find(|defect| *defect != LeaderDefect::CancelsAtQuorum),
             was_disturbed: report.all_rounds().any(RunReport::was_disturbed),
@@ -65,6 +71,16 @@ impl Theory {
             ceiling_ms: fit.ceiling_ms.map(compact_ms),
             has_predicted_tail: fit.has_predicted_tail,
         }
+    }
+}
+
+/// Whether the delays that this seed drew can explain a mean above the prediction. A trace records these delays; without
+/// one, the confidence interval decides. A missing interval explains nothing.
+fn may_be_sampling_error(latency: &PooledLatency, noticeable_ms: f64) -> bool {
+    match (latency.drawn_mean_ms, latency.mean.interval_ms.lower, latency.predicted) {
+        (Some(drawn_ms), ..) => latency.mean.value_ms - drawn_ms <= noticeable_ms,
+        (None, Some(lower_ms), Some(predicted)) => lower_ms <= predicted.mean_ms,
+        _ => false,
     }
 }
 
