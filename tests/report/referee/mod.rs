@@ -177,3 +177,47 @@ fn the_referee_rejects_a_missing_explanation() {
         assert!(rejects(&report, explanation, ""), "{explanation}");
     }
 }
+
+#[test]
+fn the_referee_rejects_credit_for_idle_version_checks() {
+    let report = run(&Case { order: "version", keys: 16, ..Case::small_lab() });
+    check(&report.0, &report.1);
+    let acted = "because they ignore a write that is older than the stored one.";
+    let idle =
+        "because no message arrived after a newer write to its key. Version checks would have ignored such a message.";
+    assert!(rejects(&report, idle, acted) && rejects(&report, acted, idle));
+    assert!(rejects(&report, "A match is guaranteed", "This is guaranteed"));
+    assert!(rejects(&report, "With version checks,", "Version checks prevented divergence:"));
+}
+
+#[test]
+fn the_referee_rejects_an_overstated_race_tail_or_rate() {
+    let report =
+        run(&Case { delay: "{ kind = 'uniform', min_ms = 500, max_ms = 1000 }", keys: 20, ..Case::small_lab() });
+    check(&report.0, &report.1);
+    assert!(rejects(&report, "not supported", "refuted"));
+    assert!(rejects(&report, "further from", "far from"));
+    assert!(rejects(&report, "Writes/s", "Writes sent/s"));
+}
+
+#[test]
+fn the_referee_rejects_sampling_error_as_overhead() {
+    let one_quorum = Case { followers: 5, quorums: vec![1], writes: 100, ..Case::small_lab() };
+    let short = Case { delay: "{ kind = 'uniform', min_ms = 0.1, max_ms = 1 }", overhead_ms: 3, ..one_quorum.clone() };
+    let next = "A test of this theory";
+    let wrong = format!(
+        "The mean was 20.4 ms above the prediction, which is time that the configured delays do not explain. {next}"
+    );
+    for case in [one_quorum.clone(), one_quorum.on_users_node()] {
+        let report = run(&case);
+        check(&report.0, &report.1);
+        assert!(rejects(&report, next, &wrong));
+    }
+    // The added overhead does not shift the trace, so the estimates of loss cannot be checked.
+    for case in [short.clone(), short.on_users_node()] {
+        let (results, pages) = run(&case);
+        explanations::check(&results, &pages.report);
+        let plural = pages.report.replace("The mean was", "The means were");
+        assert!(catch_unwind(|| explanations::check(&results, &plural)).is_err());
+    }
+}
