@@ -169,6 +169,18 @@ fn only_a_syntax_error_in_a_number_explains_numbers() {
 }
 
 #[test]
+fn an_unquoted_word_that_resembles_a_keyword_asks_for_quotes() {
+    const ADVICE: &str = "put text in quotes, and write true or false in lower case";
+    let message = |value: &str| problems(&format!("[report]\nauthor = {value}\n[experiment.a]\n")).remove(0).2;
+    for value in ["Ion", "Tudor", "Nicolae", "ion", "True", "FALSE", "[\"Your Name\", FAF-231]"] {
+        assert_eq!(message(value), ADVICE, "{value}");
+    }
+    for value in ["Maria", "Ion Popescu", ".5", "1.e3", "true"] {
+        assert_ne!(message(value), ADVICE, "{value}");
+    }
+}
+
+#[test]
 fn a_problem_shows_the_line_and_marks_the_text() {
     let problem = &parse_alone(&network("order = \"random\"")).unwrap_err()[0];
     let shown = problem.to_string();

@@ -113,7 +113,8 @@ fn text(content: Vec<u8>) -> Result<String, Problem> {
     })
 }
 
-/// Explains a syntax error. Unlike the TOML parser, it recognizes look-alike characters, Markdown fences and numbers.
+/// Explains a syntax error. Unlike the TOML parser, it recognizes look-alike characters, Markdown fences, numbers and
+/// unquoted words.
 fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
     let span = error.span().unwrap_or(0..0);
     let start = input.floor_char_boundary(span.start);
@@ -134,6 +135,11 @@ fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
         let message =
             "write a number as 1000 or 2.5, without a unit or a leading zero; a list as [1, 2, 3]; and text in quotes";
         return Problem::at(input, span, message);
+    }
+    // The parser takes any word that starts with T, F, I or N for `true`, `false`, `inf` or `nan`.
+    let is_keyword = error.message().starts_with("invalid boolean") || error.message().starts_with("invalid float");
+    if is_keyword && input[start..].starts_with(char::is_alphabetic) {
+        return Problem::at(input, span, "put text in quotes, and write true or false in lower case");
     }
     Problem::at(input, span, error.message().replace('\n', ", "))
 }
