@@ -17,7 +17,7 @@ use super::{experiments, heartbeat, nodes};
 use crate::clusters::{BACKENDS, CleanupReport, ClusterError, ClusterSpec, REPLACE_ADVICE, UpCluster};
 use crate::commands::cli::{Exit, Paths, Up};
 use crate::config::Experiment;
-use crate::data::Lock;
+use crate::data::{DataFolder, Lock};
 use crate::model::{Endpoints, Quorum};
 use crate::systems::{Clock, System, system_of};
 
@@ -134,7 +134,12 @@ pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
         found += removed.len() + left_alone.len();
         has_looked &= not_looked.is_none();
     }
-    if found == 0 && has_looked {
+    if let Some(pid) = DataFolder::holder(&paths.data) {
+        say!(
+            "a run is in progress as process {pid}, and `labctl down` leaves it alone; to stop it, press Ctrl-C in its \
+             terminal, after `fg` if you suspended it with Ctrl-Z"
+        );
+    } else if found == 0 && has_looked {
         say!("no cluster is running");
     }
     Ok(Exit::Success)

@@ -143,6 +143,33 @@ fn nodes_exit_when_labctl_is_killed() {
 }
 
 #[test]
+fn a_suspended_run_is_named_and_left_alone() {
+    let lab = slow();
+    let (mut child, nodes) = started(&lab);
+    let labctl = Pid::from_child(&child);
+    kill_process(labctl, Signal::STOP).unwrap();
+    let second = lab.run(&["run", "1", "--no-report"]);
+    let down = down_without_docker(&lab);
+    kill_process(labctl, Signal::CONT).unwrap();
+    let has_survived = child.try_wait().unwrap().is_none() && nodes_started_by(&child).len() == nodes.len();
+    kill_process(labctl, Signal::INT).unwrap();
+    assert_eq!(child.wait().unwrap().code(), Some(130));
+    wait_for_exit(&nodes);
+
+    assert!(has_survived);
+    assert!(second.code == Some(2) && second.stderr.contains("resume it with `fg`"), "{second:?}");
+    let expected = format!("a run is in progress as process {}, and `labctl down` leaves it alone", child.id());
+    assert!(down.code == Some(0) && down.stdout.contains(&expected), "{down:?}");
+    assert!(!down.stdout.contains("no cluster is running"), "{down:?}");
+    assert!(!down_without_docker(&lab).stdout.contains("in progress"));
+}
+
+/// Runs `labctl down` where it cannot find the leftovers of other tests.
+fn down_without_docker(lab: &Lab) -> Ended {
+    lab.command(&["down"]).env("PATH", "").env("TMPDIR", lab.temp_dir()).output().unwrap().into()
+}
+
+#[test]
 fn data_lock_names_its_holder() {
     let lab = slow();
     let (child, nodes) = started(&lab);

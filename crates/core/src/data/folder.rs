@@ -13,6 +13,9 @@ use crate::programs::shell_word;
 /// The directory for additional rounds, which has one numbered subdirectory per round.
 const ROUNDS: &str = "rounds";
 
+/// The lock file that a run holds.
+const LOCK: &str = ".lock";
+
 /// The maximum depth at which to search for misplaced runs.
 const SEARCH_DEPTH: u32 = 2;
 
@@ -119,16 +122,21 @@ impl DataFolder {
 
     /// Creates and locks the directory, so that two labctl processes never write the same runs.
     pub fn lock(root: &Path) -> Result<Lock, DataError> {
-        const NAME: &str = ".lock";
-        let lock = Lock::take_temporary(root, NAME)?;
+        let lock = Lock::take_temporary(root, LOCK)?;
         // `--data data` and `--data data/redis` write the same runs.
         let above = root.canonicalize().ok().and_then(|root| Some(root.parent()?.to_owned()));
         for folder in above.into_iter().chain(folders_in(root)) {
-            if let Some(process) = Lock::holder(&folder, NAME) {
+            if let Some(process) = Lock::holder(&folder, LOCK) {
                 return Err(DataError::Locked { path: folder, holder: format!("process {process}") });
             }
         }
         Ok(lock)
+    }
+
+    /// The ID of the process that has locked the directory with [`Self::lock`], if any.
+    #[doc(hidden)]
+    pub fn holder(root: &Path) -> Option<u32> {
+        Lock::holder(root, LOCK)
     }
 
     /// Returns a warning for each run that is ignored because its directory is not named `W<n>`. These are usually

@@ -200,7 +200,8 @@ pub enum DataError {
     #[error("{}: cannot create the lock file because another program's file has the same name; choose another folder", path.display())]
     ForeignLock { path: PathBuf },
     /// Another labctl process holds the lock. `holder` gives its process ID and command line.
-    #[error("{}: another labctl is running in this folder: {holder}", path.display())]
+    #[error("{}: another labctl is running in this folder: {holder}; wait for it to finish, or resume it with `fg` in \
+         its terminal if you suspended it with Ctrl-Z", path.display())]
     Locked { path: PathBuf, holder: String },
 }
 

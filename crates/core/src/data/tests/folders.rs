@@ -269,8 +269,8 @@ fn a_lock_excludes_parent_and_child_directories() {
     for (held, refused) in [(&data, &redis), (&redis, &data)] {
         let _held = DataFolder::lock(held).unwrap();
         let error = DataFolder::lock(refused).unwrap_err();
-        let expected = format!("another labctl is running in this folder: process {}", std::process::id());
-        assert!(error.to_string().ends_with(&expected), "{error}");
+        let expected = format!("another labctl is running in this folder: process {};", std::process::id());
+        assert!(error.to_string().contains(&expected), "{error}");
     }
     drop(DataFolder::lock(&data).unwrap());
 }
