@@ -1,6 +1,7 @@
 //! Resource limits, and `--resume` with incompatible runs.
 
 use std::fs;
+use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 
 use labctl_test_support::require;
@@ -96,4 +97,36 @@ fn low_hard_file_limit_is_an_error_and_a_soft_limit_is_raised() {
     let ended = with_open_files(&lab, "-Sn 64", "run 1 --no-report");
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(!lab.read("data/W1/replication.csv").contains(",failed"));
+}
+
+/// The limit counts all threads of a user, so only an account without other processes can run labctl below it.
+#[test]
+#[ignore = "needs root, to use a spare user ID"]
+fn a_low_process_limit_causes_one_warning_before_parallel_runs() {
+    const SPARE_USER: u32 = 54_321;
+    if !rustix::process::geteuid().is_root() {
+        return eprintln!("skipped: only root can change the user ID");
+    }
+    let enough = 256 + std::thread::available_parallelism().unwrap().get();
+    let low = enough - 1;
+    for (user, limit, args, warnings) in [
+        (SPARE_USER, low, "all --jobs 2 --rounds 2", 1),
+        (SPARE_USER, enough, "1,3 --jobs 2", 0),
+        (SPARE_USER, low, "1,3 --jobs 1", 0),
+        (SPARE_USER, low, "1 --jobs 2", 0),
+        (SPARE_USER, low, "1,3 --jobs 2 --backend sim", 0),
+        (0, low, "1,3 --jobs 2", 0),
+    ] {
+        let lab = Lab::new(SMALL);
+        // The spare user may have no access to the build directory.
+        assert_eq!(lab.shell(&format!("install \"$0\" labctl && chown {user} .")).code, Some(0));
+        let script = format!("ulimit -u {limit}; exec ./labctl run {args} --no-report");
+        let mut command = Command::new("bash");
+        command.args(["-c", &script]).uid(user).gid(user).current_dir(lab.path("."));
+        let ended: Ended = command.output().unwrap().into();
+        assert_eq!(ended.code, Some(0), "{script}: {ended:?}");
+        let found: Vec<&str> = ended.stderr.lines().filter(|line| line.contains("`ulimit -u`")).collect();
+        assert_eq!(found.len(), warnings, "{script}: {ended:?}");
+        assert!(found.iter().all(|line| line.contains(&format!(" is {limit},")) && line.contains("`--jobs 1`")));
+    }
 }

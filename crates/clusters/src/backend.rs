@@ -89,7 +89,7 @@ pub trait Backend: Debug + Send + Sync {
         None
     }
 
-    /// Whether the nodes inherit labctl's limit on open files.
+    /// Whether the nodes inherit labctl's limits on open files and processes.
     fn shares_limits(&self) -> bool {
         false
     }

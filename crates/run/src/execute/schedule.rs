@@ -21,6 +21,7 @@ use super::plan::Plan;
 use super::round::{Round, RunningNodes};
 use super::turns::{Turn, Turns};
 use crate::control::{Control, MachineFault, is_labnode};
+use crate::machine::process_limit_warning;
 use crate::nodes::choose_backend;
 use crate::sim::simulate_watched;
 
@@ -199,6 +200,12 @@ impl<O: Observer> Attempt<'_, O> {
         let kept = self.round.kept_quorums(self.backend.as_ref())?;
         let measured: Vec<Quorum> = quorums.iter().copied().filter(|quorum| !kept.contains(quorum)).collect();
         let turns = Turns::new(self.round.overlap(&measured, self.backend.as_ref(), O::backend_note)?);
+        if turns.jobs().min(measured.len()) > 1
+            && self.backend.shares_limits()
+            && let Some(warning) = process_limit_warning()
+        {
+            O::backend_note(&warning);
+        }
         let cancel_runs = self.cancel.child_token();
         let _cancel_on_drop = cancel_runs.drop_guard_ref();
 

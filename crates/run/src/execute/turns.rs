@@ -52,7 +52,7 @@ impl Turns {
     }
 
     /// The maximum number of runs that have started but have not finished measuring.
-    fn jobs(&self) -> usize {
+    pub(super) fn jobs(&self) -> usize {
         match self.overlap {
             Overlap::OneByOne | Overlap::StartWhilePreviousStops => 1,
             Overlap::Runs(jobs) | Overlap::Together(jobs) => jobs.get() as usize,

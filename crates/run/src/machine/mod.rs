@@ -5,6 +5,7 @@ mod error;
 mod git;
 mod memory;
 mod open_files;
+mod processes;
 
 use std::path::Path;
 use std::thread;
@@ -20,6 +21,7 @@ pub use self::git::{commit_of, git_in};
 use self::memory::memory_mib;
 pub use self::memory::{available_memory_mib, check_file_memory, check_memory, check_workload, usable_memory_mib};
 pub use self::open_files::{check_open_files, raise_open_files};
+pub(crate) use self::processes::process_limit_warning;
 
 /// The host properties that affect latency.
 pub fn facts() -> HostFacts {
