@@ -243,7 +243,9 @@ fn check_possible_race(results: &Results, level: &Level, evidence: &str) -> bool
         let can_race = case.order == "arrival" && case.link == "independent" && case.keys < case.writes;
         if is_unlikely(evidence) {
             assert!(case.is_users_node || level.overwritten() == 0, "{evidence}");
-            let is_rare = !case.has_uniform_delays() || simulated_divergence(results, &[level]) < 0.15;
+            // labctl's limit of 0.01 per run is an average over all send times, whereas these are one sample.
+            let limit = 0.05 * level.runs.len() as f64;
+            let is_rare = !case.has_uniform_delays() || simulated_divergence(results, &[level]) < limit;
             assert!(is_rare, "{evidence}");
         }
         return can_race && reason.starts_with("the race that appeared") == case.is_users_node;
