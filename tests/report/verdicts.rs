@@ -1,6 +1,8 @@
 //! The answers under settings that a teacher might assign.
 
-use labctl::config::{Experiment, Pacing};
+use std::io::ErrorKind;
+
+use labctl::config::{self, Experiment, Pacing};
 use labctl::data::{LoadCost, RunData, without_trace};
 use labctl::model::{ReplicationOrder, TimeSpan, uniform_ms};
 use labctl::report::{self, Extras, Notes, Presentation, Rendered, ReportedRuns};
@@ -64,6 +66,21 @@ fn version_checks_are_the_cause_of_a_match_only_where_they_ignored_a_message() {
         &["At W = 1, 3 and 5, the followers matched because they ignore"],
         &["would have ignored"],
     );
+}
+
+#[test]
+fn catch_up_and_read_repair_count_only_if_their_messages_were_out_of_order() {
+    let read_repair = "clients = { read_share = 0.8, read_repair = true, read_quorums = [3], \
+        read_delay = { kind = 'uniform', min_ms = 0, max_ms = 200 } }";
+    let catch_up = "network.catch_up = 'snapshot'\nnetwork.min_delay_ms = 990\n\
+        fault = [{ at = 20, node = 'f5', kind = 'kill' }]";
+    for (settings, cause) in [(read_repair, "they ignore a write"), (catch_up, "no message arrived after")] {
+        let text = format!("default = 'x'\n[experiment.x]\nseed = 2\nnetwork.order = 'version'\n{settings}");
+        let config = config::parse(&text, &|_| Err(ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+        let experiment = &config.experiments[&config.default];
+        let run = simulate(&config.default, experiment, experiment.quorums[0], &CancellationToken::new()).unwrap();
+        assert_states(&edge::render(&[run]).markdown, &[&format!("matched because {cause}")], &[]);
+    }
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! Template variables that explain why followers matched the leader.
 
-use labctl_core::model::CatchUp;
 use labctl_metrics::{Mechanism, Spacing};
 use serde::Serialize;
 
@@ -40,7 +39,7 @@ pub(super) struct Match {
 pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
     let reasons = rows.iter().filter_map(|row| {
         let is_partial = !row.consistency.absent.is_empty();
-        let is_idle = has_idle_versions(report, row);
+        let is_idle = row.has_idle_versions && row.match_cause == Some(MatchCause::Versions);
         Some((row.quorum, (row.match_cause?, is_idle, outlook(report, row), row.convergence, is_partial)))
     });
     let mut matches = Vec::new();
@@ -74,13 +73,6 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
 pub(super) fn guarantees(rows: &[SummaryRow]) -> Vec<(&'static str, String)> {
     let reasons = group_quorums(rows.iter().filter_map(|row| Some((row.quorum, row.convergence?.reason()))));
     reasons.into_iter().map(|(reason, quorums)| (reason, listed(quorums))).collect()
-}
-
-fn has_idle_versions(report: &Report, row: &SummaryRow) -> bool {
-    // `Spacing` omits catch-up messages, which the leader sends only after a loss or a fault.
-    let has_catch_up = report.runs.iter().any(|run| run.manifest.config.network.catch_up != CatchUp::Off);
-    let is_complete = row.spacing.messages > 0 && (!has_catch_up || row.convergence.is_some());
-    row.match_cause == Some(MatchCause::Versions) && is_complete && row.spacing.overtaken == 0
 }
 
 /// `None` if a mechanism explains the match, or a trace shows that it was luck.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::OneKey;
 use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
-use labctl_core::model::NodeId;
+use labctl_core::model::{NodeId, ReplicationOrder};
 use labctl_metrics::{ClientReads, LastWrites, RunFigures, Spacing, WriteFailures};
 use labctl_text::truncated;
 
@@ -22,6 +22,8 @@ const MAX_CHARACTERS: usize = 24;
 pub(crate) struct RunDetails {
     pub(crate) failures: WriteFailures,
     pub(crate) spacing: Spacing,
+    /// Whether the followers check versions, but the trace shows that no older write arrived after a newer one.
+    pub(crate) has_idle_versions: bool,
     pub(crate) last_writes: LastWrites,
     /// The number of traced replication messages, and of those that timed out.
     pub(crate) messages: u64,
@@ -62,6 +64,8 @@ impl RunDetails {
         Self {
             failures: WriteFailures::of(run),
             spacing: Spacing::of(run),
+            has_idle_versions: run.manifest.config.network.order == ReplicationOrder::Version
+                && is_traced_in_order(run),
             last_writes: LastWrites::of(run, settled),
             messages: run.replication.len() as u64,
             timed_out_messages: timed_out.count() as u64,
@@ -75,6 +79,17 @@ impl RunDetails {
             reads: ClientReads::from_run(run),
         }
     }
+}
+
+/// Unlike [`Spacing`], this includes catch-up and read repair, whose messages also pass the version check.
+fn is_traced_in_order(run: &RunData) -> bool {
+    let mut newest = BTreeMap::new();
+    for arrival in run.arrivals.iter() {
+        if newest.insert((arrival.follower, arrival.key), arrival.version) > Some(arrival.version) {
+            return false;
+        }
+    }
+    !newest.is_empty()
 }
 
 fn replaced_messages(run: &RunData) -> u64 {

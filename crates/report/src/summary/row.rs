@@ -60,6 +60,9 @@ pub struct SummaryRow {
     /// Why the followers matched. `None` if they did not.
     pub(crate) match_cause: Option<MatchCause>,
     pub(crate) spacing: Spacing,
+    /// Whether the trace of every round shows that the version checks had no older write to ignore.
+    #[serde(skip)]
+    pub(crate) has_idle_versions: bool,
     /// Lost replication messages that were not sent again, but replaced by a later write.
     #[serde(skip)]
     pub(crate) replaced_messages: u64,
@@ -143,6 +146,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         consistency: finding.clone(),
         match_cause: MatchCause::of(report, first, finding, spacing),
         spacing,
+        has_idle_versions: details.iter().all(|run| run.has_idle_versions),
         replaced_messages: details.iter().map(|run| run.replaced_messages).sum(),
         failures,
     }
