@@ -9,7 +9,7 @@ use labctl_metrics::{
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
-use super::matches::{Match, guarantees, matches};
+use super::matches::{Match, matches};
 use super::race::RaceFacts;
 use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, per_second, percent};
 use crate::model::{FollowerOrder, Report, decline};
@@ -32,8 +32,8 @@ pub(super) struct Consistency {
     unguaranteed_at: String,
     /// Why the followers matched, with one entry per reason.
     matches: Vec<Match>,
-    /// Each mechanism that guaranteed a match, as a clause that can follow "because", with its quorums.
-    guarantees: Vec<(&'static str, String)>,
+    /// The same, with a separate entry for the quorums at which version checks had no message to ignore.
+    match_causes: Vec<Match>,
     /// Whether some follower could not be compared at a W at which the others matched.
     has_absent_followers: bool,
     unknown_at: String,
@@ -152,8 +152,8 @@ impl Consistency {
             diverged_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Diverged),
             matched_at: quorums(rows, |row| row.consistency.has_matched()),
             unguaranteed_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Matched),
-            matches: matches(report, rows),
-            guarantees: guarantees(rows),
+            matches: matches(report, rows, false),
+            match_causes: matches(report, rows, true),
             has_absent_followers: report
                 .convergence
                 .iter()

@@ -36,10 +36,11 @@ pub(super) struct Match {
     replaced: String,
 }
 
-pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
+/// Unless `separates_idle` is set, `has_idle_versions` is always false.
+pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool) -> Vec<Match> {
     let reasons = rows.iter().filter_map(|row| {
         let is_partial = !row.consistency.absent.is_empty();
-        let is_idle = row.has_idle_versions && row.match_cause == Some(MatchCause::Versions);
+        let is_idle = separates_idle && row.has_idle_versions && row.match_cause == Some(MatchCause::Versions);
         Some((row.quorum, (row.match_cause?, is_idle, outlook(report, row), row.convergence, is_partial)))
     });
     let mut matches = Vec::new();
@@ -67,12 +68,6 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow]) -> Vec<Match> {
         });
     }
     matches
-}
-
-/// The reason for each guaranteed match, with its quorums.
-pub(super) fn guarantees(rows: &[SummaryRow]) -> Vec<(&'static str, String)> {
-    let reasons = group_quorums(rows.iter().filter_map(|row| Some((row.quorum, row.convergence?.reason()))));
-    reasons.into_iter().map(|(reason, quorums)| (reason, listed(quorums))).collect()
 }
 
 /// `None` if a mechanism explains the match, or a trace shows that it was luck.
