@@ -1,6 +1,5 @@
 //! Shows that labctl is still working, because users and CI systems take a silence for a hang.
 
-use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
@@ -18,14 +17,11 @@ pub(super) struct Heartbeat {
     counter: ProgressBar,
 }
 
-/// On a terminal, counts the seconds below the other output. Elsewhere, prints a line after each silence.
+/// Counts the seconds below the other output. If the bars are hidden, prints a line after each silence instead.
 pub(super) fn start() -> Heartbeat {
     let counter = bars().add(ProgressBar::no_length().with_style(bar_style("{msg}")));
-    let task = if io::stderr().is_terminal() && !bars().is_hidden() {
-        tokio::spawn(count_seconds(counter.clone()))
-    } else {
-        tokio::spawn(break_silences())
-    };
+    let task =
+        if bars().is_hidden() { tokio::spawn(break_silences()) } else { tokio::spawn(count_seconds(counter.clone())) };
     Heartbeat { task, counter }
 }
 

@@ -2,6 +2,7 @@
 
 mod advise;
 mod aside;
+mod bar_target;
 mod check_consistency;
 mod check_history;
 pub mod cli;

@@ -19,6 +19,7 @@ use labctl_core::output;
 use labctl_text::wrap;
 use serde::{Serialize, Serializer};
 
+use super::bar_target::bar_target;
 use super::wrapping::{columns, fit};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
 use crate::config::{Secrets, Warning};
@@ -28,7 +29,7 @@ use crate::report::document;
 
 /// The progress bars on stderr. Other output appears above them.
 pub(super) fn bars() -> &'static MultiProgress {
-    static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
+    static BARS: LazyLock<MultiProgress> = LazyLock::new(|| MultiProgress::with_draw_target(bar_target()));
     &BARS
 }
 

@@ -51,8 +51,10 @@ pub(super) fn cancel_on_signal(activity: Activity) -> anyhow::Result<Cancellatio
             if token.is_cancelled() {
                 note!("still {}", activity.get());
             } else {
-                note!("interrupted; {}", activity.get());
+                let doing = activity.get();
+                // Printing can block or fail, which must not delay the shutdown.
                 token.cancel();
+                note!("interrupted; {doing}");
             }
         }
     });

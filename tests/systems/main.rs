@@ -9,6 +9,7 @@ mod adapter_restarts;
 mod assignment_node;
 mod backend_choice;
 mod cassandra;
+mod closed_terminal;
 mod compose;
 mod conformance;
 mod discovery;

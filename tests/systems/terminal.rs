@@ -11,11 +11,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use labctl_test_support::lab::{Lab, SMALL};
-use labctl_test_support::program;
+use labctl_test_support::wait::wait_until;
+use labctl_test_support::{program, require};
 use rustix::io::{FdFlags, fcntl_setfd};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// An experiment whose nodes never listen.
+pub(crate) const SILENT_NODE: &str = "default = 'a'\n[experiment.a]\nsystem = 'mute'\nfollowers = 1\n\
+    [system.mute]\nkind = 'http'\npreset = 'lab'\nstart = { command = ['sleep', '60'], start_limit_s = 4 }";
 
 pub(crate) struct Terminal {
     child: Child,
@@ -53,18 +58,46 @@ impl Terminal {
         Self { child, keyboard, screen, shown: String::new() }
     }
 
-    /// Waits for the prompt `question`, then types `line`.
-    pub(crate) fn answer(&mut self, question: &str, line: &str) {
+    /// Runs a script in a new session with a controlling terminal, as a terminal window does. `$0` is labctl.
+    pub(crate) fn window(lab: &Lab, script: &str) -> Self {
+        require::command("setsid", "--version");
+        let mut command = Command::new("setsid");
+        // The tests themselves may run under `nohup`.
+        command.args(["--ctty", "env", "--default-signal=HUP", "sh", "-c", script, program::labctl()]);
+        command.current_dir(lab.path("")).env("TERM", "xterm").env("TMPDIR", lab.temp_dir());
+        Self::start(command)
+    }
+
+    fn read_until(&mut self, text: &str, is_shown: fn(&str, &str) -> bool) {
         let deadline = Instant::now() + TIMEOUT;
-        while !self.shown.ends_with(question) {
+        while !is_shown(&self.shown, text) {
             let left = deadline.saturating_duration_since(Instant::now());
             let piece = self.screen.recv_timeout(left);
-            assert!(piece.is_ok(), "it does not ask {question:?}:\n{}", self.shown);
+            assert!(piece.is_ok(), "it does not show {text:?}:\n{}", self.shown);
             let piece = piece.unwrap();
             self.shown.push_str(&String::from_utf8_lossy(&piece));
         }
+    }
+
+    /// Waits for the prompt `question`, then types `line`.
+    pub(crate) fn answer(&mut self, question: &str, line: &str) {
+        self.press(question, &format!("{line}\n"));
+    }
+
+    /// Waits for the prompt `question`, then types `keys` without Enter.
+    pub(crate) fn press(&mut self, question: &str, keys: &str) {
+        self.read_until(question, |shown, question| shown.ends_with(question));
         self.shown.clear();
-        writeln!(self.keyboard, "{line}").unwrap();
+        write!(self.keyboard, "{keys}").unwrap();
+    }
+
+    /// Closes the terminal at the first output after `text`, and waits for the command to exit.
+    pub(crate) fn close_after(mut self, text: &str) -> ExitStatus {
+        self.read_until(text, |shown, text| shown.contains(text));
+        // The reading thread closes the last descriptor when it cannot send.
+        drop((self.keyboard, self.screen));
+        wait_until("the command to exit", || self.child.try_wait().unwrap().is_some());
+        self.child.wait().unwrap()
     }
 
     /// Returns the exit status and the output since the last answer.
@@ -77,7 +110,7 @@ impl Terminal {
 }
 
 /// Runs labctl on a terminal with 80 columns, and returns its lines without the progress display.
-fn lines_at_80_columns(lab: &Lab, args: &[&str]) -> Vec<String> {
+pub(crate) fn lines_at_80_columns(lab: &Lab, args: &[&str]) -> Vec<String> {
     let mut command = Command::new("sh");
     command.args(["-c", r#"stty cols 80 rows 24 && exec "$0" "$@""#, program::labctl()]).args(args);
     command.current_dir(lab.path("")).env("TERM", "dumb");
@@ -106,13 +139,24 @@ fn text_fits_the_terminal_and_keeps_its_words() {
 
 #[test]
 fn the_elapsed_time_keeps_counting_during_a_silent_step() {
-    let system =
-        "[system.mute]\nkind = 'http'\npreset = 'lab'\nstart = { command = ['sleep', '60'], start_limit_s = 4 }";
-    let lab = Lab::new(&format!("default = 'a'\n[experiment.a]\nsystem = 'mute'\nfollowers = 1\n{system}"));
+    let lab = Lab::new(SILENT_NODE);
     let mut command = lab.command(&["probe", "--backend", "process"]);
     command.env("TERM", "xterm");
     let (_, shown) = Terminal::start(command).end();
     let seconds: BTreeSet<&str> =
         shown.split("working after ").skip(1).filter_map(|rest| rest.split(' ').next()).collect();
     assert!(seconds.len() >= 2, "{shown}");
+}
+
+#[test]
+#[ignore = "needs setsid"]
+fn bars_appear_only_in_the_foreground_and_without_a_pipe() {
+    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 200\nmax_delay_ms = 200", 1));
+    for (command, result) in [("run 1 --no-report", "W=1  20 ok"), ("explore --seeds 5 --out $$", "loss risk")] {
+        for (ending, has_bars) in [("", true), (">log; cat log", true), ("| cat", false), ("& wait", false)] {
+            let (_, shown) = Terminal::window(&lab, &format!(r#"set -m; "$0" {command} {ending}"#)).end();
+            assert!(shown.contains(result), "{command} {ending}: {shown}");
+            assert_eq!(shown.contains("\x1b[2K"), has_bars, "{command} {ending}: {shown:?}");
+        }
+    }
 }

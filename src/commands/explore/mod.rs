@@ -16,7 +16,7 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::experiments;
-use super::output::{bar_style, note, paths_as_text, say, say_json};
+use super::output::{bar_style, bars, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use crate::commands::cli::{Exit, Explore, Format, Paths};
 use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
@@ -273,9 +273,9 @@ fn simulate_missing(
     if kept > 0 {
         note!("{kept} of {} points are already in {}", conditions.len(), results.path().display());
     }
-    // Progress counts replication messages, which dominate the run time. The bar appears only on a terminal.
-    let bar = ProgressBar::new(missing.iter().map(Point::replications).sum());
-    bar.set_style(bar_style("{bar:30.cyan/dim} {percent}%  {msg}, {eta} left"));
+    // Progress counts replication messages, which dominate the run time.
+    let style = bar_style("{bar:30.cyan/dim} {percent}%  {msg}, {eta} left");
+    let bar = bars().add(ProgressBar::new(missing.iter().map(Point::replications).sum()).with_style(style));
     bar.enable_steady_tick(Duration::from_millis(200));
     let show_progress = |done: usize| bar.set_message(format!("{done} of {} points", missing.len()));
     show_progress(0);

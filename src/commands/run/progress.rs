@@ -82,7 +82,7 @@ impl State {
 const WRITES: &str = "writes";
 
 impl Bar {
-    /// Creates the bar for one quorum. It appears when the run enters its first stage, if stderr is a terminal.
+    /// Creates the bar for one quorum. It appears when the run enters its first stage, unless the bars are hidden.
     pub(super) fn new(quorum: Quorum, writes: u64, probe: Suggestion) -> Self {
         let bar = ProgressBar::hidden();
         bar.set_length(writes);
