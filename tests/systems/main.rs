@@ -12,6 +12,7 @@ mod cassandra;
 mod closed_terminal;
 mod compose;
 mod conformance;
+mod control_characters;
 mod discovery;
 mod drawn_project;
 mod drawn_referee;

@@ -8,7 +8,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use labctl_core::programs::NoProgram;
-use labctl_text::truncated;
+use labctl_text::{truncated, without_colours, without_controls};
 
 /// A failure to start, inspect or stop a cluster.
 #[derive(Debug, thiserror::Error)]
@@ -105,9 +105,9 @@ pub(super) fn last_lines(log: &[u8]) -> String {
     last.map(|line| truncated(line, MAX_LINE_CHARS)).collect::<Vec<_>>().join("\n")
 }
 
-/// Decodes a program's output, and removes its colour codes.
+/// Decodes a program's output, without its colour codes and other control characters.
 pub(super) fn plain_text(output: &[u8]) -> String {
-    labctl_text::without_colours(&String::from_utf8_lossy(output))
+    without_controls(&without_colours(&String::from_utf8_lossy(output)))
 }
 
 /// Moves the line with Docker's reason to the top, and adds any advice to it, because a table shows only the first line.

@@ -13,6 +13,7 @@ use labctl_core::model::{
     ArrivalRow, ClockFacts, Endpoints, Key, Micros, NodeId, Packed, ReplicationRow, Role, StoreDump, Version, WriteId,
     WriteOutcome,
 };
+use labctl_text::without_controls;
 
 /// The pending result of a request to a node.
 pub(super) type SessionFuture<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
@@ -301,7 +302,7 @@ impl WriteAnswer {
     /// A write with an unknown outcome: it may or may not have been applied.
     #[must_use]
     pub fn none(error: impl Into<String>) -> Self {
-        Self { outcome: WriteOutcome::Unknown, error: Some(error.into()), ..Self::ok() }
+        Self { outcome: WriteOutcome::Unknown, error: Some(without_controls(&error.into())), ..Self::ok() }
     }
 }
 
@@ -382,7 +383,7 @@ impl SessionError {
     /// Creates a transient error, such as a refused connection to a node that is still starting.
     #[must_use]
     pub fn new(node: NodeId, question: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self { node, question: question.into(), reason: reason.into(), is_lasting: false }
+        Self { node, question: question.into(), reason: without_controls(&reason.into()), is_lasting: false }
     }
 
     /// Marks the error as permanent.

@@ -105,9 +105,21 @@ pub fn without_colours(text: &str) -> String {
     plain
 }
 
+/// Replaces each control character by a space, apart from line ends and tabs, so that another program's output cannot
+/// control the user's terminal. A carriage return that does not end a line would overwrite it.
+#[doc(hidden)]
+pub fn without_controls(text: &str) -> String {
+    text.replace("\r\n", "\n").replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), " ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_line_ends_and_tabs_remain_of_the_control_characters() {
+        assert_eq!(without_controls("a\x1bcb\0c\u{9b}d\re\x7f\r\n\té\n"), "a cb c d e \n\té\n");
+    }
 
     #[test]
     fn messages_do_not_name_the_mount_point_of_the_current_directory() {

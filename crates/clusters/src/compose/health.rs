@@ -13,8 +13,10 @@ use tokio_util::sync::CancellationToken;
 use super::project::{Container, Project};
 use super::user_file::ResolvedFile;
 use crate::ClusterError;
+use crate::error::plain_text;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ProjectSpec;
+use labctl_text::without_controls;
 
 impl ResolvedFile {
     /// The services whose health another service waits for.
@@ -89,8 +91,13 @@ impl FailingCheck {
         // `CMD` or `CMD-SHELL` comes first.
         let words: Vec<&str> = test.as_array()?.iter().skip(1).filter_map(Value::as_str).collect();
         let last = health["Log"].as_array().and_then(|log| log.last()).unwrap_or(&Value::Null);
-        let output = last["Output"].as_str().unwrap_or_default().trim().to_owned();
-        Some(Self { container, command: words.join(" "), exit_code: last["ExitCode"].as_i64(), output })
+        let output = plain_text(last["Output"].as_str().unwrap_or_default().as_bytes()).trim().to_owned();
+        Some(Self {
+            container,
+            command: without_controls(&words.join(" ")),
+            exit_code: last["ExitCode"].as_i64(),
+            output,
+        })
     }
 
     /// Whether the test calls a program that the container lacks. The exit code does not show that, because tests
@@ -171,6 +178,8 @@ mod tests {
 
     #[test]
     fn the_first_line_of_the_error_has_the_test_and_its_result() {
+        let reset = check("unhealthy", "no\x1bc route\n").unwrap().error().to_string();
+        assert!(reset.ends_with(": no c route"), "{reset:?}");
         let error = check("unhealthy", "Traceback\nOSError: refused\n").unwrap().error().to_string();
         let expected = "fails: `curl -f localhost || exit 1` (exit code 1): OSError: refused\n    Traceback\n";
         assert!(error.starts_with("f1: Compose cannot start") && error.contains(expected), "{error}");

@@ -4,6 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::bail;
+use labctl_text::without_controls;
 use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::time::timeout;
@@ -33,7 +34,7 @@ pub(super) async fn clone(url: &str, time_left: Duration) -> anyhow::Result<Temp
     let reason = match timeout(limit, git.output()).await {
         Ok(Ok(output)) if output.status.success() => return Ok(folder),
         // The first line gives the cause, and the rest is general advice.
-        Ok(Ok(output)) => String::from_utf8_lossy(&output.stderr).lines().next().unwrap_or("failed").to_owned(),
+        Ok(Ok(output)) => without_controls(String::from_utf8_lossy(&output.stderr).lines().next().unwrap_or("failed")),
         Ok(Err(error)) => error.to_string(),
         Err(_elapsed) => format!("timed out after {} s", limit.as_secs()),
     };

@@ -56,11 +56,20 @@ fn at<'a>(document: &'a Value, path: &[Step<'_>]) -> Option<&'a Value> {
 fn jq(path: &[Step<'_>]) -> String {
     let steps = path.iter().map(|step| match step {
         Step::Field(name) if is_identifier(name) => format!(".{name}"),
-        Step::Field(name) => format!("[{}]", Value::from(*name)),
+        Step::Field(name) => format!("[{}]", literal(&Value::from(*name))),
         Step::Index(index) => format!("[{index}]"),
     });
     let filter: String = steps.collect();
     if filter.starts_with('.') { filter } else { format!(".{filter}") }
+}
+
+/// Filters appear in messages, so this also escapes the control characters that JSON permits.
+fn literal(value: &Value) -> String {
+    let mut text = String::new();
+    for c in value.to_string().chars() {
+        if c.is_control() { text += &format!("\\u{:04x}", u32::from(c)) } else { text.push(c) }
+    }
+    text
 }
 
 fn is_identifier(name: &str) -> bool {
@@ -87,7 +96,7 @@ pub(super) fn read_value(found: &Value, key: &str, value: &str, absent: Option<&
     Some(match absent.map(|absent| at(absent, &path)) {
         None | Some(Some(Value::Null)) => filter,
         Some(None) => format!("try {filter} catch null"),
-        Some(Some(marker)) => format!("{filter} | if . == {marker} then null else . end"),
+        Some(Some(marker)) => format!("{filter} | if . == {} then null else . end", literal(marker)),
     })
 }
 
@@ -145,9 +154,9 @@ fn distinguish(successes: &[Value], other: &Value, path: &[Step<'_>]) -> Option<
     let filter = if good.contains(&bad) {
         return None;
     } else if good.iter().all(|value| *value == good[0] && is_stable(value)) {
-        format!("{} == {}", jq(path), good[0])
+        format!("{} == {}", jq(path), literal(good[0]))
     } else if is_stable(bad) {
-        format!("{} != {bad}", jq(path))
+        format!("{} != {}", jq(path), literal(bad))
     } else {
         return None;
     };

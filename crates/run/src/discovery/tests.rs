@@ -93,6 +93,7 @@ fn filters_follow_the_path_to_the_written_value() {
         (json!({ "value": "v" }), Some(json!({ "error": "no" })), Some(".value")),
         (json!({ "value": "v" }), Some(json!("not found")), Some("try .value catch null")),
         (json!({ "value": "v" }), Some(json!({ "value": "" })), Some(r#".value | if . == "" then null else . end"#)),
+        (json!({ "\u{9b}": "v" }), None, Some(r#".["\u009b"]"#)),
         (json!({ "k": "v" }), None, Some("[.[]? | .][0]")),
         (json!("The value of k is v"), None, None),
     ] {

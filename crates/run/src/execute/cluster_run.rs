@@ -22,6 +22,7 @@ use labctl_core::config::{Experiment, ExperimentName, FaultAction};
 use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
 use labctl_core::model::{Quorum, TimeSpan, ignore_poison};
 use labctl_systems::{System, limits};
+use labctl_text::without_controls;
 
 /// Follows a run on real nodes, for example to draw a progress bar.
 pub trait RunObserver: Progress {
@@ -246,7 +247,7 @@ fn check_limits(
     }
     for (node, log) in logs {
         if let Some(what) = system.limit_met(log) {
-            return Err(LimitError::Met { who: node.clone(), what });
+            return Err(LimitError::Met { who: node.clone(), what: without_controls(&what) });
         }
     }
     Ok(())

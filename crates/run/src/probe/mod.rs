@@ -13,6 +13,7 @@ use self::writes::planned;
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeId, TimeSpan, WriteOutcome};
 use labctl_systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
+use labctl_text::without_controls;
 
 /// How long to wait for replication beyond the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(2);
@@ -154,7 +155,7 @@ impl Probed {
             Err(_) if explained.is_none() => {}
             read => {
                 let shown = match &read {
-                    Ok(Some(found)) => Ok(found.value.clone()),
+                    Ok(Some(found)) => Ok(without_controls(&found.value)),
                     Ok(None) => Ok("the node does not have the key".to_owned()),
                     Err(error) => Err(error.to_string()),
                 };

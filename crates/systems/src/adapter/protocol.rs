@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use crate::session::{Found, PendingCopies, WriteAnswer};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{Distribution, NodeId, Version, WriteOutcome};
-use labctl_text::truncated;
+use labctl_text::{truncated, without_controls};
 
 /// The version of the protocol.
 pub(super) const PROTOCOL: u64 = 1;
@@ -267,11 +267,15 @@ impl AdapterResponse {
 
 /// Truncates and quotes text for a message.
 pub(super) fn quoted(text: &str) -> String {
-    format!("{:?}", shortened(text))
+    format!("{:?}", short_line(text))
 }
 
-/// Truncates text to one short line.
+/// Truncates text to one short line without control characters.
 pub(super) fn shortened(text: &str) -> String {
+    without_controls(&short_line(text))
+}
+
+fn short_line(text: &str) -> String {
     truncated(text.trim(), QUOTED).replace(['\n', '\r'], " ")
 }
 

@@ -259,8 +259,9 @@ impl HttpSession {
         }
         match entries.store.keys().find(|key| !entries.versions.contains_key(*key)) {
             Some(key) => Err(format!(
-                "`write.version` is set, but the dump has no version for key {key}; make `dump.entries` return a \
-                 `version` for each key, or remove `write.version`"
+                "`write.version` is set, but the dump has no version for key {}; make `dump.entries` return a \
+                 `version` for each key, or remove `write.version`",
+                shortened(key)
             )),
             None => Ok(entries),
         }
