@@ -160,3 +160,28 @@ fn bars_appear_only_in_the_foreground_and_without_a_pipe() {
         }
     }
 }
+
+#[test]
+fn init_asks_again_after_an_arrow_key() {
+    let lab = Lab::new("");
+    let flags = "init --force --name mine --followers 2 --interface lab --quorum per_start --counts-leader --delays own \
+        --min-delay-ms 0 --max-delay-ms 10";
+    let mut terminal = Terminal::start(lab.command(&flags.split(' ').collect::<Vec<_>>()));
+    terminal.answer("Number [1]: ", "");
+    terminal.answer("{port}]: ", "python3 nod.py\x1b[D\x1b[D\x1b[De");
+    let advice = "correct an answer with Backspace\r\n\
+        Command that starts one node ({port} expands to the node's port) [python3 node.py {port}]: ";
+    terminal.answer(advice, "python3\tmine.py");
+    let (status, shown) = terminal.end();
+    assert!(status.success(), "{shown}");
+    assert!(lab.read("experiments.toml").contains(r#"["python3", "mine.py"]"#));
+}
+
+#[test]
+fn the_error_after_ctrl_d_starts_on_a_new_line() {
+    let lab = Lab::new("");
+    let mut terminal = Terminal::start(lab.command(&["init", "--force"]));
+    terminal.press("[mine]: ", "\x04");
+    let (status, shown) = terminal.end();
+    assert!(status.code() == Some(2) && shown.contains("\r\nlabctl: the input ended"), "{shown:?}");
+}

@@ -53,11 +53,16 @@ impl<'t> Questions<'t> {
                 .and_then(|()| output.flush())
                 .context("cannot write the prompt")?;
             let mut line = String::new();
-            if input.read_line(&mut line).context("cannot read the answer")? == 0 {
+            input.read_line(&mut line).context("cannot read the answer")?;
+            // Ctrl-D leaves the cursor on the line of the question.
+            if !line.ends_with('\n') {
+                writeln!(output).context("cannot write the prompt")?;
+            }
+            if line.is_empty() {
                 bail!("the input ended before the last question; nothing was written");
             }
             let answer = line.trim();
-            match check(if answer.is_empty() { default } else { answer }) {
+            match check_keys(answer).and_then(|()| check(if answer.is_empty() { default } else { answer })) {
                 Ok(value) => return Ok(value),
                 Err(message) => writeln!(output, "  {message}").context("cannot write the prompt")?,
             }
@@ -93,6 +98,14 @@ impl<'t> Questions<'t> {
             _ => Err("it must be yes or no".to_owned()),
         })
     }
+}
+
+/// A terminal passes arrow keys and similar keys on as control characters, instead of moving the cursor.
+fn check_keys(answer: &str) -> Result<(), String> {
+    if answer.contains(|c: char| c.is_control() && c != '\t') {
+        return Err("arrow keys and control keys do not work here; correct an answer with Backspace".to_owned());
+    }
+    Ok(())
 }
 
 /// Splits a command line into words. Quotes preserve spaces, as in a shell; no other character is special.
