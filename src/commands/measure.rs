@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::advise;
-use super::output::{bar_style, bars, note, say, say_json, verbatim};
+use super::output::{bar_style, bars, note, say, say_advice, say_json, verbatim};
 use super::signals::{Activity, cancel_on_signal};
 use crate::clusters::ImageLimit;
 use crate::commands::cli::{Exit, Format, Measure, MeasureAdditions, Paths};
@@ -175,7 +175,7 @@ fn present(
     let data = data.map(|directory| directory.display().to_string());
     match args.format {
         Format::Text => {
-            verbatim(if details { assessment.to_text() } else { assessment.summary() });
+            say_advice(if details { assessment.to_text() } else { assessment.summary() });
             if let Some((page, data)) = page.zip(data) {
                 say!("Report: {page}\nFor the details, or to try other limits: {}", details_command(&data, args));
             } else if !details {

@@ -20,7 +20,7 @@ use labctl_text::wrap;
 use serde::{Serialize, Serializer};
 
 use super::bar_target::bar_target;
-use super::wrapping::{columns, fit};
+use super::wrapping::{columns, fit, fit_prose};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
 use crate::config::{Secrets, Warning};
 use crate::model::ignore_poison;
@@ -127,6 +127,11 @@ pub(super) fn verbatim(text: impl fmt::Display) {
     print_result(&redacted(text));
 }
 
+/// Prints the advice of `advise` or `measure`. On a terminal, only its prose is wrapped.
+pub(super) fn say_advice(text: impl fmt::Display) {
+    print_result(&fit_prose(redacted(text), io::stdout()));
+}
+
 /// After a write error the command continues, so that its data are still saved. The error is
 /// reported once and determines the exit code.
 fn print_result(text: &str) {
@@ -216,14 +221,21 @@ fn wrap_cells(table: &mut Table, width: u16) {
     if table.lines().all(|line| line.chars().count() <= width.into()) {
         return;
     }
-    for column in table.column_iter_mut() {
-        column.set_padding((1, 0));
-    }
-    let mut bounds = Vec::new();
+    let mut longest_words = Vec::new();
     for column in 0..table.column_count() {
         let cells: Vec<String> = table.column_cells_with_header_iter(column).flatten().map(Cell::content).collect();
         let longest = cells.iter().flat_map(|cell| cell.split_whitespace()).map(|word| word.chars().count()).max();
-        let least = u16::try_from(longest.unwrap_or(0) + 1).unwrap_or(width);
+        longest_words.push(longest.unwrap_or(0));
+    }
+    // The columns are one space apart even without padding.
+    let padded_width = longest_words.iter().map(|length| length + 2).sum::<usize>() - 1;
+    let padding = u16::from(padded_width <= width.into());
+    for column in table.column_iter_mut() {
+        column.set_padding((padding, 0));
+    }
+    let mut bounds = Vec::new();
+    for length in longest_words {
+        let least = u16::try_from(length + usize::from(padding)).unwrap_or(width);
         bounds.push(ColumnConstraint::LowerBoundary(Width::Fixed(least)));
     }
     table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width).set_constraints(bounds);

@@ -10,6 +10,8 @@ use crate::commands::cli::definition;
 /// A narrower terminal is left to break the lines itself.
 const MIN_COLUMNS: u16 = 40;
 const HANGING_INDENT: usize = 2;
+/// Precedes each command in the steps of an advice.
+const COMMAND_INDENT: &str = "    ";
 /// Stands for a space at which a line must not be broken.
 pub(super) const GLUE: &str = "\0";
 
@@ -22,6 +24,28 @@ pub(super) fn columns(stream: impl AsFd) -> Option<u16> {
 pub(super) fn fit(text: String, stream: impl AsFd) -> String {
     let Some(columns) = columns(stream) else { return text };
     text.split('\n').map(|line| fit_line(line, columns.into())).collect::<Vec<_>>().join("\n")
+}
+
+/// Like [`fit`], but only for sentences and list items. Tables, settings and indented commands stay as they are.
+pub(super) fn fit_prose(text: String, stream: impl AsFd) -> String {
+    let Some(columns) = columns(stream) else { return text };
+    text.split('\n').map(|line| fit_prose_line(line, columns.into())).collect::<Vec<_>>().join("\n")
+}
+
+fn fit_prose_line(line: &str, columns: usize) -> String {
+    let is_prose = line.starts_with("- ") || (line.ends_with(['.', ':']) && !line.starts_with(COMMAND_INDENT));
+    if is_prose { fit_line(&glue_arguments(line), columns) } else { line.to_owned() }
+}
+
+/// Keeps each option with its value. Options or an SQL statement that follow the last colon stay on one line.
+fn glue_arguments(line: &str) -> String {
+    if let Some((prose, rest)) = line.rsplit_once(": ")
+        && (rest.starts_with("--") || rest.trim_end_matches('.').ends_with(';'))
+    {
+        return format!("{prose}: {}", rest.replace(' ', GLUE));
+    }
+    let words = line.split_inclusive(' ');
+    words.map(|word| if word.starts_with("--") { word.replace(' ', GLUE) } else { word.to_owned() }).collect()
 }
 
 pub(super) fn fit_line(line: &str, columns: usize) -> String {
@@ -76,6 +100,20 @@ mod tests {
         assert_eq!(fit_line("got:  one two three four five", 21), "got:  one two three\n      four five");
         assert_eq!(fit_line("a  b ", 5), "a  b ");
         assert_eq!(fit_line("  /a/very/long/path", 8), "  /a/very/long/path");
+    }
+
+    #[test]
+    fn advice_keeps_its_settings_options_and_statements() {
+        for line in [
+            "Kafka: acks=all, min.insync.replicas=2",
+            "    cp /etc/redis/redis.conf .",
+            " 1     69.6   >=74.6   passes",
+        ] {
+            assert_eq!(fit_prose_line(line, 20), line);
+        }
+        assert_eq!(fit_prose_line("Give a limit: use --p99 60ms.", 24), "Give a limit: use\n  --p99 60ms.");
+        assert_eq!(fit_prose_line("- Add: --zone a=1 --zone b=2", 20), "- Add:\n  --zone a=1 --zone b=2");
+        assert_eq!(fit_prose_line("- Run: CREATE ROLE probe LOGIN;", 20), "- Run:\n  CREATE ROLE probe LOGIN;");
     }
 
     #[test]

@@ -47,4 +47,5 @@ mod shapes;
 mod start;
 mod startup;
 mod terminal;
+mod terminal_width;
 mod up_examples;

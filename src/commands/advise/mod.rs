@@ -11,7 +11,7 @@ use anyhow::{Context, bail};
 use labctl_advice::{Advice, Question, advise, experiment_toml};
 use labctl_measure::Assessment;
 
-use super::output::{check_output, note, say_json, verbatim, write_figure, write_file};
+use super::output::{check_output, note, say_advice, say_json, write_figure, write_file};
 use crate::commands::cli::{Advise, Exit, Format, Paths};
 use crate::config::Config;
 use crate::metrics::{LEAST_ROUNDS, QuorumChoice};
@@ -47,9 +47,9 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
         write_figure(file, &advice.plot())?;
     }
     match (args.format, command) {
-        (Format::Text, None) => verbatim(advice.to_text()),
+        (Format::Text, None) => say_advice(advice.to_text()),
         (Format::Text, Some(command)) => {
-            verbatim(format_args!("{}\n\nTo measure this on a local cluster, run:\n  {command}", advice.to_text()))
+            say_advice(format_args!("{}\n\nTo measure this on a local cluster, run:\n  {command}", advice.to_text()))
         }
         (Format::Json, command) => {
             let mut json = advice.to_json();
@@ -67,7 +67,7 @@ fn reassess(paths: &Paths, args: &Advise, mut assessment: Assessment<'_>) -> any
         write_figure(file, &assessment.advice.plot())?;
     }
     match args.format {
-        Format::Text => verbatim(assessment.to_text()),
+        Format::Text => say_advice(assessment.to_text()),
         Format::Json => {
             let mut json = assessment.to_json();
             json["command"] = serde_json::Value::Null;

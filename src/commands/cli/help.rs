@@ -3,6 +3,11 @@
 use std::fmt::Write as _;
 
 use clap::Command;
+use labctl_text::wrap;
+use terminal_size::{Width, terminal_size};
+
+/// The width of the list if there is no terminal.
+const DEFAULT_COLUMNS: usize = 80;
 
 /// Each heading and its commands. A command that is not listed here appears under the last heading.
 const GROUPS: [(&str, &[&str]); 5] = [
@@ -19,13 +24,18 @@ pub(super) fn with_groups(labctl: Command) -> Command {
     let literal = *labctl.get_styles().get_literal();
     let visible: Vec<&Command> = labctl.get_subcommands().filter(|command| !command.is_hide_set()).collect();
     let width = visible.iter().map(|command| command.get_name().len()).max().unwrap_or(0);
+    // clap does not wrap the text of a template.
+    let columns = terminal_size().map_or(DEFAULT_COLUMNS, |(Width(columns), _)| columns.into());
+    let indent = " ".repeat(width + 4);
     let mut list = String::new();
     for (index, (title, _)) in GROUPS.iter().enumerate() {
         let _ = writeln!(list, "{heading}{title}:{heading:#}");
         let mut members: Vec<_> = visible.iter().filter(|command| position(command).0 == index).collect();
         members.sort_by_key(|command| position(command));
         for command in members {
-            let (name, about) = (command.get_name(), command.get_about().cloned().unwrap_or_default());
+            let name = command.get_name();
+            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = wrap(&about, columns.saturating_sub(indent.len())).join(&format!("\n{indent}"));
             let _ = writeln!(list, "  {literal}{name:<width$}{literal:#}  {about}");
         }
         list.push('\n');
