@@ -1,7 +1,8 @@
 //! Statements that depend on the system under test or on the kind of experiment.
 
+use labctl::config::Experiment;
 use labctl::data::WriteOutcome;
-use labctl::model::Version;
+use labctl::model::{CatchUp, LinkOrder, ReplicationOrder, Version, uniform_ms};
 use labctl::report::{self, Rendered};
 
 use crate::networks::{rendered, simulated};
@@ -57,4 +58,39 @@ fn the_order_of_the_writes_does_not_affect_the_report() {
     let before = edge::markdown(&report::render(&runs, &[]).unwrap());
     runs[0].writes.sort_by_key(|write| write.latency_us);
     assert_eq!(edge::markdown(&report::render(&runs, &[]).unwrap()), before);
+}
+
+fn compose_listing(change: impl FnOnce(&mut Experiment)) -> String {
+    let mut run = sample::runs("quorum", &edge::with_quorums(&[1])).remove(0);
+    "compose".clone_into(&mut run.manifest.backend.name);
+    change(&mut run.manifest.config);
+    let markdown = report::render(&[run], &[]).unwrap().markdown;
+    let (_, listing) = markdown.split_once("http://f5:8000\n").unwrap();
+    listing.split("\n```").next().unwrap().to_owned()
+}
+
+#[test]
+fn the_compose_listing_has_each_changed_variable_on_the_service_that_reads_it() {
+    let default = r#"      WRITE_QUORUM: "1"
+      MIN_DELAY_MS: "0"
+      MAX_DELAY_MS: "1000"
+  f1: { command: [node], environment: { ROLE: follower } }"#;
+    assert_eq!(compose_listing(|config| config.seed = 7), default);
+
+    let listing = compose_listing(|config| {
+        config.network.order = ReplicationOrder::Version;
+        config.network.link = Some(LinkOrder::Ordered);
+        config.network.catch_up = CatchUp::Snapshot;
+        config.network.ack_delay = Some(uniform_ms(1, 2).unwrap());
+        config.network.replication_timeout_s = 3.0.try_into().unwrap();
+    });
+    let changed = r#"      WRITE_QUORUM: "1"
+      MIN_DELAY_MS: "0"
+      MAX_DELAY_MS: "1000"
+      ACK_DELAY: "uniform(1,2)"
+      REPLICATION_CATCH_UP: "snapshot"
+      REPLICATION_LINK: "ordered"
+      REPLICATION_TIMEOUT_S: "3"
+  f1: { command: [node], environment: { ROLE: follower, REPLICATION_ORDER: "version" } }"#;
+    assert_eq!(listing, changed);
 }

@@ -1,6 +1,6 @@
 //! Short listings of what ran: the Compose services, and one request with its response.
 
-use labctl_core::config::labnode_environment;
+use labctl_core::config::{Experiment, labnode_environment};
 use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
 use labctl_core::data::{Manifest, RunData, WriteOutcome};
 use labctl_core::model::{NodeId, SystemName};
@@ -11,8 +11,10 @@ use serde_json::Value;
 const MAX_LINES: usize = 28;
 const MAX_CHARACTERS: usize = 300;
 
-/// labnode's variables that the excerpt shows if they are set. The report's table has the others.
+/// labnode's variables that the excerpt shows if they are set. The others appear only if they differ from their defaults.
 const SHOWN_VARIABLES: [&str; 4] = ["WRITE_QUORUM", "MIN_DELAY_MS", "MAX_DELAY_MS", "DELAY"];
+/// The only variable of an experiment that followers read. The leader reads all the others.
+const FOLLOWER_VARIABLE: &str = "REPLICATION_ORDER";
 
 /// A user's node has its listings among its logs. The listings of labnode follow from the manifest and `writes.csv`.
 #[derive(Debug, Default)]
@@ -56,14 +58,26 @@ fn labnode_services(manifest: &Manifest) -> String {
         "      ROLE: leader".to_owned(),
         format!("      FOLLOWERS: {}", followers.join(",")),
     ];
-    let environment = labnode_environment(&manifest.config, manifest.quorum);
-    for name in SHOWN_VARIABLES {
-        if let Some(value) = environment.get(name).filter(|value| !value.is_empty()) {
+    let mut of_follower = "ROLE: follower".to_owned();
+    for (name, value) in listed_variables(manifest) {
+        if name == FOLLOWER_VARIABLE {
+            of_follower += &format!(", {name}: \"{value}\"");
+        } else {
             lines.push(format!("      {name}: \"{value}\""));
         }
     }
-    lines.push("  f1: { command: [node], environment: { ROLE: follower } }".to_owned());
+    lines.push(format!("  f1: {{ command: [node], environment: {{ {of_follower} }} }}"));
     lines.iter().map(|line| printable(line)).collect::<Vec<_>>().join("\n")
+}
+
+/// The seed is omitted, because it only selects one sample of the delays.
+fn listed_variables(manifest: &Manifest) -> Vec<(String, String)> {
+    let mut values = labnode_environment(&manifest.config, manifest.quorum);
+    values.retain(|name, value| !value.is_empty() && name != "DELAY_SEED");
+    let defaults = labnode_environment(&Experiment::default(), manifest.quorum);
+    let mut listed: Vec<_> = SHOWN_VARIABLES.iter().filter_map(|name| values.remove_entry(*name)).collect();
+    listed.extend(values.into_iter().filter(|(name, value)| defaults.get(name) != Some(value)));
+    listed
 }
 
 /// The first acknowledged write. `writes.csv` records every field of labnode's response.
