@@ -179,7 +179,9 @@ impl Curve<'_> {
     }
 
     fn verdict(&self, change: Option<LatencyChange>) -> FitVerdict {
-        let Some(constant_ms) = self.constant_ms(|point| Some(point.predicted.mean_ms)) else {
+        let predicted = self.constant_ms(|point| Some(point.predicted.mean_ms));
+        // A seed can draw delays that are unusually short or long, which says nothing about the theory.
+        let Some(constant_ms) = predicted.or_else(|| self.constant_ms(|point| point.latency.drawn_mean_ms)) else {
             return FitVerdict::Departs;
         };
         if self.has_testable_rise() {
