@@ -7,27 +7,19 @@ use std::path::Path;
 
 use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
-use pulldown_cmark::{CodeBlockKind, Event, LinkType, Options, Parser, Tag, TagEnd, TextMergeWithOffset};
+use pulldown_cmark::{CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
 
 use super::error::NotesError;
 use super::output::{Output, Text, link_end, literal, with_links};
+use super::parse::{self, GITHUB, Spanned, formula_source};
 use super::project::{Project, Target, heading_fragment};
 use super::tags::{self, Image, Piece, attribute};
-
-pub(super) const GITHUB: Options = Options::ENABLE_TABLES
-    .union(Options::ENABLE_FOOTNOTES)
-    .union(Options::ENABLE_STRIKETHROUGH)
-    .union(Options::ENABLE_TASKLISTS)
-    .union(Options::ENABLE_GFM);
 
 /// Replaces omitted HTML in the Markdown, so that the text on both sides cannot combine into new syntax.
 const EMPTY_COMMENT: &str = "<!-- -->";
 
 /// Lets a wide table scroll on a screen, as the report's own tables do.
 const SCROLL: &str = "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"Table\">";
-
-/// An event and its position in the source.
-type Spanned<'a> = (Event<'a>, Range<usize>);
 
 /// A heading and the text up to the next heading.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -71,7 +63,7 @@ impl<'a> Converter<'a> {
         let parser = Parser::new_ext(self.source, GITHUB);
         // Every link is rewritten with its URL, so the definitions are not needed.
         self.output.omit(parser.reference_definitions().iter().map(|(_, definition)| definition.span.clone()));
-        let events: Vec<Spanned<'a>> = TextMergeWithOffset::new(parser.into_offset_iter()).collect();
+        let events = parse::events(self.source);
 
         let mut passages = Vec::new();
         let mut passage = Passage::default();
@@ -132,6 +124,10 @@ impl<'a> Converter<'a> {
                 Event::Text(text) => {
                     self.output.push_html(if self.is_in_link { escape_xml(text) } else { with_links(text) });
                     self.output.escape_delimiters(range.clone());
+                }
+                Event::InlineMath(_) | Event::DisplayMath(_) => {
+                    self.output.push_html(escape_xml(&formula_source(event).unwrap_or_default()));
+                    self.output.escape_formula(range.clone());
                 }
                 Event::InlineHtml(html) => {
                     let markdown = self.raw_html(html, range.start, literal)?;
@@ -317,13 +313,16 @@ fn split_element<'s, 'a>(events: &'s [Spanned<'a>]) -> Option<(&'s [Spanned<'a>]
 
 /// The text of the events without Markdown syntax.
 fn plain(events: &[Spanned<'_>]) -> String {
-    let texts = events.iter().map(|(event, _)| match event {
-        Event::InlineHtml(comment) if comment.starts_with("<!--") => "",
-        Event::Text(text) | Event::Code(text) | Event::Html(text) | Event::InlineHtml(text) => text,
-        Event::SoftBreak | Event::HardBreak => " ",
-        _ => "",
-    });
-    texts.collect()
+    let mut plain = String::new();
+    for (event, _) in events {
+        match event {
+            Event::InlineHtml(comment) if comment.starts_with("<!--") => {}
+            Event::Text(text) | Event::Code(text) | Event::Html(text) | Event::InlineHtml(text) => plain += text,
+            Event::SoftBreak | Event::HardBreak => plain += " ",
+            _ => plain.extend(formula_source(event)),
+        }
+    }
+    plain
 }
 
 fn placeholder(image: &Image) -> String {

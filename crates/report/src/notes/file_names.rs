@@ -2,7 +2,7 @@
 
 use pulldown_cmark::{Event, Parser, TagEnd};
 
-use super::convert::GITHUB;
+use super::parse::GITHUB;
 
 /// Rewrites `![alt](a b.png)` as `![alt](<a b.png>)`. The parser reports unused brackets separately, but never in a listing.
 pub(super) fn enclose(source: &str) -> String {

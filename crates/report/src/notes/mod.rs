@@ -1,12 +1,14 @@
 //! The author's own text, from `report-notes.md`.
 //!
-//! `convert` cuts the file at its headings and turns each passage into HTML and Markdown, in `output`. It asks `project` for
-//! images and link targets, and `tags` for the few HTML tags that have a meaning. `placement` assigns the passages to sections.
+//! `convert` cuts the events from `parse` at the headings, and turns each passage into HTML and Markdown, in `output`. It asks
+//! `project` for images and link targets, and `tags` for the few HTML tags that have a meaning. `placement` assigns the passages
+//! to sections.
 
 mod convert;
 mod error;
 mod file_names;
 mod output;
+mod parse;
 mod placement;
 mod project;
 mod tags;

@@ -55,6 +55,18 @@ impl<'a> Output<'a> {
         }
     }
 
+    /// A viewer without formulas reads their contents as Markdown. A space prevents a link, and means nothing in a formula.
+    pub(super) fn escape_formula(&mut self, formula: Range<usize>) {
+        let mut start = formula.start;
+        for (offset, _) in self.source[formula.clone()].match_indices("](") {
+            let position = formula.start + offset + 1;
+            self.escape_delimiters(start..position);
+            self.replace(position..position, " ");
+            start = position;
+        }
+        self.escape_delimiters(start..formula.end);
+    }
+
     /// Takes the output up to the position `end`.
     pub(super) fn finish(&mut self, end: usize) -> Text {
         self.replace(end..end, "");

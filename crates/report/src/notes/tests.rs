@@ -158,6 +158,46 @@ fn github_markdown_is_rendered_and_copied() {
 }
 
 #[test]
+fn a_formula_is_shown_as_its_source() {
+    let lab = Lab::new();
+    let inline = r"$1000*W/(N+1)$, $1000*3/6$ms, the $W$th, $\bar{T}_W = E[X_{(W)}]$ and $a \{ b$ for $5-$10";
+    let source = format!("{inline}\n\n$$\na * b \\\\\nx_1 < x_2\n$$\n\n- **$a*b*c$**\n\n| x |\n|---|\n| $d*e*f$ |");
+    let pages = lab.render(&source);
+    assert_contains(&pages.markdown, &[&source]);
+    let display = "$$\na * b \\\\\nx_1 &lt; x_2\n$$";
+    assert_contains(&pages.html, &[inline, display, "<strong>$a*b*c$</strong>", "<td>$d*e*f$</td>"]);
+
+    let pages =
+        lab.render("## On $a*b*c$\nx\n### On $d*e*f$\n[$g*h*i$](https://example.com) ![$j*k*l$](img/my%20shot.png)");
+    assert_contains(&pages.html, &["On $a*b*c$</h2>", "<h3>On $d*e*f$</h3>", ">$g*h*i$</a>", "alt=\"$j*k*l$\""]);
+    assert_contains(&pages.markdown, &[r"On \$a\*b\*c\$", "### On $d*e*f$", "[$g*h*i$](https://example.com)"]);
+}
+
+#[test]
+fn prices_and_shell_variables_are_no_formulas() {
+    for (source, html) in [
+        ("$5 a month, or **really** $6", "$5 a month, or <strong>really</strong> $6"),
+        ("**$5** or **$6**", "<strong>$5</strong> or <strong>$6</strong>"),
+        ("US$5, *or* US$6", "US$5, <em>or</em> US$6"),
+        ("5$, *or* 6$", "5$, <em>or</em> 6$"),
+        ("*$HOME* and *$PATH*", "<em>$HOME</em> and <em>$PATH</em>"),
+        ("${A}/*b*/${C}", "${A}/<em>b</em>/${C}"),
+        ("$PORT, then `$?`", "$PORT, then <code>$?</code>"),
+    ] {
+        let pages = Lab::new().render(format!("- {source}\n- $a*b*c$"));
+        assert_contains(&pages.html, &[html, "$a*b*c$"]);
+        assert_contains(&pages.markdown, &[source]);
+    }
+}
+
+#[test]
+fn html_and_links_in_a_formula_are_text() {
+    let pages = Lab::new().render("$<img src=x onerror=y>$ $$<script>a</script>$$ $[b](javascript:c)<i>$");
+    assert_contains(&pages.html, &["$&lt;img src=x onerror=y&gt;$ $$&lt;script&gt;a", "$[b](javascript:c)&lt;i&gt;$"]);
+    assert_contains(&pages.markdown, &["$&lt;img src=x onerror=y>$ $$&lt;script>a", "$[b] (javascript:c)&lt;i>$"]);
+}
+
+#[test]
 fn an_unclosed_listing_ends_with_the_notes() {
     assert_eq!(
         outline("## A\n~~~~\ncode\n~~~"),
@@ -315,7 +355,7 @@ const SYNTAX: &[&str] = &[
     "\n", "\n", "\n\n", " ", "    ", "\t", "é", "a", "# ", "## ", "Conclusions", "---", "> ", "- ", "1. ", "```", "`", "*", "\\", "|",
     "|-|", "[", "]", "(", ")", "!", "<", ">", "\"", "[a]", "[^a]", "[a]: ", "[^a]: ", "javascript:x", "](javascript:x)",
     "<JavaScript:x>", "java&#9;script:x", "<script>", "</script>", "<!--", "-->", "<div>", "<br>", "<img src=", "<img src=x onerror=x>",
-    "![a](img/my%20shot.png)", "![a](img/my shot.png)", "![", "](a b)", "https://example.com", "&lt;",
+    "![a](img/my%20shot.png)", "![a](img/my shot.png)", "![", "](a b)", "https://example.com", "&lt;", "$", "$", "$$",
 ];
 
 proptest! {
