@@ -12,6 +12,7 @@ mod networks;
 mod referee;
 mod sample;
 mod schema;
+mod short_delays;
 mod statements;
 mod summary;
 mod untraced;

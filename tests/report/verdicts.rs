@@ -13,7 +13,7 @@ use crate::causes::assert_states;
 use crate::edge;
 use crate::referee::text::section;
 
-fn runs(seed: u64, change: impl FnOnce(&mut Experiment)) -> Vec<RunData> {
+pub(crate) fn runs(seed: u64, change: impl FnOnce(&mut Experiment)) -> Vec<RunData> {
     let mut experiment = Experiment { seed, ..edge::with_quorums(&[1, 3, 5]) };
     change(&mut experiment);
     let name = "quorum".parse().unwrap();
@@ -22,7 +22,7 @@ fn runs(seed: u64, change: impl FnOnce(&mut Experiment)) -> Vec<RunData> {
 
 /// Checks that the summary, the conclusions and the table of hypotheses give this verdict and evidence.
 #[track_caller]
-fn assert_verdict(rendered: &Rendered, verdict: &str, evidence: &str) {
+pub(crate) fn assert_verdict(rendered: &Rendered, verdict: &str, evidence: &str) {
     let Rendered { markdown, details_markdown, .. } = rendered;
     assert_states(section(markdown, "Summary"), &["W = N does not by itself guarantee consistency", evidence], &[]);
     let conclusion = format!("consistency is {verdict}: {evidence}");

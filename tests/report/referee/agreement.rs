@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Pages;
-use super::answers::is_unlikely;
+use super::answers::is_only_possible;
 use super::raw::{Level, Results, Run};
 use super::text::{self, Row, fields, integers};
 
@@ -92,7 +92,7 @@ fn check_guarantees(results: &Results, pages: &Pages, json: &Value, at_n: &Row<'
     let is_guaranteed_at_n = guaranteed.contains(&(results.case.followers as usize));
     let finding = &json["claims"][4]["finding"];
     let verdict_at_n = at_n.cell("Verdict");
-    let can_diverge = verdict_at_n == "refuted" || is_unlikely(at_n.cell("Evidence"));
+    let can_diverge = verdict_at_n == "refuted" || is_only_possible(at_n.cell("Evidence"));
     assert_eq!([finding == "confirmed", finding == "refuted"], [is_guaranteed_at_n, can_diverge]);
     assert!(!is_guaranteed_at_n || verdict_at_n == "not supported", "{verdict_at_n}");
     assert!(!is_guaranteed_at_n || !pages.details.contains("A loss is possible even at W = N"));

@@ -29,13 +29,18 @@ const HYPOTHESIS: &str = "The hypothesis that W = N by itself guarantees consist
 /// The summary's words before the evidence for each verdict on W = N.
 fn answer(verdict: &str, evidence: &str) -> String {
     match verdict {
-        _ if verdict == "refuted" || is_unlikely(evidence) => format!("{NO}: "),
+        _ if verdict == "refuted" || is_only_possible(evidence) => format!("{NO}: "),
         "not supported" => format!("{NO}. Here, "),
         _ => format!("{NOT_SHOWN}: "),
     }
 }
 
-pub(super) fn is_unlikely(evidence: &str) -> bool {
+/// Whether the evidence is that the race is possible, rather than a counterexample.
+pub(super) fn is_only_possible(evidence: &str) -> bool {
+    evidence.contains(" possible at W = ")
+}
+
+fn is_unlikely(evidence: &str) -> bool {
     evidence.contains("make it very unlikely")
 }
 
@@ -171,9 +176,9 @@ fn tail(results: &Results, sentence: &str) -> Option<bool> {
     let [first, last] = tail_ends(results)?;
     let change = median_to_p95(last) - median_to_p95(first);
     match sentence {
-        "The tail dominated at high W, where a typical write was closer to the slowest ones"
-        | "These runs suggest, but do not establish, that the tail dominates at high W" => Some(change > 0.0),
-        "These runs do not show a dominant tail at high W" => Some(change < 1e-6),
+        "The tail dominated at high W, where a typical write was closer to the slowest ones" => Some(change > 0.0),
+        "These runs suggest, but do not establish, that the tail dominates at high W" => Some(change > 0.05 - 1e-6),
+        "These runs do not show a dominant tail at high W" => Some(change < 0.05 + 1e-6),
         _ => None,
     }
 }
@@ -199,8 +204,12 @@ fn is_supported(results: &Results, verdict: &str, evidence: &str) -> bool {
         assert_eq!(integers(rest.split(' ').next().unwrap()), [level.quorum], "{evidence}");
     }
     match verdict {
-        _ if is_unlikely(evidence) => {
-            verdict == "not supported" && level.has_matched() && check_possible_race(results, level, evidence)
+        _ if is_only_possible(evidence) => {
+            // Without a trace, an overwrite at W = N may have gone unnoticed.
+            let is_refuted = case.is_users_node && !is_unlikely(evidence);
+            verdict == if is_refuted { "refuted" } else { "not supported" }
+                && level.has_matched()
+                && check_possible_race(results, level, evidence)
         }
         "refuted" if level.has_diverged() => check_divergence(level, evidence),
         "refuted" => level.has_matched() && check_possible_race(results, level, evidence),

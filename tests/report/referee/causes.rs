@@ -107,6 +107,10 @@ fn check_gap(results: &Results, quorums: &str, paragraph: &str) {
     let levels = integers(quorums).into_iter().map(|quorum| results.at(&quorum.to_string()));
     let gaps_ms: Vec<f64> = levels.flat_map(|level| &level.runs).flat_map(Run::gaps_ms).collect();
     assert_number(rest.split(' ').next().unwrap(), super::raw::mean(&gaps_ms), paragraph);
+    if paragraph.contains("A message is overtaken") {
+        assert!(rest.contains("the injected delays on a link"), "{paragraph}");
+        assert!(rest.contains("only if its delay, including any overhead, exceeds"), "{paragraph}");
+    }
 }
 
 /// The table of failed writes must give a cause for each of them.

@@ -10,6 +10,10 @@ pub(super) fn check(results: &Results, report: &str) {
     check_method(results, report);
     let consistency = text::section(report, "Consistency");
     check_rates(results, consistency);
+    if let Some([reason]) = find(consistency, "In this experiment, {} this race is very unlikely") {
+        let is_fixed = results.case.has_graded_delays || results.case.delay.contains("constant");
+        assert_eq!(reason == "the delay does not vary, so", is_fixed, "{consistency}");
+    }
     if results.is_nothing_written() {
         assert!(!consistency.contains("### Wh"), "{consistency}");
     } else if !results.causes().is_empty() {

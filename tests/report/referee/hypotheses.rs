@@ -72,9 +72,10 @@ fn check_tails(row: &Row<'_>, levels: &[&Level]) {
         _ => 0.0,
     };
     let is_right = match row.cell("Verdict") {
-        "confirmed" | "observed but inconclusive" => change > 0.0,
+        "confirmed" => change > 0.0,
+        "observed but inconclusive" => change > 0.05 - ROUNDING_MS,
         "refuted" => change < 0.0,
-        "inconclusive" => change < ROUNDING_MS || change.is_nan(),
+        "inconclusive" => change < 0.05 + ROUNDING_MS || change.is_nan(),
         _ => false,
     };
     assert!(is_right, "{row:?}");

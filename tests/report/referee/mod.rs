@@ -97,6 +97,17 @@ fn every_edit_of_the_shipped_settings_gives_the_three_answers() {
     check_cases(0..6, Case::edit_shipped_settings);
 }
 
+/// Only a trace shows that a seed drew unusual delays, so case 200 runs on labnode here.
+#[test]
+#[ignore = "slow"]
+fn unusual_drawn_delays_agree_with_the_theory() {
+    for number in [78, 200] {
+        let (results, pages) =
+            run(&Case { is_users_node: false, one_key: None, ..Case::edit_shipped_settings(number) });
+        check(&results, &pages);
+    }
+}
+
 fn check_cases(default: impl Iterator<Item = u64>, draw: fn(u64) -> Case) {
     let mut failures = Vec::new();
     for number in selected_cases(default) {
@@ -198,6 +209,20 @@ fn the_referee_rejects_an_overstated_race_tail_or_rate() {
     assert!(rejects(&report, "not supported", "refuted"));
     assert!(rejects(&report, "further from", "far from"));
     assert!(rejects(&report, "Writes/s", "Writes sent/s"));
+}
+
+#[test]
+fn the_referee_rejects_a_wrong_account_of_fixed_or_narrow_delays() {
+    let fixed = run(&Case { delay: "{ kind = 'constant', ms = 200 }", keys: 1, ..Case::small_lab() });
+    check(&fixed.0, &fixed.1);
+    assert!(rejects(&fixed, "the delay does not vary, so this", "the writes to a key are so far apart that this"));
+    assert!(rejects(&fixed, "the injected delays on a link", "the delays on a link"));
+    assert!(rejects(&fixed, ", including any overhead,", ""));
+
+    let narrow = run(&Case { delay: "{ kind = 'uniform', min_ms = 950, max_ms = 1000 }", ..Case::small_lab() });
+    check(&narrow.0, &narrow.1);
+    let suggestion = "These runs suggest, but do not establish, that the tail dominates at high W";
+    assert!(catch_unwind(|| answers::check_sentence(&narrow.0, suggestion)).is_err());
 }
 
 #[test]

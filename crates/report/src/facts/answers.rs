@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::labels;
 use crate::layout::number::{grouped, percent};
-use crate::model::{Report, RunReport};
+use crate::model::{Report, RunReport, tail_narrows};
 
 /// `wording.md` adds `latency_statement`, `consistency_statement` and `full_quorum.reason`.
 #[derive(Serialize)]
@@ -45,6 +45,8 @@ struct FullQuorum {
     overwritten: Option<String>,
     /// Whether the followers matched and the race is possible, but it neither occurred nor is likely.
     is_unlikely: bool,
+    /// Whether the nodes are labnode, and neither their settings nor the workload rule out the race.
+    allows_race: bool,
 }
 
 /// Whether the tail dominates at a high W.
@@ -52,7 +54,7 @@ struct FullQuorum {
 struct Tail {
     /// `confirmed`, `refuted` or `not_testable`, as in the table of hypotheses.
     finding: ClaimFinding,
-    /// Whether the median was closer to p95 at the highest W, significantly or not.
+    /// Whether the median was at least five percentage points closer to p95 at the highest W, significantly or not.
     was_observed: bool,
     /// For example, `25% of p95 at W = 1 and 90% at W = 5`.
     median_shares: String,
@@ -79,10 +81,9 @@ impl FullQuorum {
         let quorum = report.runs.last().map_or(0, RunReport::followers);
         let values = report.causes.last_writes(|other| other == quorum);
         let overwritten = finding.and_then(|finding| finding.overwritten);
-        let is_unlikely = report.is_race_unlikely();
         Self {
             verdict,
-            label: labels::full_quorum(verdict, is_unlikely),
+            label: labels::full_quorum(verdict, report.lacks_counterexample()),
             is_refuted: verdict.is_guaranteed() == Some(false),
             guarantee: match verdict {
                 FullQuorumVerdict::Guaranteed(mechanism) | FullQuorumVerdict::Presumed(mechanism) => {
@@ -95,7 +96,8 @@ impl FullQuorum {
             compared: grouped(values.compared),
             of_failed_writes: unless_zero(values.of_failed_writes),
             overwritten: overwritten.and_then(unless_zero),
-            is_unlikely,
+            is_unlikely: report.is_race_unlikely(),
+            allows_race: finding.is_some_and(|finding| finding.allows_race),
         }
     }
 }
@@ -110,7 +112,7 @@ impl Tail {
         let [low, high] = shapes.as_slice() else { return None };
         Some(Self {
             finding: claim.finding,
-            was_observed: high.median_to_p95 > low.median_to_p95,
+            was_observed: tail_narrows(low.median_to_p95, high.median_to_p95),
             median_shares: format!(
                 "{} of p95 at W = {} and {} at W = {}",
                 percent(low.median_to_p95),

@@ -40,6 +40,7 @@ pub(super) struct Consistency {
     /// Why followers had to converge. Present only if it applies to every run and no run diverged.
     mechanism: Option<Mechanism>,
     /// The highest W up to N, if it ended consistent without a guarantee and some simulated runs at that W diverge.
+    /// `None` if the overhead was too large for the simulation to describe the runs.
     lucky: Option<LuckyRun>,
     /// One divergent value with its two writes. It does not imply that reordering is the main cause; see `main_cause`.
     example: Option<RaceFacts>,
@@ -164,7 +165,7 @@ impl Consistency {
                 .iter()
                 .zip(&report.runs)
                 .rfind(|(row, run)| row.quorum <= run.followers())
-                .and_then(|(row, _)| LuckyRun::new(row)),
+                .and_then(|(row, _)| LuckyRun::new(report, row)),
             race: example.clone().filter(RaceFacts::has_arrivals),
             example,
             causes: describe_causes(&causes),
@@ -283,9 +284,9 @@ impl ConstantRate {
 }
 
 impl LuckyRun {
-    fn new(row: &SummaryRow) -> Option<Self> {
+    fn new(report: &Report, row: &SummaryRow) -> Option<Self> {
         let finding = &row.consistency;
-        if !finding.has_matched() || !finding.diverges_in_simulation() {
+        if !finding.has_matched() || !report.has_simulated_counterexample(finding) {
             return None;
         }
         Some(Self {

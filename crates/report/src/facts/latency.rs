@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::lists::{per_quorum, quorums, total_share};
 use super::theory::Theory;
 use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, per_second, percent};
-use crate::model::{Report, RunReport};
+use crate::model::{Report, RunReport, tail_narrows};
 use crate::prose::several_runs::group_quorums;
 use crate::summary::SummaryRow;
 
@@ -135,7 +135,7 @@ impl Latency {
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
             theory: report.causes.latency.as_ref().map(|fit| Theory::new(report, fit)),
             first_waiting: LatencyAt::new(waiting),
-            tail_narrows: median_share(last) >= median_share(waiting) + 0.05,
+            tail_narrows: tail_narrows(median_share(waiting), median_share(last)),
             is_inflated,
             delays_explain_tail: !is_inflated && all.iter().filter(|latency| latency.quorum > 0).all(has_predicted_p95),
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),

@@ -29,7 +29,7 @@ pub(crate) use ordering::FollowerOrder;
 pub(crate) use race::{Race, RacingWrite};
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 pub(crate) use traced_write::TracedWrite;
-pub(crate) use verdicts::Outlook;
+pub(crate) use verdicts::{Outlook, tail_narrows};
 
 /// The input runs of a report.
 #[derive(Debug, Default)]

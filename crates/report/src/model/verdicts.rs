@@ -1,5 +1,6 @@
 //! Decides the lab's three answers from the findings, the tests of fit and the integration tests.
 
+use labctl_core::config::Experiment;
 use labctl_core::data::{IntegrationTest, IntegrationTests, Manifest};
 use labctl_core::model::LinkOrder;
 use labctl_metrics::{
@@ -16,6 +17,10 @@ const VERY_FEW_VALUES: f64 = 0.01;
 const NEGLIGIBLE_VALUES: f64 = 0.1;
 /// A race that predicts this many divergent values leaves none in fewer than 1% of experiments.
 const MANY_VALUES: f64 = 5.0;
+/// The simulation predicts too many divergent values if the median overhead exceeds this share of the range of delays.
+const MAX_OVERHEAD_TO_RANGE: f64 = 0.1;
+/// A smaller rise in the median's share of p95 does not indicate a change in the tail.
+const MIN_TAIL_CHANGE: f64 = 0.05;
 
 /// What the number of divergent values that the race predicts says about a match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -104,6 +109,13 @@ impl Report {
         self.full_quorum_verdict() == FullQuorumVerdict::Luck && is_race && is_rare
     }
 
+    /// Whether the evidence at W = N is too weak to refute the hypothesis, although the followers could have diverged.
+    pub(crate) fn lacks_counterexample(&self) -> bool {
+        let Some((_, finding)) = self.at_full_quorum() else { return false };
+        // Only a trace counts the temporary overwrites.
+        self.is_race_unlikely() || (finding.overwritten == Some(0) && !self.has_simulated_counterexample(finding))
+    }
+
     /// The first run and the finding at W = N. A majority-based system has no such run unless N is 1.
     pub(crate) fn at_full_quorum(&self) -> Option<(&RunReport, &Convergence)> {
         self.runs.iter().zip(&self.convergence).find(|(run, _)| run.quorum == run.followers())
@@ -140,15 +152,24 @@ impl Report {
     }
 
     /// The divergent values that the race predicts in all rounds at one W: by simulation for labnode, and otherwise from
-    /// the send times. The simulation has no overhead, so it does not describe a run whose pace the overhead sets.
+    /// the send times. `None` if the simulation does not describe the runs.
     pub(crate) fn predicted_values(&self, quorum: u32) -> Option<f64> {
         let run = self.rounds_at(quorum).next()?;
-        let is_real = !run.manifest.backend.is_virtual_time();
         match run.expected.as_ref() {
-            Some(_) if is_real && run.overhead.figures.share_of_latency > Some(0.5) => None,
+            Some(_) if !self.is_described_by_simulation(quorum) => None,
             Some(model) => Some(model.diverged.mean * self.rounds_at(quorum).count() as f64),
             None => self.causes.last_writes(|other| other == quorum).predicted,
         }
+    }
+
+    /// Whether the simulation, which has no overhead, describes every round at one W.
+    fn is_described_by_simulation(&self, quorum: u32) -> bool {
+        self.rounds_at(quorum).all(|run| run.manifest.backend.is_virtual_time() || !has_large_overhead(run))
+    }
+
+    /// Whether some simulated runs diverge at the W of `finding`, and the simulation describes the real runs.
+    pub(crate) fn has_simulated_counterexample(&self, finding: &Convergence) -> bool {
+        finding.diverges_in_simulation() && self.is_described_by_simulation(finding.quorum)
     }
 
     /// Judges a match at one W that no known mechanism explains. A mechanism would prevent the race at every W, so the
@@ -171,4 +192,22 @@ impl Report {
     pub(crate) fn tests(&self) -> Option<&IntegrationTests> {
         Manifest::newest_tests(self.runs.iter().map(|run| &run.manifest))
     }
+}
+
+/// Whether the overhead sets the pace of the writes, or is large compared with the variation of the delays.
+fn has_large_overhead(run: &RunReport) -> bool {
+    let overhead = &run.overhead.figures;
+    let limit_ms = MAX_OVERHEAD_TO_RANGE * delay_range_ms(&run.manifest.config);
+    overhead.share_of_latency > Some(0.5) || overhead.p50.is_some_and(|median| median.value_ms > limit_ms)
+}
+
+/// The range from the 1st to the 99th percentile of the replication delay, on the link where it is widest.
+fn delay_range_ms(config: &Experiment) -> f64 {
+    let links = config.network.links(config.followers.get());
+    links.iter().map(|link| link.write.quantile_ms(0.99) - link.write.quantile_ms(0.01)).fold(0.0, f64::max)
+}
+
+/// Whether the median is noticeably closer to p95 at a higher W. The arguments are the median's shares of p95.
+pub(crate) fn tail_narrows(share_at_low: f64, share_at_high: f64) -> bool {
+    share_at_high >= share_at_low + MIN_TAIL_CHANGE
 }

@@ -78,9 +78,9 @@ pub const fn verdict(verdict: Verdict) -> &'static str {
 }
 
 /// The verdict on the hypothesis that W = N by itself guarantees consistency, on both pages.
-pub(crate) const fn full_quorum(verdict: FullQuorumVerdict, is_race_unlikely: bool) -> &'static str {
+pub(crate) const fn full_quorum(verdict: FullQuorumVerdict, lacks_counterexample: bool) -> &'static str {
     match verdict {
-        FullQuorumVerdict::Luck if is_race_unlikely => "not supported",
+        FullQuorumVerdict::Luck if lacks_counterexample => "not supported",
         FullQuorumVerdict::Diverged | FullQuorumVerdict::Luck => "refuted",
         FullQuorumVerdict::Guaranteed(_) | FullQuorumVerdict::Presumed(_) => "not supported",
         FullQuorumVerdict::NotShown => "undecided",

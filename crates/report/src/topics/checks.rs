@@ -2,7 +2,7 @@
 
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, count, grouped, listed, maybe, ms};
-use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
+use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport, tail_narrows};
 use crate::prose::labels;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Claim, ClaimFinding, Durability, Evidence, Need};
@@ -26,9 +26,10 @@ fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
     for claim in &report.claims {
         let (hypothesis, verdict) = match claim.finding {
             // The claim is also confirmed if a mechanism gives the guarantee, which the table must not credit to W = N.
-            _ if claim.statement == Claim::CONSISTENT_AT_N => {
-                ("W = N by itself guarantees consistency", labels::full_quorum(full_quorum, report.is_race_unlikely()))
-            }
+            _ if claim.statement == Claim::CONSISTENT_AT_N => (
+                "W = N by itself guarantees consistency",
+                labels::full_quorum(full_quorum, report.lacks_counterexample()),
+            ),
             // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
             ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => {
                 let verdict = if full_quorum.is_answered() {
@@ -100,7 +101,7 @@ fn was_observed(evidence: &Evidence) -> bool {
             last.to_mean_ms > first.from_mean_ms && (is_trend || steps.iter().all(|step| step.rise.value_ms >= 0.0))
         }
         Evidence::Tails { shapes } => {
-            matches!(shapes.as_slice(), [low, high] if high.median_to_p95 > low.median_to_p95)
+            matches!(shapes.as_slice(), [low, high] if tail_narrows(low.median_to_p95, high.median_to_p95))
         }
         Evidence::Divergence { runs } => !runs.is_empty() && runs.iter().all(|run| run.held == Some(true)),
         Evidence::Counterexamples { .. } => false,

@@ -86,7 +86,7 @@ fn is_drained(runs: &[RunReport]) -> bool {
 fn totals(runs: &[RunReport]) -> Table {
     let trials = runs.iter().find_map(|run| run.expected.as_ref()).map(|expected| {
         format!(
-            " Expected values are means over {}, with the central 95% in parentheses.",
+            " Expected values are means over {} without overhead, with the central 95% in parentheses.",
             count(u64::from(expected.trials), "simulated run")
         )
     });
