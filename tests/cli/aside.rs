@@ -26,6 +26,31 @@ fn run_twice() -> Lab {
 
 #[test]
 #[ignore = "slow"]
+fn the_manual_restores_an_archived_lab() {
+    let page = include_str!("../../docs/troubleshooting.md").split_once("### Restoring an archived lab").unwrap().1;
+    let original =
+        "default = 'lab'\n[experiment.lab]\nbackend = 'sim'\nfollowers = 2\nworkload = { writes = 20, keys = 4 }";
+    let lab = Lab::new(original);
+    lab.ok(&["run", "all", "--rounds", "2"]);
+    let (data, report) = (files(&lab.path("data")), lab.read("report/report.md"));
+    lab.edit("experiments.toml", |text| text.replace("keys = 4", "keys = 5"));
+    lab.ok(&["run", "2"]);
+
+    let in_place = page.split('`').find(|code| code.starts_with("labctl report --data")).unwrap();
+    assert_eq!(lab.shell(in_place).code, Some(0));
+    assert!(lab.read("earlier/report.md").contains("Integration tests"));
+
+    let commands = page.split("```").nth(1).unwrap().strip_prefix("sh").unwrap();
+    let restored = lab.shell(&format!("set -e{commands}labctl report"));
+    assert!(restored.stderr.contains("the runs have workload.keys = 4 instead of 5"), "{restored:?}");
+    assert!(files(&lab.path("data")) == data && lab.read("report/recipe.toml").contains("keys = 4"));
+    lab.edit("experiments.toml", |_| original.to_owned());
+    assert_eq!(lab.run(&["report"]).stderr, "");
+    assert_eq!(lab.read("report/report.md"), report);
+}
+
+#[test]
+#[ignore = "slow"]
 fn changed_settings_archive_the_runs_and_the_report() {
     let lab = run_twice();
     // An archive is an ordinary data directory, and is excluded from the current results.
