@@ -9,7 +9,7 @@ use super::host::{MeasuredHost, RoundTripsProblem, refuse};
 use super::hosts::{MeasuredHosts, Reading};
 use labctl_core::input::excerpt;
 
-/// Measured by CloudPing (cloudping.co) over the year to mid-2025; from commonwarexyz/monorepo, examples/simulator.
+/// Measured by CloudPing (cloudping.co) over the year to mid-2025. `regions.NOTICE` gives the origin and the terms.
 const REGIONS: &str = include_str!("regions.csv");
 
 /// The median and p90 round trip between two regions, as pairs of a fraction and milliseconds.
