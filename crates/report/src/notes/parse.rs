@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use pulldown_cmark::{Event, Options, Parser, TagEnd, TextMergeWithOffset};
+use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, TextMergeWithOffset};
 
 pub(super) const GITHUB: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_FOOTNOTES)
@@ -12,8 +12,8 @@ pub(super) const GITHUB: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_TASKLISTS)
     .union(Options::ENABLE_GFM);
 
-/// The characters with which a price or a shell variable could hide Markdown or a URL in a formula.
-const MARKUP: [char; 9] = ['*', '_', '~', '[', ']', '<', '&', '\\', ':'];
+/// A listing, a URL, a comment and an image are never part of a formula.
+const NOT_IN_FORMULAS: [&str; 4] = ["`", "://", "<!--", "!["];
 
 /// An event and its position in the source.
 pub(super) type Spanned<'a> = (Event<'a>, Range<usize>);
@@ -36,19 +36,41 @@ fn parse(source: &str, options: Options) -> Vec<Spanned<'_>> {
 }
 
 fn ends_text((event, _): &Spanned<'_>) -> bool {
-    matches!(event, Event::End(TagEnd::Paragraph | TagEnd::Item | TagEnd::TableCell | TagEnd::Heading(_)))
+    matches!(
+        event,
+        Event::Start(Tag::List(_))
+            | Event::End(TagEnd::Paragraph | TagEnd::Item | TagEnd::TableCell | TagEnd::Heading(_))
+    )
 }
 
-/// Whether the event is a formula that consists of part of a listing, or of the Markdown between two prices or variables.
+/// Whether the event is a formula that would hide the Markdown between two unrelated dollar signs.
 fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
     let (Event::InlineMath(text) | Event::DisplayMath(text)) = event else { return false };
-    let before = &source[..range.start];
-    let after = &source[range.end..];
-    let is_price = before.ends_with(|c: char| c.is_ascii_digit()) || after.starts_with(|c: char| c.is_ascii_digit());
-    // A word can also follow a formula, as in `$W$th`.
-    let is_variable = after.starts_with(|c: char| c.is_ascii_alphabetic() || matches!(c, '{' | '('))
-        && !text.ends_with(|c: char| c.is_alphanumeric() || matches!(c, '}' | ')'));
-    text.contains('`') || ((is_price || is_variable) && text.contains(MARKUP))
+    let word_before = source[..range.start].rsplit([' ', '\n', '$']).next().unwrap_or_default();
+    if word_before.contains("://") || NOT_IN_FORMULAS.iter().any(|syntax| text.contains(syntax)) {
+        return true;
+    }
+    // The pairs in `$5-$10` and `$HOME/$USER` look the same either way.
+    let has_no_markup = text.chars().all(|c| c.is_alphanumeric() || "/-_.,:^{}".contains(c));
+    let has_command = text.split('\\').skip(1).any(|rest| rest.starts_with(char::is_alphabetic));
+    if has_no_markup || has_command {
+        return false;
+    }
+    let opens_in_word = word_before.ends_with(|c: char| c.is_ascii_alphanumeric());
+    let closes_before_amount = source[range.end..].starts_with(|c: char| c.is_ascii_digit());
+    let is_unfinished = text.ends_with(['*', '_', '~', '[', '(', '"', '/', ':']) && !text.ends_with("^*");
+    opens_in_word || closes_before_amount || is_unfinished || is_prose(text)
+}
+
+/// Whether the text has two words in a row, and is no equation.
+fn is_prose(text: &str) -> bool {
+    let words: Vec<bool> = text.split_whitespace().map(is_word).collect();
+    !text.contains('=') && words.windows(2).any(|pair| pair == [true, true])
+}
+
+fn is_word(token: &str) -> bool {
+    let letters = token.trim_matches(|c: char| c.is_ascii_punctuation());
+    letters.chars().count() > 1 && letters.chars().all(char::is_alphabetic)
 }
 
 /// A formula with its dollar signs. `None` for any other event.

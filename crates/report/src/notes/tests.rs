@@ -160,7 +160,7 @@ fn github_markdown_is_rendered_and_copied() {
 #[test]
 fn a_formula_is_shown_as_its_source() {
     let lab = Lab::new();
-    let inline = r"$1000*W/(N+1)$, $1000*3/6$ms, the $W$th, $\bar{T}_W = E[X_{(W)}]$ and $a \{ b$ for $5-$10";
+    let inline = r"$1000*W/(N+1)$, $1000*3/6$ms, the $W$th, $\bar{T}_W = E[X_{(W)}]$ and $a \{ b$ for $5-$10, $HOME/my_lab/$USER, 2$\times$3, $x^*$ and $mean time = 2*a*b$";
     let source = format!("{inline}\n\n$$\na * b \\\\\nx_1 < x_2\n$$\n\n- **$a*b*c$**\n\n| x |\n|---|\n| $d*e*f$ |");
     let pages = lab.render(&source);
     assert_contains(&pages.markdown, &[&source]);
@@ -182,12 +182,20 @@ fn prices_and_shell_variables_are_no_formulas() {
         ("5$, *or* 6$", "5$, <em>or</em> 6$"),
         ("*$HOME* and *$PATH*", "<em>$HOME</em> and <em>$PATH</em>"),
         ("${A}/*b*/${C}", "${A}/<em>b</em>/${C}"),
+        ("**$1** and **$@**", "<strong>$1</strong> and <strong>$@</strong>"),
+        ("Cost ($) is **low**, price ($) high", "is <strong>low</strong>"),
+        ("$5 *or* US$6", "<em>or</em>"),
+        ("$$ is **the** PID, as $$", "<strong>the</strong>"),
+        ("$5 ([prices](https://example.com)) in US$", "<a href=\"https://example.com\">prices</a>"),
+        ("http://localhost:$PORT/kv/$KEY", "<a href=\"http://localhost:$PORT/kv/$KEY\">"),
         ("$PORT, then `$?`", "$PORT, then <code>$?</code>"),
     ] {
         let pages = Lab::new().render(format!("- {source}\n- $a*b*c$"));
         assert_contains(&pages.html, &[html, "$a*b*c$"]);
         assert_contains(&pages.markdown, &[source]);
     }
+    let pages = Lab::new().render("$5 <!-- US$ -->\n\n$5 ![US$](img/my%20shot.png)\n\n- $a*b*c$\n  - **$5** or **$6**");
+    assert_contains(&pages.html, &["<p>$5 </p>", PNG_URL, "$a*b*c$"]);
 }
 
 #[test]
