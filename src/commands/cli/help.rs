@@ -6,8 +6,9 @@ use clap::Command;
 use labctl_text::wrap;
 use terminal_size::{Width, terminal_size};
 
-/// The width of the list if there is no terminal.
+/// The width of the list without a terminal, or on one that has fewer than [`MIN_COLUMNS`].
 const DEFAULT_COLUMNS: usize = 80;
+const MIN_COLUMNS: u16 = 50;
 
 /// Each heading and its commands. A command that is not listed here appears under the last heading.
 const GROUPS: [(&str, &[&str]); 5] = [
@@ -25,7 +26,10 @@ pub(super) fn with_groups(labctl: Command) -> Command {
     let visible: Vec<&Command> = labctl.get_subcommands().filter(|command| !command.is_hide_set()).collect();
     let width = visible.iter().map(|command| command.get_name().len()).max().unwrap_or(0);
     // clap does not wrap the text of a template.
-    let columns = terminal_size().map_or(DEFAULT_COLUMNS, |(Width(columns), _)| columns.into());
+    let columns = match terminal_size() {
+        Some((Width(columns @ MIN_COLUMNS..), _)) => columns.into(),
+        _ => DEFAULT_COLUMNS,
+    };
     let indent = " ".repeat(width + 4);
     let mut list = String::new();
     for (index, (title, _)) in GROUPS.iter().enumerate() {
