@@ -90,6 +90,7 @@ fn the_race_is_not_the_reason_if_only_simulated_timeouts_diverged() {
 fn a_fixed_delay_makes_the_race_unlikely_although_the_writes_are_close() {
     let runs = runs(481_516, |config| {
         config.network.delay = uniform_ms(100, 100).unwrap();
+        config.network.ack_delay = Some(uniform_ms(0, 1).unwrap());
         config.workload.keys = 1.try_into().unwrap();
     });
     let fixed = "the delay does not vary, so this race is very unlikely";

@@ -56,6 +56,8 @@ pub(super) struct Setup {
     delay: Option<String>,
     /// Whether the delay varies, and whether the network-wide delay has a uniform distribution.
     delay_is_random: bool,
+    /// Like `delay_is_random`, but ignores the delays of acknowledgements, which cannot reorder writes.
+    write_delay_is_random: bool,
     delay_is_uniform: bool,
     /// Whether a user's node injects the delay itself, so that labctl knows only the setting.
     injects_own_delays: bool,
@@ -117,6 +119,11 @@ impl Setup {
             arrivals: labels::arrivals(&config.workload),
             delay: if run.has_delays() { Some(config.network.delays_in_words(config.followers)) } else { None },
             delay_is_random: !config.network.has_constant_delays(run.followers()),
+            write_delay_is_random: config
+                .network
+                .links(run.followers())
+                .iter()
+                .any(|link| link.write.as_constant_ms().is_none()),
             delay_is_uniform: config.network.has_common_delays(config.followers)
                 && config.network.delay.as_uniform_ms().is_some_and(|(min, max)| min < max),
             injects_own_delays: kind != SystemName::LABNODE && capabilities.own_delays,
