@@ -12,8 +12,8 @@ pub(super) const GITHUB: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_TASKLISTS)
     .union(Options::ENABLE_GFM);
 
-/// A listing, a URL, a comment and an image are never part of a formula.
-const NOT_IN_FORMULAS: [&str; 4] = ["`", "://", "<!--", "!["];
+/// A listing, a URL, a comment, an image and a footnote are never part of a formula.
+const NOT_IN_FORMULAS: [&str; 5] = ["`", "://", "<!--", "![", "[^"];
 
 /// An event and its position in the source.
 pub(super) type Spanned<'a> = (Event<'a>, Range<usize>);
@@ -51,21 +51,28 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
         return true;
     }
     // The pairs in `$5-$10` and `$HOME/$USER` look the same either way.
-    let has_no_markup = text.chars().all(|c| c.is_alphanumeric() || "/-_.,:^{}".contains(c));
-    let has_command = text.split('\\').skip(1).any(|rest| rest.starts_with(char::is_alphabetic));
-    if has_no_markup || has_command {
+    if !may_have_markup(text) {
         return false;
     }
+    let is_unfinished = text.ends_with(['*', '_', '~', '[', '(', '"', '/', ':', '=']) && !text.ends_with("^*");
+    let has_command = text.split('\\').skip(1).any(|rest| rest.starts_with(char::is_alphabetic));
     let opens_in_word = word_before.ends_with(|c: char| c.is_ascii_alphanumeric());
     let closes_before_amount = source[range.end..].starts_with(|c: char| c.is_ascii_digit());
-    let is_unfinished = text.ends_with(['*', '_', '~', '[', '(', '"', '/', ':']) && !text.ends_with("^*");
-    opens_in_word || closes_before_amount || is_unfinished || is_prose(text)
+    is_unfinished || (!has_command && (opens_in_word || closes_before_amount || is_prose(text)))
 }
 
-/// Whether the text has two words in a row, and is no equation.
+/// Neither an asterisk between spaces nor an underscore within a word is emphasis.
+fn may_have_markup(text: &str) -> bool {
+    text.replace(" * ", " ").contains(['*', '~', '[', ']', '<', '&', '\\', '\n'])
+        || (text.contains('_') && text.contains(' '))
+}
+
+/// Whether a word follows an amount or a variable at the start, or two words follow each other outside an equation.
 fn is_prose(text: &str) -> bool {
-    let words: Vec<bool> = text.split_whitespace().map(is_word).collect();
-    !text.contains('=') && words.windows(2).any(|pair| pair == [true, true])
+    let tokens: Vec<&str> = text.split_whitespace().collect();
+    let follows_name =
+        matches!(tokens[..], [first, second, ..] if !first.contains(char::is_lowercase) && is_word(second));
+    follows_name || (!text.contains(['=', '≈']) && tokens.windows(2).any(|pair| is_word(pair[0]) && is_word(pair[1])))
 }
 
 fn is_word(token: &str) -> bool {

@@ -160,7 +160,7 @@ fn github_markdown_is_rendered_and_copied() {
 #[test]
 fn a_formula_is_shown_as_its_source() {
     let lab = Lab::new();
-    let inline = r"$1000*W/(N+1)$, $1000*3/6$ms, the $W$th, $\bar{T}_W = E[X_{(W)}]$ and $a \{ b$ for $5-$10, $HOME/my_lab/$USER, 2$\times$3, $x^*$ and $mean time = 2*a*b$";
+    let inline = r"$1000*W/(N+1)$, $1000*3/6$ms, the $W$th, $\bar{T}_W = E[X_{(W)}]$ and $a \{ b$ for $5-$10, $HOME/my_lab/$USER, 2$\times$3, $x^*$, $5 ms * W$ and $mean time = 2*a*b$";
     let source = format!("{inline}\n\n$$\na * b \\\\\nx_1 < x_2\n$$\n\n- **$a*b*c$**\n\n| x |\n|---|\n| $d*e*f$ |");
     let pages = lab.render(&source);
     assert_contains(&pages.markdown, &[&source]);
@@ -188,6 +188,11 @@ fn prices_and_shell_variables_are_no_formulas() {
         ("$$ is **the** PID, as $$", "<strong>the</strong>"),
         ("$5 ([prices](https://example.com)) in US$", "<a href=\"https://example.com\">prices</a>"),
         ("http://localhost:$PORT/kv/$KEY", "<a href=\"http://localhost:$PORT/kv/$KEY\">"),
+        ("--quorum=$W *and* --keys=$K", "<em>and</em>"),
+        ("$W, *W* = 3, with PORT=$PORT", "<em>W</em>"),
+        ("$5 for **W = 1** and 15$", "<strong>W = 1</strong>"),
+        ("'$A' **or** '$B'", "<strong>or</strong>"),
+        (r"$env:PATH **and** .\run.ps1 ($w)", "<strong>and</strong>"),
         ("$PORT, then `$?`", "$PORT, then <code>$?</code>"),
     ] {
         let pages = Lab::new().render(format!("- {source}\n- $a*b*c$"));
