@@ -1,5 +1,6 @@
 //! Shows that labctl is still working, because users and CI systems take a silence for a hang.
 
+use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
@@ -23,6 +24,11 @@ pub(super) fn start() -> Heartbeat {
     let task =
         if bars().is_hidden() { tokio::spawn(break_silences()) } else { tokio::spawn(count_seconds(counter.clone())) };
     Heartbeat { task, counter }
+}
+
+/// For a command that has its own bar: prints progress lines on a terminal that does not show the bar.
+pub(super) fn start_if_bar_is_hidden() -> Option<Heartbeat> {
+    if io::stderr().is_terminal() && bars().is_hidden() { Some(start()) } else { None }
 }
 
 impl Drop for Heartbeat {

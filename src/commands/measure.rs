@@ -9,9 +9,9 @@ use labctl_measure::{Assessment, ConnectOptions, Database, Declarations, Error, 
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use super::advise;
 use super::output::{bar_style, bars, note, say, say_advice, say_json, verbatim};
 use super::signals::{Activity, cancel_on_signal};
+use super::{advise, heartbeat};
 use crate::clusters::ImageLimit;
 use crate::commands::cli::{Exit, Format, Measure, MeasureAdditions, Paths};
 use crate::config::{Expect, Successor, Survive};
@@ -122,6 +122,7 @@ fn sample(sampler: Sampler, schedule: Schedule, args: &Measure) -> (Measurement,
     }
     let style = bar_style("{bar:30} {percent:>3}% {msg}");
     let bar = bars().add(ProgressBar::new(args.duration.as_millis() as u64).with_style(style));
+    let _heartbeat = heartbeat::start_if_bar_is_hidden();
     let result = sampler.run(schedule, |elapsed, writes| {
         bar.set_position(elapsed.as_millis() as u64);
         bar.set_message(format!("writes: {writes}"));

@@ -62,8 +62,8 @@ impl Terminal {
     pub(crate) fn window(lab: &Lab, script: &str) -> Self {
         require::command("setsid", "--version");
         let mut command = Command::new("setsid");
-        // The tests themselves may run under `nohup`.
-        command.args(["--ctty", "env", "--default-signal=HUP", "sh", "-c", script, program::labctl()]);
+        // The tests themselves may run under `nohup`, or in the background.
+        command.args(["--ctty", "env", "--default-signal=HUP,INT", "sh", "-c", script, program::labctl()]);
         command.current_dir(lab.path("")).env("TERM", "xterm").env("TMPDIR", lab.temp_dir());
         Self::start(command)
     }
@@ -159,6 +159,17 @@ fn bars_appear_only_in_the_foreground_and_without_a_pipe() {
             assert_eq!(shown.contains("\x1b[2K"), has_bars, "{command} {ending}: {shown:?}");
         }
     }
+}
+
+#[test]
+#[ignore = "needs setsid"]
+fn progress_lines_replace_the_bar_of_a_long_exploration() {
+    let lab = Lab::new("default = 'lab'\n[experiment.lab]");
+    let mut terminal = Terminal::window(&lab, r#""$0" explore --seeds 200000 --threads 1 | cat"#);
+    terminal.read_until("labctl: still working after ", |shown, text| shown.contains(text));
+    terminal.press("", "\x03");
+    let (_, shown) = terminal.end();
+    assert!(!shown.contains("\x1b[2K"), "{shown:?}");
 }
 
 #[test]

@@ -15,9 +15,9 @@ use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::experiments;
 use super::output::{bar_style, bars, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
+use super::{experiments, heartbeat};
 use crate::commands::cli::{Exit, Explore, Format, Paths};
 use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
 use crate::data::Lock;
@@ -276,6 +276,7 @@ fn simulate_missing(
     // Progress counts replication messages, which dominate the run time.
     let style = bar_style("{bar:30.cyan/dim} {percent}%  {msg}, {eta} left");
     let bar = bars().add(ProgressBar::new(missing.iter().map(Point::replications).sum()).with_style(style));
+    let _heartbeat = heartbeat::start_if_bar_is_hidden();
     bar.enable_steady_tick(Duration::from_millis(200));
     let show_progress = |done: usize| bar.set_message(format!("{done} of {} points", missing.len()));
     show_progress(0);
