@@ -12,8 +12,8 @@ pub(super) const GITHUB: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_TASKLISTS)
     .union(Options::ENABLE_GFM);
 
-/// A listing, a URL, a comment, an image and a footnote are never part of a formula.
-const NOT_IN_FORMULAS: [&str; 5] = ["`", "://", "<!--", "![", "[^"];
+/// A listing, a URL, a comment, an image, a footnote and a line break are never part of a formula.
+const NOT_IN_FORMULAS: [&str; 6] = ["`", "://", "<!--", "![", "[^", "<br"];
 
 /// An event and its position in the source.
 pub(super) type Spanned<'a> = (Event<'a>, Range<usize>);

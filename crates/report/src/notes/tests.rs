@@ -193,6 +193,7 @@ fn prices_and_shell_variables_are_no_formulas() {
         ("$5 for **W = 1** and 15$", "<strong>W = 1</strong>"),
         ("'$A' **or** '$B'", "<strong>or</strong>"),
         (r"$env:PATH **and** .\run.ps1 ($w)", "<strong>and</strong>"),
+        ("$PORT=8000<br>$QUORUM=3", "$PORT=8000<br>$QUORUM=3"),
         ("$PORT, then `$?`", "$PORT, then <code>$?</code>"),
     ] {
         let pages = Lab::new().render(format!("- {source}\n- $a*b*c$"));
