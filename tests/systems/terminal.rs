@@ -113,7 +113,8 @@ impl Terminal {
 pub(crate) fn lines_at_80_columns(lab: &Lab, args: &[&str]) -> Vec<String> {
     let mut command = Command::new("sh");
     command.args(["-c", r#"stty cols 80 rows 24 && exec "$0" "$@""#, program::labctl()]).args(args);
-    command.current_dir(lab.path("")).env("TERM", "dumb");
+    // If the variable `CI` is set, clap uses colours even on a dumb terminal.
+    command.current_dir(lab.path("")).env("TERM", "dumb").env("NO_COLOR", "1");
     Terminal::start(command).end().1.lines().map(str::to_owned).collect()
 }
 
