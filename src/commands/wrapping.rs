@@ -10,7 +10,7 @@ use crate::commands::cli::definition;
 /// A narrower terminal is left to break the lines itself.
 const MIN_COLUMNS: u16 = 40;
 const HANGING_INDENT: usize = 2;
-/// Precedes each command in the steps of an advice.
+/// Precedes each command in the steps that `advise` and `measure` print.
 const COMMAND_INDENT: &str = "    ";
 /// Stands for a space at which a line must not be broken.
 pub(super) const GLUE: &str = "\0";
