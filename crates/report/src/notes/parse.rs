@@ -55,10 +55,19 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
         return false;
     }
     let is_unfinished = text.ends_with(['*', '_', '~', '[', '(', '"', '/', ':', '=']) && !text.ends_with("^*");
-    let has_command = text.split('\\').skip(1).any(|rest| rest.starts_with(char::is_alphabetic));
+    let has_command = text.split('\\').skip(1).any(|rest| rest.starts_with(is_command_start));
     let opens_in_word = word_before.ends_with(|c: char| c.is_ascii_alphanumeric());
-    let closes_before_amount = source[range.end..].starts_with(|c: char| c.is_ascii_digit());
-    is_unfinished || (!has_command && (opens_in_word || closes_before_amount || is_prose(text)))
+    let after = &source[range.end..];
+    let closes_before_amount = after.starts_with(|c: char| c.is_ascii_digit());
+    // A unit follows an operand, as in `$2*3$ms`. A variable follows a tag, an entity or a separator.
+    let closes_before_variable = after.starts_with(char::is_alphabetic) && text.ends_with(['>', ';', ',', '-']);
+    is_unfinished
+        || (!has_command && (opens_in_word || closes_before_amount || closes_before_variable || is_prose(text)))
+}
+
+/// Whether a backslash before `c` is a LaTeX command, such as `\times` or the space `\,`.
+fn is_command_start(c: char) -> bool {
+    c.is_alphabetic() || matches!(c, ',' | ';')
 }
 
 /// Neither an asterisk between spaces nor an underscore within a word is emphasis.

@@ -160,7 +160,7 @@ fn github_markdown_is_rendered_and_copied() {
 #[test]
 fn a_formula_is_shown_as_its_source() {
     let lab = Lab::new();
-    let inline = r"$1000*W/(N+1)$, $1000*3/6$ms, the $W$th, $\bar{T}_W = E[X_{(W)}]$ and $a \{ b$ for $5-$10, $HOME/my_lab/$USER, 2$\times$3, $x^*$, $5 ms * W$ and $mean time = 2*a*b$";
+    let inline = r"$1000*W/(N+1)$, $1000*3/6$ms, $2*3*4\,$ms, the $W$th, $\bar{T}_W = E[X_{(W)}]$ and $a \{ b$ for $5-$10, $HOME/my_lab/$USER, 2$\times$3, $x^*$, $5 ms * W$ and $mean time = 2*a*b$";
     let source = format!("{inline}\n\n$$\na * b \\\\\nx_1 < x_2\n$$\n\n- **$a*b*c$**\n\n| x |\n|---|\n| $d*e*f$ |");
     let pages = lab.render(&source);
     assert_contains(&pages.markdown, &[&source]);
@@ -194,12 +194,18 @@ fn prices_and_shell_variables_are_no_formulas() {
         ("'$A' **or** '$B'", "<strong>or</strong>"),
         (r"$env:PATH **and** .\run.ps1 ($w)", "<strong>and</strong>"),
         ("$PORT=8000<br>$QUORUM=3", "$PORT=8000<br>$QUORUM=3"),
+        ("$LEADER&rarr;$F1", "$LEADER→$F1"),
+        (r"data/$W/\*.csv,$N", "data/$W/*.csv,$N"),
+        ("$w with **W = 1** in run-$w.csv", "<strong>W = 1</strong>"),
         ("$PORT, then `$?`", "$PORT, then <code>$?</code>"),
     ] {
         let pages = Lab::new().render(format!("- {source}\n- $a*b*c$"));
         assert_contains(&pages.html, &[html, "$a*b*c$"]);
         assert_contains(&pages.markdown, &[source]);
     }
+    let pages = Lab::new().render("$PORT<BR>$QUORUM");
+    assert_contains(&pages.html, &["$PORT<br>$QUORUM"]);
+    assert_contains(&pages.markdown, &["$PORT<br>$QUORUM"]);
     let pages = Lab::new().render("$5 <!-- US$ -->\n\n$5 ![US$](img/my%20shot.png)\n\n- $a*b*c$\n  - **$5** or **$6**");
     assert_contains(&pages.html, &["<p>$5 </p>", PNG_URL, "$a*b*c$"]);
 }
