@@ -55,14 +55,19 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
         return false;
     }
     let is_unfinished = text.ends_with(['*', '_', '~', '[', '(', '"', '/', ':', '=']) && !text.ends_with("^*");
+    if is_unfinished {
+        return true;
+    }
     let has_command = text.split('\\').skip(1).any(|rest| rest.starts_with(is_command_start));
+    if has_command {
+        return false;
+    }
     let opens_in_word = word_before.ends_with(|c: char| c.is_ascii_alphanumeric());
     let after = &source[range.end..];
     let closes_before_amount = after.starts_with(|c: char| c.is_ascii_digit());
     // A unit follows an operand, as in `$2*3$ms`. A variable follows a tag, an entity or a separator.
     let closes_before_variable = after.starts_with(char::is_alphabetic) && text.ends_with(['>', ';', ',', '-']);
-    is_unfinished
-        || (!has_command && (opens_in_word || closes_before_amount || closes_before_variable || is_prose(text)))
+    opens_in_word || closes_before_amount || closes_before_variable || is_prose(text)
 }
 
 /// Whether a backslash before `c` is a LaTeX command, such as `\times` or the space `\,`.
