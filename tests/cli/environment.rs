@@ -92,7 +92,7 @@ fn environment_variables_do_not_change_results() {
 fn deleted_working_directory_is_an_error() {
     let lab = Lab::new(SMALL);
     fs::create_dir(lab.path("gone")).unwrap();
-    let script = format!("cd gone && rmdir ../gone && exec {} \"$@\"", program::labctl());
+    let script = r#"cd gone && rmdir ../gone && exec "$0" "$@""#;
     for (args, code) in [
         (&["--version"][..], 0),
         (&["validate"], 2),
@@ -103,7 +103,7 @@ fn deleted_working_directory_is_an_error() {
         let config = lab.path("experiments.toml");
         let args = args.iter().map(|arg| if *arg == "CONFIG" { config.as_os_str() } else { OsStr::new(arg) });
         let mut command = std::process::Command::new("sh");
-        command.args(["-c", &script, "sh"]).args(args).current_dir(lab.path("."));
+        command.args(["-c", script, program::labctl()]).args(args).current_dir(lab.path("."));
         let ended: Ended = command.output().unwrap().into();
         assert_eq!(ended.code, Some(code), "{}", ended.stderr);
         assert!(!ended.stderr.contains("panicked"), "{}", ended.stderr);

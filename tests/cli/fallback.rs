@@ -69,12 +69,13 @@ fn an_engine_that_cannot_list_its_containers_fails_the_control_too() {
 #[test]
 fn a_temporary_directory_that_cannot_hold_the_image_is_named() {
     let (lab, fake) = (lab(), Fake::new(&[ENGINE]));
-    let temporary = lab.temp_dir().display().to_string();
-    let limit =
-        format!("export PATH={}:$PATH TMPDIR={temporary}; trap '' XFSZ; ulimit -f 2000", fake.path("").display());
+    let temporary = lab.temp_dir();
+    let limit = r#"export PATH="$1:$PATH" TMPDIR="$2"; trap '' XFSZ; ulimit -f 2000"#;
+    let expected = format!("file in {}: ", temporary.display());
     for (backend, code) in [("compose", 5), ("auto", 0)] {
-        let ended = lab.shell(&format!("{limit}; labctl run 1 --no-report --backend {backend}"));
-        assert!(ended.code == Some(code) && ended.stderr.contains(&format!("file in {temporary}: ")), "{ended:?}");
+        let script = format!("{limit}; labctl run 1 --no-report --backend {backend}");
+        let ended = lab.shell_with_paths(&script, &[&fake.path(""), &temporary]);
+        assert!(ended.code == Some(code) && ended.stderr.contains(&expected), "{ended:?}");
     }
 }
 

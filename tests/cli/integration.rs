@@ -17,7 +17,7 @@ fn outcomes(lab: &Lab, quorum: u32) -> Vec<String> {
 
 /// labnode as a user's HTTP node with two followers. `setup` is a shell command that alters its environment.
 fn users_node(setup: &str) -> Lab {
-    let lab = Lab::new(
+    let lab = Lab::new(&format!(
         "default = 'mine'
          [experiment.mine]
          system = 'mine'
@@ -29,10 +29,11 @@ fn users_node(setup: &str) -> Lab {
          [system.mine]
          kind = 'http'
          preset = 'lab'
-         environment = { SEPARATOR = 'a|`b', API_TOKEN = 'hunter2hunter2' }
-         start.command = ['sh', 'node.sh']",
-    );
-    fs::write(lab.path("node.sh"), format!("{setup}\nexec '{}' node\n", program::labctl())).unwrap();
+         environment = {{ SEPARATOR = 'a|`b', API_TOKEN = 'hunter2hunter2' }}
+         start.command = ['sh', 'node.sh', {}]",
+        program::labctl_in_toml()
+    ));
+    fs::write(lab.path("node.sh"), format!("{setup}\nexec \"$1\" node\n")).unwrap();
     lab
 }
 

@@ -102,9 +102,7 @@ fn warnings_do_not_corrupt_json() {
 fn descriptor_exhaustion_exits_with_5() {
     let lab = finished();
     // The dynamic loader needs one free descriptor, and a report needs several.
-    let script = format!("ulimit -n 4; exec {} report", crate::program::labctl());
-    let ended: Ended =
-        std::process::Command::new("sh").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into();
+    let ended = lab.shell("ulimit -n 4; labctl report");
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
     assert!(ended.stderr.contains("Too many open files"), "{}", ended.stderr);
 }

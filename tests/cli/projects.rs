@@ -7,7 +7,7 @@ use crate::program;
 
 /// A project in `lab4/` whose node is a script. Like a code generator, the script writes a source file at each start.
 fn project() -> Lab {
-    let lab = Lab::new(
+    let lab = Lab::new(&format!(
         r#"default = "mine"
         [experiment.mine]
         system = "mine"
@@ -20,17 +20,18 @@ fn project() -> Lab {
         kind = "http"
         preset = "lab"
         settle_quiet_s = 0.1
-        start.command = ["sh", "node.sh"]"#,
-    );
+        start.command = ["sh", "node.sh", {}]"#,
+        program::labctl_in_toml()
+    ));
     lab.shell("mkdir lab4 && mv experiments.toml lab4");
-    fs::write(lab.path("lab4/node.sh"), format!("echo $$ >>state.js\nexec '{}' node\n", program::labctl())).unwrap();
+    fs::write(lab.path("lab4/node.sh"), "echo $$ >>state.js\nexec \"$1\" node\n").unwrap();
     lab
 }
 
-/// Runs a script in the project, and returns all of its output.
+/// Runs a script in the project, and returns all of its output. `$1` is the project's absolute path.
 #[track_caller]
 fn output(lab: &Lab, script: &str, code: i32) -> String {
-    let ended = lab.shell(&format!("cd lab4 && {script}"));
+    let ended = lab.shell_with_paths(&format!("cd lab4 && {script}"), &[&lab.path("lab4")]);
     assert_eq!(ended.code, Some(code), "{script}: {ended:?}");
     ended.stdout + &ended.stderr
 }
@@ -75,8 +76,8 @@ fn a_report_is_the_same_in_any_directory_and_environment() {
     assert!(files(&lab.path("Downloads/report")) == original);
 
     // With the same options, the working directory makes no difference either.
-    let report = format!("labctl report --data '{0}/data' --report '{0}/again'", lab.path("lab4").display());
-    output(&lab, &report, 0);
+    let report = r#"labctl report --data "$1/data" --report "$1/again""#;
+    output(&lab, report, 0);
     let from_the_project = files(&lab.path("lab4/again"));
     output(&lab, &format!("rm -r again && cd .. && {report}"), 0);
     assert!(files(&lab.path("lab4/again")) == from_the_project);

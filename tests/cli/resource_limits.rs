@@ -11,8 +11,7 @@ use crate::program;
 
 /// Runs labctl with a file size limit, which makes writes fail as on a full disk.
 fn with_file_size_limit(lab: &Lab, blocks: u32, args: &str) -> Ended {
-    let script = format!("trap '' XFSZ; ulimit -f {blocks}; exec {} {args}", program::labctl());
-    Command::new("sh").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into()
+    lab.shell(&format!("trap '' XFSZ; ulimit -f {blocks}; labctl {args}"))
 }
 
 #[test]
@@ -82,8 +81,8 @@ fn resume_refuses_runs_of_another_configuration_binary_or_backend() {
 
 /// Runs labctl after `ulimit` with the options in `limit`.
 fn with_open_files(lab: &Lab, limit: &str, args: &str) -> Ended {
-    let script = format!("ulimit {limit}; exec {} {args}", program::labctl());
-    Command::new("bash").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into()
+    let script = format!("ulimit {limit}; exec \"$0\" {args}");
+    Command::new("bash").args(["-c", &script, program::labctl()]).current_dir(lab.path(".")).output().unwrap().into()
 }
 
 #[test]

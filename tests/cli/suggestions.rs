@@ -143,7 +143,8 @@ fn the_recipe_keeps_the_limits() {
 
 #[test]
 fn the_recipe_finds_the_node_and_takes_its_credential_from_the_environment() {
-    let lab = lab(r#"default = "mine"
+    let lab = lab(&format!(
+        r#"default = "mine"
 [experiment.mine]
 system = "mine"
 followers = 1
@@ -154,10 +155,12 @@ workload.writes = 4
 kind = "http"
 preset = "lab"
 settle_quiet_s = 0.1
-start.command = ["sh", "node.sh"]
+start.command = ["sh", "node.sh", {}]
 environment.API_TOKEN = "example-token"
-"#);
-    let script = format!("echo $API_TOKEN; test $API_TOKEN = example-token && exec '{}' node", program::labctl());
+"#,
+        program::labctl_in_toml()
+    ));
+    let script = r#"echo $API_TOKEN; test $API_TOKEN = example-token && exec "$1" node"#;
     fs::write(lab.path("node.sh"), script).unwrap();
     expect_exit(&lab, &format!("labctl run 1 {PATHS}"), 0);
     assert!(lab.read("my data/W1/logs/leader.log").starts_with("***\n"));
@@ -179,10 +182,10 @@ workload.writes = 2
 kind = "http"
 preset = "lab"
 settle_quiet_s = 0.1
-start.command = ['{}', "node"]
+start.command = [{}, "node"]
 write.request = "PUT /nowhere/{{key}}"
 "#,
-        program::labctl()
+        program::labctl_in_toml()
     ));
     let failed = lab.shell(&format!("labctl run 1 {PATHS}"));
     for text in [failed.stderr, lab.read("my $report/report.md")] {

@@ -151,8 +151,7 @@ fn the_other_delay_unit_needs_evidence() {
 /// Runs a command that must succeed, and returns the W of each cluster that it started.
 fn started_quorums(lab: &Lab, arguments: &[&str]) -> Vec<u32> {
     let tools = Lab::new("");
-    let log = tools.path("calls");
-    let script = format!("#!/bin/sh\necho \"$*\" >>'{}'\nPATH=${{PATH#*:}} exec docker \"$@\"\n", log.display());
+    let script = "#!/bin/sh\necho \"$*\" >>\"${0%/*}/calls\"\nPATH=${PATH#*:} exec docker \"$@\"\n";
     fs::write(tools.path("script"), script).unwrap();
     tools.shell("install script docker");
     let path = format!("{}:{}", tools.path("").display(), std::env::var("PATH").unwrap());

@@ -89,10 +89,10 @@ fn diverged(lab: &Lab, experiment: &str, quorum: u32, followers: u32) -> BTreeSe
 #[ignore = "slow: runs in real time"]
 fn labnode_diverges_identically_as_a_black_box() {
     let config = format!(
-        "schema = 1\ndefault = \"foreign\"\n{}{}[system.mine]\nkind = \"http\"\npreset = \"lab\"\n[system.mine.start]\ncommand = [{:?}, \"node\"]\n",
+        "schema = 1\ndefault = \"foreign\"\n{}{}[system.mine]\nkind = \"http\"\npreset = \"lab\"\n[system.mine.start]\ncommand = [{}, \"node\"]\n",
         experiment("foreign", "system = \"mine\"\n"),
         experiment("own", ""),
-        program::labctl(),
+        program::labctl_in_toml(),
     );
     let lab = Lab::new(&config);
     lab.ok(&["run", "1", "--experiment", "all", "--no-report"]);

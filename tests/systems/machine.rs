@@ -24,7 +24,7 @@ pub(crate) fn run(lab: &Lab, script: &str, args: &str) -> (Ended, usize) {
     require::docker();
     let fake = Fake::new(&[script, REAL_CLIENT]);
     let client = "[ ! -d client ] || export DOCKER_CONFIG=$PWD/client";
-    let ended = lab.shell(&format!("{client}\nPATH={}:$PATH\nlabctl {args}", fake.path("").display()));
+    let ended = lab.shell_with_paths(&format!("{client}\nPATH=$1:$PATH\nlabctl {args}"), &[&fake.path("")]);
     assert_nothing_left(&folder_label(&lab.path("")));
     let is_control = |call: &&String| call.contains(" labctl-control-") && call.contains(" up ");
     (ended, fake.calls("?").iter().filter(is_control).count())

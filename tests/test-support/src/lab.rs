@@ -128,8 +128,14 @@ impl Lab {
 
     /// Runs a script with `sh` in this directory. The command `labctl` is the binary under test.
     pub fn shell(&self, script: &str) -> Ended {
+        self.shell_with_paths(script, &[])
+    }
+
+    /// Like [`Self::shell`]. The script receives `paths` as its arguments, so they may contain spaces and quotes.
+    pub fn shell_with_paths(&self, script: &str, paths: &[&Path]) -> Ended {
         let script = format!("labctl() {{ \"$0\" \"$@\"; }}\n{script}");
-        run_with_timeout(Command::new("sh").args(["-c", &script, program::labctl()]).current_dir(self.folder.path()))
+        let mut command = Command::new("sh");
+        run_with_timeout(command.args(["-c", &script, program::labctl()]).args(paths).current_dir(self.folder.path()))
     }
 
     /// Runs labctl, asserts that it succeeds, and returns its standard output.

@@ -15,6 +15,11 @@ pub fn labctl() -> &'static str {
     PROGRAM.to_str().unwrap()
 }
 
+/// The path of the binary as a quoted string for `start.command`. TOML accepts the escapes of JSON.
+pub fn labctl_in_toml() -> String {
+    serde_json::to_string(labctl()).unwrap()
+}
+
 /// Recent versions of Cargo pass the path at run time. With older ones, labctl is next to the `deps` directory that
 /// contains the test binary.
 fn built_by_cargo() -> PathBuf {
