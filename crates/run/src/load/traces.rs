@@ -33,11 +33,11 @@ pub(super) async fn take(
     experiment: &Experiment,
     mut load: watch::Receiver<LoadState>,
 ) -> Infallible {
-    let Some(step) = step(experiment) else { return pending().await };
+    let Some(step) = step(experiment) else { pending().await };
     let mut next = step;
     loop {
         let Ok(started) = load.wait_for(|state| state.started >= next).await.map(|state| state.started) else {
-            return pending().await;
+            pending().await
         };
         next = started + step;
         for node in NodeId::all(experiment.followers) {
