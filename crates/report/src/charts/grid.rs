@@ -41,9 +41,8 @@ pub(crate) struct Map {
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct MapRow {
     pub(crate) follower: String,
-    #[serde(skip)]
     pub(crate) has_responded: bool,
-    /// One cell per key. Empty if the follower did not respond.
+    /// One cell per key. Empty if the follower was not compared with the leader.
     pub(crate) cells: Vec<MapCell>,
 }
 

@@ -8,6 +8,7 @@ use crate::model::{MomentReport, Report, RunReport};
 use crate::prose::labels;
 use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_core::data::RunFile;
 use labctl_metrics::{Bounds, Cause, Cell, Counts, FollowerConsistency, Need, Verdict};
 
 /// Maximum number of quorums with consistency maps.
@@ -138,27 +139,35 @@ fn quorum_maps(run: &RunReport) -> QuorumMaps {
         quorum: run.quorum,
         hue: Hue::of_quorum(run.quorum).name(),
         maps: [
-            map("At the last acknowledgement", &consistency.at_last_ack),
-            map(last_heading(run.manifest.is_nothing_in_flight()), &consistency.settled),
+            map(run, "At the last acknowledgement", &consistency.at_last_ack),
+            map(run, last_heading(run.manifest.is_nothing_in_flight()), &consistency.settled),
         ],
     }
 }
 
-fn map(moment_name: &str, moment: &MomentReport) -> Map {
+fn map(run: &RunReport, moment_name: &str, moment: &MomentReport) -> Map {
     let differing = moment.total.differing();
     let pairs = moment.total.pairs();
+    let note = match pairs {
+        0 => "no values were compared".to_owned(),
+        _ => format!("{} of {} differ", grouped(differing), grouped(pairs)),
+    };
     Map {
-        caption: format!("{moment_name}: {} of {} differ", grouped(differing), grouped(pairs)),
-        note: format!("{differing} of {pairs} differ"),
+        caption: format!("{moment_name}: {note}"),
+        note,
         keys: moment.shown_keys.clone(),
-        rows: moment.followers.iter().map(|node| map_row(moment, node)).collect(),
+        rows: moment.followers.iter().map(|node| map_row(run, moment, node)).collect(),
     }
 }
 
-fn map_row(moment: &MomentReport, node: &FollowerConsistency) -> MapRow {
-    let has_responded = node.counts.is_some();
+fn map_row(run: &RunReport, moment: &MomentReport, node: &FollowerConsistency) -> MapRow {
+    // A dump is also absent if labctl cannot request it, or withholds it because it contradicts another file.
+    let dumps = [RunFile::AtLastAck(node.follower), RunFile::Settled(node.follower)];
+    let has_responded = !moment.absent.contains(&node.follower)
+        || run.manifest.unreadable.contains_key(&node.follower)
+        || run.contradictions.iter().any(|contradiction| dumps.contains(&contradiction.file));
     let mut cells = Vec::new();
-    if has_responded {
+    if node.counts.is_some() {
         cells.extend(moment.shown_keys.iter().map(|key| map_cell(moment.difference(node.follower, key))));
     }
     MapRow { follower: node.follower.to_string(), has_responded, cells }
