@@ -5,8 +5,9 @@ use labctl::data::WriteOutcome;
 use labctl::model::{CatchUp, LinkOrder, ReplicationOrder, Version, uniform_ms};
 use labctl::report::{self, Rendered};
 
+use crate::causes::assert_states;
 use crate::networks::{rendered, simulated};
-use crate::{edge, sample};
+use crate::{edge, sample, verdicts};
 
 #[test]
 fn row_locks_are_named_if_postgres_writers_share_keys() {
@@ -24,9 +25,30 @@ fn row_locks_are_named_if_postgres_writers_share_keys() {
 fn the_summary_of_a_read_experiment_starts_with_the_reads() {
     let Rendered { answer, terminal, markdown, .. } = rendered("sticky-reads");
     assert!(answer.sentence.starts_with("Some reads "), "{}", answer.sentence);
-    assert!(answer.sentence.contains("read-your-writes. No read violated monotonic reads."), "{}", answer.sentence);
+    assert_states(&answer.sentence, &["read-your-writes. No violation of monotonic reads was found."], &["version"]);
     assert!(terminal.find("Non-monotonic reads").unwrap() < terminal.find("Write latency").unwrap(), "{terminal}");
     assert!(markdown.find("| Non-monotonic reads |").unwrap() < markdown.find("| mean (ms) |").unwrap());
+}
+
+#[test]
+fn the_summary_counts_the_reads_that_only_their_versions_show_to_be_behind() {
+    for (order, behind) in [(ReplicationOrder::Arrival, 1), (ReplicationOrder::Version, 0)] {
+        let runs = verdicts::runs(42, |config| {
+            config.quorums = vec![5.try_into().unwrap()];
+            config.clients.read_back = true;
+            config.network.order = order;
+        });
+        let Rendered { answer, json, .. } = edge::render(&runs);
+        let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+        assert_eq!(json["client_reads"][0]["behind_by_version"], behind);
+        assert_states(&answer.sentence, &["was found"], &["No read"]);
+        if behind > 0 {
+            let sentence = "However, 1 read returned a lower version than an acknowledged write; the history alone";
+            assert_states(&answer.sentence, &[sentence], &[]);
+        } else {
+            assert_states(&answer.sentence, &[], &["lower version"]);
+        }
+    }
 }
 
 #[test]

@@ -22,6 +22,8 @@ pub(super) struct Reads {
     violated: String,
     /// The guarantees that were tested and never violated, joined with `or`.
     upheld: String,
+    /// The number of reads that were behind by version. Empty if there were none, or if a history proves a stale read.
+    only_behind_by_version: String,
     /// For example, `12 of 25`: the combinations of W and R without any violation. Empty unless there are several
     /// values of R, and only some combinations had a violation.
     clean_combinations: String,
@@ -51,8 +53,11 @@ impl Reads {
             }
         }
         let has_several_quorums = all.iter().map(|reads| reads.read_quorum).collect_btree::<BTreeSet<_>>().len() > 1;
+        let has_stale_read = violating(all, Guarantee::NoStaleReads).next().is_some();
+        let behind_by_version = all.iter().filter_map(|reads| reads.behind_by_version).sum();
         Some(Self {
             upheld: list_of_choices(upheld),
+            only_behind_by_version: if has_stale_read { String::new() } else { read_count(behind_by_version) },
             clean_combinations: if has_several_quorums { clean_combinations(all) } else { String::new() },
             has_several_quorums,
             description: run.manifest.config.clients.to_string(),

@@ -57,7 +57,7 @@ fn latency_cells(reads: &ClientReads) -> Vec<String> {
 }
 
 fn heat_map(_: &Report, page: &mut Page<'_>) -> Blocks {
-    const READING: &str = "Percentages are stale reads. Blue cells had no stale read but were not linearizable.";
+    const READING: &str = "Percentages are stale reads. Blue cells were not linearizable, but no stale read was found.";
     let all = page.inputs.reads;
     let (ws, rs): (BTreeSet<u32>, BTreeSet<u32>) = all.iter().map(|reads| (reads.quorum, reads.read_quorum)).unzip();
     if rs.len() < 2 {
