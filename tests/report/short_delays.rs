@@ -120,7 +120,7 @@ fn unusual_drawn_delays_are_no_departure_from_the_theory() {
         config.quorums = Experiment::default().quorums;
         config.workload.writes = 50.try_into().unwrap();
     });
-    let expected = ["The means agree with this theory", "because those delays happened to be shorter"];
+    let expected = ["The means agree with this theory", "the drawn delays, which were shorter than average"];
     assert_states(&edge::render(&runs).markdown, &expected, &["departs"]);
 
     let mut early = runs;

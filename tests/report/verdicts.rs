@@ -171,8 +171,8 @@ fn on_busy_machine(mut runs: Vec<RunData>, overhead_ms: [u64; 3]) -> Rendered {
 #[test]
 fn the_drawn_delays_explain_an_interval_that_excludes_the_prediction() {
     let Rendered { markdown, details_markdown, .. } = on_busy_machine(runs(271_828, |_| {}), [5; 3]);
-    let reason =
-        "At W = 3, the confidence interval excludes the predicted mean, because those delays happened to be shorter";
+    let reason = "At W = 3, the confidence interval excludes the predicted mean, but includes the prediction from the drawn \
+         delays, which were shorter than average.";
     assert_states(&markdown, &["| 3 | 100 | 458 | 418 to 498 | 500 | 453 |", reason], &[]);
     assert_states(&details_markdown, &["the highest | confirmed", "(95% CI 618 to 691 ms)"], &["saturated"]);
 }

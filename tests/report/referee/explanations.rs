@@ -54,7 +54,8 @@ fn check_latency(results: &Results, section: &str) {
 
 /// The drawn delays must predict the means, and explain each interval that excludes the theory's prediction.
 fn check_predictions(results: &Results, section: &str) {
-    const EXCLUDES: &str = "At W = {}, the confidence interval excludes the predicted mean, because {}";
+    const EXCLUDES: &str = "At W = {}, the confidence interval excludes the predicted mean, {}";
+    const INCLUDES: &str = "but includes the prediction from the drawn delays, which were {} than average";
     let reasons: Vec<[&str; 2]> = text::sentences(section).iter().filter_map(|text| fields(text, EXCLUDES)).collect();
     for row in text::table(section) {
         let level = results.at(row.cell("W"));
@@ -73,8 +74,10 @@ fn check_predictions(results: &Results, section: &str) {
         let [lower, upper, predicted] = numbers[..] else { continue };
         let is_excluded = !(lower..=upper).contains(&predicted);
         match reasons.iter().find(|[quorums, _]| integers(quorums).contains(&level.quorum)) {
-            Some([_, reason]) if reason.starts_with("those delays") => {
-                assert!(is_excluded && reason.contains("shorter") == (upper < predicted), "{section}");
+            Some([_, reason]) if !reason.starts_with("because the prediction omits") => {
+                let direction = if upper < predicted { "shorter" } else { "longer" };
+                assert!(is_excluded && fields(reason, INCLUDES) == Some([direction]), "{section}");
+                assert!((lower..=upper).contains(&drawn.expect(section).parse().unwrap()), "{section}");
             }
             Some(_) => assert!(is_excluded && (drawn.is_none() || results.case.pacing == "open"), "{section}"),
             // `check_overhead` requires the sentence that explains such an interval.
