@@ -18,7 +18,7 @@ const STYLE: &str = include_str!("style.css");
 const LABEL: &str = "Author's notes";
 /// The title of the section for text without a heading.
 const UNTITLED: &str = "Notes";
-/// The author's sections precede the first of these that the report has, except for appendices, which come last.
+/// The author's sections precede the first of these that the report has, except for appendices and references, which come last.
 const CLOSING_SECTIONS: [&str; 2] = ["Conclusions", "Files and reproduction"];
 /// The headings of the assignment's outline that the report calls otherwise.
 const SYNONYMS: [(&str, &str); 4] = [
@@ -80,7 +80,7 @@ impl PlacedNotes {
         for (number, (title, marker)) in (1..).zip(titles.into_iter().zip(own_markers)) {
             let section =
                 Section { id: format!("notes-{number}"), heading: title.to_owned(), blocks: Vec::from_iter(marker) };
-            if ["appendix", "appendice"].iter().any(|start| name(title).starts_with(start)) {
+            if comes_last(title) {
                 sections.push(section);
             } else {
                 sections.insert(closing, section);
@@ -120,6 +120,11 @@ impl PlacedNotes {
         }
         filled
     }
+}
+
+fn comes_last(title: &str) -> bool {
+    let name = name(title);
+    name.starts_with("appendix") || name.starts_with("appendice") || name == "reference" || name == "bibliography"
 }
 
 /// Returns the author's text for each place in the report, and then for each of the author's sections, with their titles.

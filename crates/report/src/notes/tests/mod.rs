@@ -98,6 +98,18 @@ fn other_sections_precede_the_conclusions_in_their_order() {
 }
 
 #[test]
+fn references_and_appendices_come_last_in_their_order() {
+    let source = "## 9. REFERENCES\na\n## Appendix\nb\n## Bibliography:\nc\n## Reference node\nd\n### References\ne";
+    let markdown = Lab::new().render(source).markdown;
+    let headings: Vec<&str> = markdown.lines().filter(|line| line.starts_with("##")).skip(2).collect();
+    assert_eq!(
+        headings.join(" | "),
+        "## 3. Reference node | ### References | ## 4. Conclusions | ## 5. Files and reproduction | ## 6. REFERENCES \
+         | ## 7. Appendix | ## 8. Bibliography:"
+    );
+}
+
+#[test]
 fn the_title_of_the_file_does_not_enclose_its_sections() {
     assert_eq!(
         outline("# Lab 4\n## Code\na\n## Tests\nb"),
