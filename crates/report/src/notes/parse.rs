@@ -54,6 +54,9 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
     if !may_have_markup(text) {
         return false;
     }
+    if has_product(text) {
+        return false;
+    }
     let is_unfinished = text.ends_with(['*', '_', '~', '[', '(', '"', '/', ':', '=']) && !text.ends_with("^*");
     if is_unfinished {
         return true;
@@ -68,6 +71,14 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
     // A unit follows an operand, as in `$2*3$ms`. A variable follows a tag, an entity or a separator.
     let closes_before_variable = after.starts_with(char::is_alphabetic) && text.ends_with(['>', ';', ',', '-']);
     opens_in_word || closes_before_amount || closes_before_variable || is_prose(text)
+}
+
+/// Whether an asterisk is directly between two operands, as in `2*W` or `(a)*(b)`, but not in `(*word*)`.
+fn has_product(text: &str) -> bool {
+    text.match_indices('*').any(|(position, _)| {
+        text[..position].ends_with(|c: char| c.is_alphanumeric() || c == ')')
+            && text[position + 1..].starts_with(|c: char| c.is_alphanumeric() || c == '(')
+    })
 }
 
 /// Whether a backslash before `c` is a LaTeX command, such as `\times` or the space `\,`.

@@ -17,6 +17,19 @@ fn a_formula_is_shown_as_its_source() {
 }
 
 #[test]
+fn a_product_is_a_formula_even_with_a_unit() {
+    for source in [
+        "The mean is $1000*W/(N+1)$, so we expect $1000*3/6 ms$.",
+        "We expect $1000*3/6=$ 500 ms and $1000*4/6=$ 667 ms.",
+        "$(N+1)*(W+1) ms$ or $2*W*N in total$",
+    ] {
+        let pages = Lab::new().render(source);
+        assert_contains(&pages.html, &[source]);
+        assert_contains(&pages.markdown, &[source]);
+    }
+}
+
+#[test]
 fn prices_and_shell_variables_are_no_formulas() {
     for (source, html) in [
         ("$5 a month, or **really** $6", "$5 a month, or <strong>really</strong> $6"),
@@ -28,6 +41,8 @@ fn prices_and_shell_variables_are_no_formulas() {
         ("**$1** and **$@**", "<strong>$1</strong> and <strong>$@</strong>"),
         ("Cost ($) is **low**, price ($) high", "is <strong>low</strong>"),
         ("$5 *or* US$6", "<em>or</em>"),
+        ("$5 (*or*) US$6", "(<em>or</em>)"),
+        ("$5 a**b**c US$6", "a<strong>b</strong>c"),
         ("$$ is **the** PID, as $$", "<strong>the</strong>"),
         ("$5 ([prices](https://example.com)) in US$", "<a href=\"https://example.com\">prices</a>"),
         ("http://localhost:$PORT/kv/$KEY", "<a href=\"http://localhost:$PORT/kv/$KEY\">"),
