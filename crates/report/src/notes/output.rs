@@ -40,31 +40,24 @@ impl<'a> Output<'a> {
         self.events.push(Event::InlineHtml(html.into()));
     }
 
-    /// A `<` or a backtick that is text in the source could start a tag or a listing once the text after it has been rewritten.
+    /// Text in the source could become a tag, a listing or a link once the text around it has been rewritten, or in a viewer
+    /// without formulas.
     pub(super) fn escape_delimiters(&mut self, text: Range<usize>) {
-        let source = self.source;
-        for (offset, found) in source[text.clone()].match_indices(['<', '`']) {
-            let position = text.start + offset;
-            let backslashes = source[..position].bytes().rev().take_while(|byte| *byte == b'\\').count();
-            if backslashes.is_multiple_of(2)
-                && !source[position..].starts_with("< ")
-                && !source[position..].starts_with("<=")
-            {
-                self.replace(position..position + 1, if found == "<" { "&lt;" } else { "\\`" });
+        for (position, delimiter) in delimiters(self.source, text) {
+            match delimiter {
+                '<' => self.replace(position..position + 1, "&lt;"),
+                _ => self.replace(position..position, "\\"),
             }
         }
     }
 
-    /// A viewer without formulas reads their contents as Markdown. A space prevents a link, and means nothing in a formula.
+    /// A viewer without formulas reads their contents as Markdown. A space prevents a tag or a link, and means nothing in a
+    /// formula. No formula contains a backtick.
     pub(super) fn escape_formula(&mut self, formula: Range<usize>) {
-        let mut start = formula.start;
-        for (offset, _) in self.source[formula.clone()].match_indices("](") {
-            let position = formula.start + offset + 1;
-            self.escape_delimiters(start..position);
-            self.replace(position..position, " ");
-            start = position;
+        for (position, delimiter) in delimiters(self.source, formula) {
+            let gap = if delimiter == '<' { position + 1 } else { position };
+            self.replace(gap..gap, " ");
         }
-        self.escape_delimiters(start..formula.end);
     }
 
     /// Takes the output up to the position `end`.
@@ -84,6 +77,30 @@ impl<'a> Output<'a> {
         }
         self.markdown += text;
     }
+}
+
+/// The characters in `range` that could start a tag, a listing or the URL of a link, with their positions.
+fn delimiters(source: &str, range: Range<usize>) -> Vec<(usize, char)> {
+    let mut found = Vec::new();
+    for (offset, character) in source[range.clone()].char_indices() {
+        let (before, rest) = source.split_at(range.start + offset);
+        let is_delimiter = match character {
+            '`' => true,
+            '<' => may_be_tag(&rest[1..]),
+            '(' | ':' => before.ends_with(']'),
+            _ => false,
+        };
+        if is_delimiter && before.bytes().rev().take_while(|byte| *byte == b'\\').count().is_multiple_of(2) {
+            found.push((before.len(), character));
+        }
+    }
+    found
+}
+
+/// Whether the text after a `<` may be a tag or an autolink. `<=` and `<$` can only start an email address.
+fn may_be_tag(text: &str) -> bool {
+    let word = text.split([' ', '<']).next().unwrap_or_default();
+    !text.starts_with([' ', '=', '$']) || word.contains('@')
 }
 
 /// Escapes text for HTML, and turns its bare URLs into links.

@@ -72,5 +72,27 @@ fn prices_and_shell_variables_are_no_formulas() {
 fn html_and_links_in_a_formula_are_text() {
     let pages = Lab::new().render("$<img src=x onerror=y>$ $$<script>a</script>$$ $[b](javascript:c)<i>$");
     assert_contains(&pages.html, &["$&lt;img src=x onerror=y&gt;$ $$&lt;script&gt;a", "$[b](javascript:c)&lt;i&gt;$"]);
-    assert_contains(&pages.markdown, &["$&lt;img src=x onerror=y>$ $$&lt;script>a", "$[b] (javascript:c)&lt;i>$"]);
+    assert_contains(&pages.markdown, &["$< img src=x onerror=y>$ $$< script>a", "$[b] (javascript:c)< i>$"]);
+}
+
+#[test]
+fn a_less_than_sign_in_a_formula_is_no_entity() {
+    let pages = Lab::new().render("$W<N$, $W < N$, $W<=N$, W $<$ N and W<N");
+    assert_contains(&pages.markdown, &["$W< N$, $W < N$, $W<=N$, W $<$ N and W&lt;N"]);
+    assert_contains(&pages.html, &["$W&lt;N$, $W &lt; N$"]);
+    // Without the space, an email address would take the backtick of the listing.
+    assert_contains(&Lab::new().render("$<$`a@b.c><u>`").markdown, &["$< $`a@b.c><u>`"]);
+}
+
+#[test]
+fn text_does_not_become_a_link_in_a_viewer_without_formulas() {
+    for (source, markdown) in [
+        ("$[a$](javascript:x)", r"$[a$]\(javascript:x)"),
+        ("[$[a$](a b)](javascript:x)", r"[$[a$]\(a b)]\(javascript:x)"),
+        ("$[a$](`)<u>live</u>`", r"$[a$]\(`)<u>live</u>`"),
+        ("[a]: javascript:x](\n\n[a]", r"[a]\: javascript:x]\("),
+        ("[$a$](https://example.com) `[a](b)` [1] (c): d", "[$a$](https://example.com) `[a](b)` [1] (c): d"),
+    ] {
+        assert_contains(&Lab::new().render(source).markdown, &[markdown]);
+    }
 }

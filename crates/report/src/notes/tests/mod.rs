@@ -226,7 +226,8 @@ fn a_file_name_may_have_spaces_except_in_listings() {
     let text =
         "`![a](b c.png)` \\![a](b c.png) vec![0](a b) [a](b c.png)\n\n```\n![a](b c.png)\n```\n\n    ![a](b c.png)";
     let pages = lab.render(text);
-    assert!(pages.markdown.contains(text) && pages.warnings.is_empty(), "{pages:?}");
+    let escaped = text.replace(r"\![a](b c.png) vec![0](a b) [a](", r"\![a]\(b c.png) vec![0]\(a b) [a]\(");
+    assert!(pages.markdown.contains(&escaped) && pages.warnings.is_empty(), "{pages:?}");
 }
 
 #[test]
@@ -330,6 +331,7 @@ const SYNTAX: &[&str] = &[
     "|-|", "[", "]", "(", ")", "!", "<", ">", "\"", "[a]", "[^a]", "[a]: ", "[^a]: ", "javascript:x", "](javascript:x)",
     "<JavaScript:x>", "java&#9;script:x", "<script>", "</script>", "<!--", "-->", "<div>", "<br>", "<img src=", "<img src=x onerror=x>",
     "![a](img/my%20shot.png)", "![a](img/my shot.png)", "![", "](a b)", "https://example.com", "&lt;", "$", "$", "$$",
+    "$[a$", "$a]$", "$<$", "$a<b$", "](", "a*b",
 ];
 
 proptest! {
