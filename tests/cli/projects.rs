@@ -65,6 +65,20 @@ fn runs_of_different_code_are_never_combined_silently() {
 }
 
 #[test]
+fn a_source_file_that_changes_during_the_runs_is_named_once() {
+    const WARNING: &str = "changed while the nodes ran";
+    let lab = project();
+    // The first command creates `state.js`, and the second one changes it.
+    let created = output(&lab, "labctl run 1,2 --no-report", 0);
+    assert!(!created.contains(WARNING), "{created}");
+    let changed = output(&lab, "labctl run 1,2 --rounds 2 --no-report", 0);
+    assert!(changed.contains(&format!("warning: `state.js` {WARNING}")), "{changed}");
+    assert_eq!(changed.matches(WARNING).count(), 1, "{changed}");
+    let kept = output(&lab, "labctl run 1,2 --resume --no-report", 0);
+    assert!(kept.matches("(kept)").count() == 2 && !kept.contains(WARNING), "{kept}");
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_report_is_the_same_in_any_directory_and_environment() {
     let lab = project();

@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment, ExperimentName};
 use labctl_core::data::{ExperimentTests, IntegrationTests, Placement, RunData};
-use labctl_core::model::Quorum;
+use labctl_core::model::{Quorum, file_list};
 use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio_util::sync::CancellationToken;
@@ -74,9 +74,10 @@ impl Schedule {
     /// Fails if a backend is unavailable, if a run fails, or on cancellation. Runs that have finished remain saved.
     pub async fn run<O: Observer>(&self, observer: &mut O, cancel: &CancellationToken) -> anyhow::Result<()> {
         let mut choices = BTreeMap::new();
+        let mut has_warned_about_edits = false;
         for round in &self.rounds {
             let choice = choices.entry(&round.plan.name).or_insert_with(|| Choice::new(round));
-            let result = run_with_fallback(round, choice, observer, cancel).await;
+            let result = run_with_fallback(round, choice, &mut has_warned_about_edits, observer, cancel).await;
             result.with_context(|| format!("experiment {}", round.plan.name))?;
         }
         Ok(())
@@ -97,12 +98,14 @@ enum BackendStep {
 async fn run_with_fallback<O: Observer>(
     round: &Arc<Round>,
     choice: &mut Choice,
+    has_warned_about_edits: &mut bool,
     observer: &mut O,
     cancel: &CancellationToken,
 ) -> anyhow::Result<()> {
     observer.activity("exiting");
     let backend = prepare_backend(round, choice.backend, O::backend_note, cancel).await?;
-    let mut attempt = Attempt { round, backend, choice, control: Control::default(), observer, cancel };
+    let mut attempt =
+        Attempt { round, backend, choice, has_warned_about_edits, control: Control::default(), observer, cancel };
     let error = match attempt.run().await {
         Err(error) if error.is::<BackendStep>() && !cancel.is_cancelled() => error,
         result => return result,
@@ -150,6 +153,7 @@ struct Attempt<'a, O> {
     round: &'a Arc<Round>,
     backend: Arc<dyn Backend>,
     choice: &'a mut Choice,
+    has_warned_about_edits: &'a mut bool,
     control: Control,
     observer: &'a mut O,
     cancel: &'a CancellationToken,
@@ -322,8 +326,23 @@ impl<O: Observer> Attempt<'_, O> {
                 O::note(&format!("moved the previous {} to {}", path.display(), archive.display()));
             }
         }
+        self.warn_about_edits(&data);
         self.observer.run_finished(self.round, FinishedRun { data, path, is_kept: false });
         Ok(())
+    }
+
+    /// A fingerprint takes every change during a run for the nodes' own output. Only the user knows whether it was an edit.
+    fn warn_about_edits(&mut self, run: &RunData) {
+        let (Some(sources), Some(saved)) = (&self.round.sources, run.manifest.fingerprint()) else { return };
+        let files = sources.modified_files(saved);
+        if !files.is_empty() && !*self.has_warned_about_edits {
+            *self.has_warned_about_edits = true;
+            O::note(&format!(
+                "warning: {} changed while the nodes ran; if you made that change, the runs may have measured different \
+                 versions, so repeat the experiment without --resume",
+                file_list(&files)
+            ));
+        }
     }
 
     /// Runs the integration tests after the first round and saves their results, unless the plan resumes and has them

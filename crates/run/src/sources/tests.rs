@@ -26,6 +26,21 @@ fn a_run_lists_the_users_files_without_dependencies_or_secrets() {
 }
 
 #[test]
+fn new_files_and_isolated_projects_do_not_count_as_modified() {
+    let project = tempfile::tempdir().unwrap();
+    let folder = resolve(project.path()).unwrap();
+    for name in ["edited.py", "removed.py", "same.py"] {
+        write(&folder, name, "a");
+    }
+    let sources = Sources::of_run(folder.clone(), &folder, whole_directory(&folder));
+    write(&folder, "edited.py", "b");
+    write(&folder, "new.py", "b");
+    fs::remove_file(folder.join("removed.py")).unwrap();
+    assert_eq!(Vec::from_iter(sources.modified_files(&sources.after_running(false))), ["edited.py", "removed.py"]);
+    assert!(sources.modified_files(&sources.after_running(true)).is_empty());
+}
+
+#[test]
 fn the_fingerprint_depends_only_on_the_names_and_text_of_the_files() {
     let folder = tempfile::tempdir().unwrap();
     for (project, text) in [("original", "a\nb\n"), ("clone", "a\r\nb\r\n"), ("edited", "a\nc\n")] {
