@@ -54,7 +54,8 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
     if !may_have_markup(text) {
         return false;
     }
-    if has_product(text) {
+    // Double asterisks are bold text, as in `$5, so 6*5 = **$30**`.
+    if has_product(text) && !text.contains("**") {
         return false;
     }
     let is_unfinished = text.ends_with(['*', '_', '~', '[', '(', '"', '/', ':', '=']) && !text.ends_with("^*");

@@ -42,7 +42,7 @@ fn prices_and_shell_variables_are_no_formulas() {
         ("Cost ($) is **low**, price ($) high", "is <strong>low</strong>"),
         ("$5 *or* US$6", "<em>or</em>"),
         ("$5 (*or*) US$6", "(<em>or</em>)"),
-        ("$5 a**b**c US$6", "a<strong>b</strong>c"),
+        ("$5 each, so 6*5 = **$30**", "6*5 = <strong>$30</strong>"),
         ("$$ is **the** PID, as $$", "<strong>the</strong>"),
         ("$5 ([prices](https://example.com)) in US$", "<a href=\"https://example.com\">prices</a>"),
         ("http://localhost:$PORT/kv/$KEY", "<a href=\"http://localhost:$PORT/kv/$KEY\">"),
