@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::Path;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
 use pulldown_cmark::{CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
@@ -86,7 +87,10 @@ impl<'a> Converter<'a> {
             rest = after;
         }
         passages.push(Passage { body: self.output.finish(self.source.len()), ..passage });
-        passages.iter_mut().for_each(|passage| self.add_anchor(passage));
+        for passage in &mut passages {
+            override_definitions(&mut passage.body.markdown);
+            self.add_anchor(passage);
+        }
         Ok((passages, self.warnings))
     }
 
@@ -297,6 +301,15 @@ impl<'a> Converter<'a> {
     fn warn(&mut self, position: usize, problem: &str) {
         self.warnings.push(format!("{}:{}: {problem}", self.path.display(), self.line(position)));
     }
+}
+
+/// The parser reports only the first definition of a link's label, so a repeated one is copied unchecked. An empty definition
+/// before it takes precedence. The spaces keep a label with `^` or a backslash from changing the brackets' meaning.
+fn override_definitions(markdown: &mut String) {
+    let parser = Parser::new_ext(markdown, GITHUB);
+    let overrides: BTreeSet<String> =
+        parser.reference_definitions().iter().map(|(label, _)| format!("[ {label} ]: <>\n\n")).collect_btree();
+    markdown.insert_str(0, &String::from_iter(overrides));
 }
 
 /// Splits off the first element: a single event, or everything from a start to the matching end.

@@ -91,6 +91,7 @@ fn text_does_not_become_a_link_in_a_viewer_without_formulas() {
         ("[$[a$](a b)](javascript:x)", r"[$[a$]\(a b)]\(javascript:x)"),
         ("$[a$](`)<u>live</u>`", r"$[a$]\(`)<u>live</u>`"),
         ("[a]: javascript:x](\n\n[a]", r"[a]\: javascript:x]\("),
+        ("[a]: x\n[a]: javascript:x\n\n$[a]$", "[ a ]: <>\n\n[a]: javascript:x\n\n$[a]$"),
         ("[$a$](https://example.com) `[a](b)` [1] (c): d", "[$a$](https://example.com) `[a](b)` [1] (c): d"),
     ] {
         assert_contains(&Lab::new().render(source).markdown, &[markdown]);

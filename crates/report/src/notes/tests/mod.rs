@@ -331,7 +331,7 @@ const SYNTAX: &[&str] = &[
     "|-|", "[", "]", "(", ")", "!", "<", ">", "\"", "[a]", "[^a]", "[a]: ", "[^a]: ", "javascript:x", "](javascript:x)",
     "<JavaScript:x>", "java&#9;script:x", "<script>", "</script>", "<!--", "-->", "<div>", "<br>", "<img src=", "<img src=x onerror=x>",
     "![a](img/my%20shot.png)", "![a](img/my shot.png)", "![", "](a b)", "https://example.com", "&lt;", "$", "$", "$$",
-    "$[a$", "$a]$", "$<$", "$a<b$", "](", "a*b",
+    "$[a$", "$a]$", "$<$", "$a<b$", "](", "a*b", "$[a]$", "\n\n[a]: javascript:x\n",
 ];
 
 proptest! {
