@@ -17,7 +17,7 @@ use super::project::{Project, Target, heading_fragment};
 use super::tags::{self, Image, Piece, attribute};
 
 /// Replaces omitted HTML in the Markdown, so that the text on both sides cannot combine into new syntax.
-const EMPTY_COMMENT: &str = "<!-- -->";
+pub(super) const EMPTY_COMMENT: &str = "<!-- -->";
 
 /// Lets a wide table scroll on a screen, as the report's own tables do.
 const SCROLL: &str = "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"Table\">";
@@ -62,8 +62,9 @@ impl<'a> Converter<'a> {
     /// Returns the passages and the warnings.
     pub(super) fn run(mut self) -> Result<(Vec<Passage>, Vec<String>), NotesError> {
         let parser = Parser::new_ext(self.source, GITHUB);
-        // Every link is rewritten with its URL, so the definitions are not needed.
-        self.output.omit(parser.reference_definitions().iter().map(|(_, definition)| definition.span.clone()));
+        // Every link is rewritten with its URL, so the definitions are not needed, except to end a list before a listing.
+        let definitions = parser.reference_definitions().iter().map(|(_, definition)| definition.span.clone());
+        self.output.omit(definitions.filter(|span| !may_continue_block(&self.source[span.end..])));
         let events = parse::events(self.source);
 
         let mut passages = Vec::new();
@@ -303,8 +304,13 @@ impl<'a> Converter<'a> {
     }
 }
 
-/// The parser reports only the first definition of a link's label, so a repeated one is copied unchecked. An empty definition
-/// before it takes precedence. The spaces keep a label with `^` or a backslash from changing the brackets' meaning.
+/// Whether the text is indented or quoted, so that it could join a list or a footnote before it.
+pub(super) fn may_continue_block(text: &str) -> bool {
+    text.trim_start_matches('\n').starts_with([' ', '\t', '>'])
+}
+
+/// Disables the link definitions that were copied, such as repeated ones, which the parser does not report. An empty definition
+/// before them takes precedence. The spaces keep a label with `^` or a backslash from changing the brackets' meaning.
 fn override_definitions(markdown: &mut String) {
     let parser = Parser::new_ext(markdown, GITHUB);
     let overrides: BTreeSet<String> =

@@ -7,7 +7,7 @@ use std::mem::replace;
 
 use labctl_text::escape_xml;
 
-use super::convert::Passage;
+use super::convert::{EMPTY_COMMENT, Passage, may_continue_block};
 use super::output::{Text, literal};
 use crate::layout::document::{Block, Document, Section};
 use crate::layout::escape::markdown_literal;
@@ -162,6 +162,9 @@ fn distribute<'a>(passages: &'a [Passage], places: &[Place]) -> (Vec<Text>, Vec<
         if named.is_none() {
             titles.push(if passage.level.is_some() { passage.title.as_str() } else { UNTITLED });
             texts.push(Text::default());
+        } else if !texts[index].html.is_empty() && may_continue_block(&passage.body.markdown) {
+            // The omitted heading separated the two passages.
+            texts[index].markdown.extend(["\n\n", EMPTY_COMMENT]);
         }
         append(&mut texts[index], &passage.body, &mut label);
         open = if is_title { None } else { Some((passage, index)) };

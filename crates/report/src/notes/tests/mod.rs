@@ -236,6 +236,14 @@ fn omitted_html_cannot_turn_backticks_into_a_listing() {
 }
 
 #[test]
+fn a_listing_does_not_join_the_list_before_it() {
+    for separator in ["[a]: b", "## Conclusions"] {
+        let markdown = Lab::new().render(format!("## Conclusions\n- a\n\n{separator}\n\n    <javascript:x>")).markdown;
+        assert!(Parser::new(&markdown).any(|event| matches!(event, Event::Start(Tag::CodeBlock(_)))), "{markdown}");
+    }
+}
+
+#[test]
 fn the_contents_decide_the_format_of_an_image() {
     let lab = Lab::new();
     let svg = b"<?xml version='1.0'?><svg><script>alert(1)</script></svg>";
