@@ -51,7 +51,8 @@ pub(crate) fn assert_all_delayed(lab: &Lab, quorum: u32, delay_ms: u64, writes: 
 #[ignore = "needs redis"]
 fn a_probe_writes_reads_and_dumps() {
     require::redis();
-    let probed = Lab::new(CONFIG).run(&["probe", "redis"]);
+    // The probe reads the first follower that has the write. Only W = N ensures that f1 has it.
+    let probed = Lab::new(CONFIG).run(&["probe", "redis", "--quorum", "3"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
     for part in
         ["leader: write", "leader: read", "leader: dump", "f1: read", "all responses match the system's configuration"]
