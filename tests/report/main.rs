@@ -15,5 +15,6 @@ mod schema;
 mod short_delays;
 mod statements;
 mod summary;
+mod unresponsive;
 mod untraced;
 mod verdicts;
