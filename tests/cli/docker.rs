@@ -216,26 +216,25 @@ fn stuck_network_is_reported_only_by_down() {
 }
 
 /// Simulates a running `labctl up` cluster that this process started in `folder`.
-fn running_cluster(folder: &Path) -> String {
-    format!(
-        r#"
+fn running_cluster(folder: &Path) -> Fake {
+    let responses = r#"
         case "$*" in
-            "ps --all --filter label=labctl.owner "*) [ -e "$here/gone" ] || echo 'labctl-play|{}|{}' ;;
+            "ps --all --filter label=labctl.owner "*) [ -e "$here/gone" ] || cat "$here/cluster" ;;
             "ps --all --quiet "*) [ -e "$here/gone" ] || echo c7 ;;
             "rm --force --volumes c7") touch "$here/gone" ;;
             *" up "*) echo 'up ends here' >&2; exit 1 ;;
-        esac"#,
-        Owner::this(),
-        folder.display()
-    )
+        esac"#;
+    let fake = Fake::new(&[ENGINE, responses]);
+    std::fs::write(fake.path("cluster"), format!("labctl-play|{}|{}\n", Owner::this(), folder.display())).unwrap();
+    fake
 }
 
 #[test]
 fn up_replaces_only_its_own_cluster_and_only_on_request() {
     let lab = Lab::new(SMALL);
-    let ours = running_cluster(&lab.path("").canonicalize().unwrap());
-    let up = |left: &str, args: &[&str]| {
-        let fake = Fake::new(&[ENGINE, left]);
+    let ours = lab.path("").canonicalize().unwrap();
+    let up = |folder: &Path, args: &[&str]| {
+        let fake = running_cluster(folder);
         let ended: Ended = command(&lab, &fake, args).output().unwrap().into();
         assert_eq!(ended.code, Some(3), "{}", ended.stderr);
         let calls = fake.calls("?");
@@ -251,8 +250,7 @@ fn up_replaces_only_its_own_cluster_and_only_on_request() {
     assert!(removed.is_some() && removed < started, "{removed:?} {started:?}");
 
     let other = tempfile::tempdir().unwrap();
-    let (stderr, removed, started) =
-        up(&running_cluster(other.path()), &["up", "1", "--backend", "compose", "--replace"]);
+    let (stderr, removed, started) = up(other.path(), &["up", "1", "--backend", "compose", "--replace"]);
     assert!(stderr.contains(&format!("it was started in {}", other.path().display())), "{stderr}");
     assert_eq!((removed, started), (None, None));
 }
@@ -272,7 +270,7 @@ fn up_over_local_processes_needs_replace_too() {
 #[test]
 fn down_leaves_the_cluster_of_another_folder() {
     let (lab, other) = (Lab::new(SMALL), tempfile::tempdir().unwrap());
-    let fake = Fake::new(&[ENGINE, &running_cluster(other.path())]);
+    let fake = running_cluster(other.path());
     let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), ""), "{}", ended.stderr);
     assert!(ended.stderr.contains("to remove it, run `labctl down` in that folder"), "{}", ended.stderr);

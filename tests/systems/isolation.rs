@@ -35,9 +35,8 @@ fn a_failed_build_counts_only_if_the_machine_can_build() {
     assert!(broken.code == Some(1) && broken.stdout.contains("the image does not build"), "{broken:?}");
     assert!(lab.ok(&["doctor"]).contains("ok       build"));
 
-    let docker = lab.shell("command -v docker").stdout;
     let old_buildx = "case \" $* \" in *' build '*) echo 'compose build requires buildx 0.17' >&2; exit 1 ;; esac";
-    fake_program(&lab, "docker", &format!("{old_buildx}\nexec {} \"$@\"", docker.trim()));
+    fake_program(&lab, "docker", &format!("{old_buildx}\nPATH=${{PATH#*:}} exec docker \"$@\""));
     let reason = "cannot build even a trivial image on this machine: compose build requires buildx 0.17";
     let not_graded = shell(&lab, "labctl conformance --in .");
     assert!(not_graded.code == Some(4) && not_graded.stdout.contains(reason), "{not_graded:?}");

@@ -191,7 +191,8 @@ fn replace_programs(lab: &Lab, scripts: &[(&str, &str)]) -> PathBuf {
         let path = folder.join(program);
         match scripts.iter().find(|(name, _)| *name == program) {
             Some((_, script)) => {
-                let script = script.replace("REAL", real.join(program).to_str().unwrap());
+                std::os::unix::fs::symlink(real.join(program), path.with_extension("real")).unwrap();
+                let script = script.replace("REAL", r#""$0.real""#);
                 fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
                 fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
             }
