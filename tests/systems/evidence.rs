@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
+use labctl_test_support::servers::free_port;
 
 use crate::http::NODE;
 
@@ -154,7 +155,7 @@ fn localhost_also_resolves_to_ipv6() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("node.py"), NODE).unwrap();
     let start = |role: &str, followers: &str| {
-        let port = std::net::TcpListener::bind("[::1]:0").unwrap().local_addr().unwrap().port();
+        let port = free_port();
         let mut node = std::process::Command::new("python3");
         node.args(["node.py", &port.to_string()]).current_dir(folder.path());
         let node = node.envs([("ROLE", role), ("FOLLOWERS", followers), ("WRITE_QUORUM", "1"), ("HOST", "::1")]);

@@ -3,6 +3,7 @@
 
 mod configurations;
 mod patroni;
+mod ports;
 mod postgres;
 mod redis;
 mod situations;

@@ -1,7 +1,7 @@
 //! A temporary directory with certificates, in which servers run.
 
 use std::fs::{self, File};
-use std::net::{TcpListener, TcpStream};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::os::unix::fs::chown;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -123,7 +123,11 @@ pub fn free_port() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let _client = TcpStream::connect(address).unwrap();
-    drop(listener.accept().unwrap());
+    // A child that another test is spawning keeps copies of these sockets until `exec`, so a drop may not close them.
+    // This end must close first to enter `TIME_WAIT`, and the listener must not be mistaken for the caller's server.
+    listener.accept().unwrap().0.shutdown(Shutdown::Write).unwrap();
+    drop(listener);
+    wait_until("the listener to close", || TcpStream::connect(address).is_err());
     address.port()
 }
 
