@@ -107,9 +107,12 @@ mod tests {
         let mut other = std::process::Command::new("sleep").arg("1000").spawn().unwrap();
         assert!(belongs_to_other_process(port, Pid::from_child(&other)));
         assert!(addresses_of(Pid::from_child(&other)).is_empty());
+        // Closing `own` would not free its port while a child that another test is spawning has a copy of the socket.
+        let idle = tokio::net::TcpSocket::new_v4().unwrap();
+        idle.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let idle_port = idle.local_addr().unwrap().port();
+        assert!(!belongs_to_other_process(idle_port, Pid::from_child(&other)), "nobody listens there");
         other.kill().unwrap();
         other.wait().unwrap();
-        drop(own);
-        assert!(!belongs_to_other_process(port, getpid()), "nobody listens there");
     }
 }
