@@ -3,6 +3,7 @@
 use std::fs;
 
 use labctl_test_support::docker::{assert_nothing_left, folder_label};
+use labctl_test_support::fake_docker::REAL_CLIENT;
 use labctl_test_support::lab::{Ended, Lab, files};
 use labctl_test_support::require;
 use serde_json::Value;
@@ -151,7 +152,7 @@ fn the_other_delay_unit_needs_evidence() {
 /// Runs a command that must succeed, and returns the W of each cluster that it started.
 fn started_quorums(lab: &Lab, arguments: &[&str]) -> Vec<u32> {
     let tools = Lab::new("");
-    let script = "#!/bin/sh\necho \"$*\" >>\"${0%/*}/calls\"\nPATH=${PATH#*:} exec docker \"$@\"\n";
+    let script = format!("#!/bin/sh\necho \"$*\" >>\"${{0%/*}}/calls\"\n{REAL_CLIENT}\n");
     fs::write(tools.path("script"), script).unwrap();
     tools.shell("install script docker");
     let path = format!("{}:{}", tools.path("").display(), std::env::var("PATH").unwrap());

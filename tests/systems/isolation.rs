@@ -3,6 +3,7 @@
 use std::fs;
 
 use labctl_test_support::docker::{assert_nothing_left, folder_label};
+use labctl_test_support::fake_docker::REAL_CLIENT;
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 
@@ -36,7 +37,7 @@ fn a_failed_build_counts_only_if_the_machine_can_build() {
     assert!(lab.ok(&["doctor"]).contains("ok       build"));
 
     let old_buildx = "case \" $* \" in *' build '*) echo 'compose build requires buildx 0.17' >&2; exit 1 ;; esac";
-    fake_program(&lab, "docker", &format!("{old_buildx}\nPATH=${{PATH#*:}} exec docker \"$@\""));
+    fake_program(&lab, "docker", &format!("{old_buildx}\n{REAL_CLIENT}"));
     let reason = "cannot build even a trivial image on this machine: compose build requires buildx 0.17";
     let not_graded = shell(&lab, "labctl conformance --in .");
     assert!(not_graded.code == Some(4) && not_graded.stdout.contains(reason), "{not_graded:?}");

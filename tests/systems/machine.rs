@@ -3,7 +3,7 @@
 use std::fs;
 
 use labctl_test_support::docker::{assert_nothing_left, folder_label};
-use labctl_test_support::fake_docker::Fake;
+use labctl_test_support::fake_docker::{Fake, REAL_CLIENT};
 use labctl_test_support::lab::{Ended, Lab, SMALL};
 use labctl_test_support::require;
 use labctl_test_support::results::json;
@@ -11,7 +11,6 @@ use serde_json::json;
 
 use crate::startup::{project, submission};
 
-const REAL_CLIENT: &str = r#"PATH=${PATH#*:} exec docker "$@""#;
 /// Disables the traffic between the containers of a project.
 const FIREWALL: &str = r#"
 options='"driver_opts":{"com.docker.network.bridge.enable_icc":"false"},'

@@ -8,6 +8,9 @@ use labctl_clusters::{Docker, Programs, Unavailable};
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
+/// A line of shell with which a `docker` script at the start of `PATH` passes its call on to the real client.
+pub const REAL_CLIENT: &str = r#"PATH=${PATH#*:} exec docker "$@""#;
+
 /// A temporary directory that contains the scripted `docker` and records its calls.
 pub struct Fake(TempDir);
 
