@@ -133,8 +133,7 @@ fn read_in_background(child: &mut Child) -> Receiver<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::fs::{self, Permissions};
-    use std::os::unix::fs::PermissionsExt;
+    use std::fs;
 
     use tempfile::TempDir;
 
@@ -144,9 +143,9 @@ mod tests {
     fn run_script(script: &str, limit: Duration) -> (TempDir, VersionResult) {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("server");
-        fs::write(&file, format!("#!/bin/sh\n{script}\n")).unwrap();
-        fs::set_permissions(&file, Permissions::from_mode(0o755)).unwrap();
-        let result = run_version_command(file.to_str().unwrap(), "--version", limit).unwrap();
+        fs::write(&file, script).unwrap();
+        // Executing a new script directly can fail with ETXTBSY while another test forks.
+        let result = run_version_command("sh", file.to_str().unwrap(), limit).unwrap();
         (folder, result)
     }
 
