@@ -85,6 +85,24 @@ fn a_departure_lists_the_causes_that_fit_its_shape() {
 }
 
 #[test]
+fn another_design_fits_despite_the_nodes_own_work() {
+    let slow: Leader = |drawn| LeaderAnswer::after(drawn.sorted_us[4] + 220_000);
+    assert_eq!(latency(&runs(slow)).causes, [Queueing, FixedQuorum]);
+    let too_slow: Leader = |drawn| LeaderAnswer::after(drawn.sorted_us[4] + 400_000);
+    assert_eq!(latency(&runs(too_slow)).causes, [Queueing]);
+}
+
+#[test]
+fn own_work_beyond_short_delays_is_a_departure_only_for_labnode() {
+    let short = |config: &mut Experiment| config.network.delay = labctl_core::model::uniform_ms(0, 10).unwrap();
+    assert_eq!(latency(&runs_with(&ALL, short, overhead)).verdict, FitVerdict::Follows);
+    let traced = ALL.map(|w| RunBuilder::new(w).configure(short).load(overhead).build());
+    assert_eq!(latency(&traced).verdict, FitVerdict::Departs);
+    let too_slow: Leader = |drawn| LeaderAnswer::after(drawn.sorted_us[drawn.quorum - 1] + 300_000);
+    assert_eq!(latency(&runs_with(&ALL, short, too_slow)).verdict, FitVerdict::Departs);
+}
+
+#[test]
 fn a_floor_under_the_theory_is_a_limit_on_throughput() {
     let pool: Leader = |drawn| {
         let queued_us = 480_000_u64.saturating_sub(166_667 * drawn.quorum as u64);

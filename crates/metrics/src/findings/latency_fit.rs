@@ -23,6 +23,8 @@ const MIN_SLACK_MS: f64 = 5.0;
 
 /// A smaller constant is ordinary overhead, however short the delays are.
 const ORDINARY_OVERHEAD_MS: f64 = 50.0;
+/// The same for a node without a trace, whose own work is unknown. A Python node on a laptop can need over 100 ms per write.
+const OWN_WORK_MS: f64 = 250.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -178,7 +180,7 @@ impl Curve<'_> {
         })
     }
 
-    fn verdict(&self, change: Option<LatencyChange>) -> FitVerdict {
+    fn verdict(&self, change: Option<LatencyChange>, ordinary_ms: f64) -> FitVerdict {
         let predicted = self.constant_ms(|point| Some(point.predicted.mean_ms));
         // A seed can draw delays that are unusually short or long, which says nothing about the theory.
         let Some(constant_ms) = predicted.or_else(|| self.constant_ms(|point| point.latency.drawn_mean_ms)) else {
@@ -186,7 +188,7 @@ impl Curve<'_> {
         };
         if self.has_testable_rise() {
             FitVerdict::Follows
-        } else if constant_ms > self.last.predicted.mean_ms.max(ORDINARY_OVERHEAD_MS) {
+        } else if constant_ms > self.last.predicted.mean_ms.max(ordinary_ms) {
             FitVerdict::Departs
         } else if change.is_some_and(rises_as_predicted) {
             FitVerdict::Follows
@@ -213,7 +215,7 @@ impl Curve<'_> {
         // With an unlimited constant, any flat curve would fit a fixed W.
         let fits = |model: &dyn Fn(u32) -> Option<f64>| {
             self.constant_ms(|point| model(point.latency.quorum))
-                .is_some_and(|constant_ms| constant_ms < delay_ms / 4.0)
+                .is_some_and(|constant_ms| constant_ms < OWN_WORK_MS.max(delay_ms / 4.0))
         };
         let by_rank: Vec<Option<f64>> =
             (0..=followers).map(|rank| order_statistic_ms(config, rank, followers)).collect();
@@ -305,7 +307,8 @@ impl LatencyFit {
             .iter()
             .rev()
             .find_map(|point| point.latency.ceiling_ms.filter(|ceiling_ms| *ceiling_ms < 0.9 * point.predicted.p99_ms));
-        let verdict = if ceiling_ms.is_some() { FitVerdict::Departs } else { curve.verdict(change) };
+        let ordinary_ms = if run.manifest.capabilities().trace { ORDINARY_OVERHEAD_MS } else { OWN_WORK_MS };
+        let verdict = if ceiling_ms.is_some() { FitVerdict::Departs } else { curve.verdict(change, ordinary_ms) };
         let causes = if verdict == FitVerdict::Departs { curve.causes(run, ceiling_ms.is_some()) } else { Vec::new() };
         let may_be_limited = causes.contains(&LatencyCause::Queueing)
             && config.workload.pacing != Pacing::Open
