@@ -10,7 +10,7 @@ use crate::referee::text::section;
 use crate::{edge, sample};
 
 /// Runs of a student's node that injects delays, has no trace, and applies writes in the given order.
-fn own_node(order: ReplicationOrder) -> Vec<RunData> {
+pub(crate) fn own_node(order: ReplicationOrder) -> Vec<RunData> {
     own_node_with(edge::with_quorums(&[1, 3, 5]), order)
 }
 
@@ -24,14 +24,14 @@ fn own_node_with(mut experiment: Experiment, order: ReplicationOrder) -> Vec<Run
     runs
 }
 
-fn render(runs: &[RunData], one_key: Option<OneKey>) -> String {
+pub(crate) fn render(runs: &[RunData], one_key: Option<OneKey>) -> String {
     let mut all = ReportedRuns::new(runs, &[]);
     all.runs[0].set_one_key(one_key);
     report::render_analysed(all, Extras::default()).unwrap().markdown
 }
 
 /// Makes the followers beyond the first `kept(W)` end with the first write to each key.
-fn leave_behind(runs: &mut [RunData], kept: fn(u32) -> u32) {
+pub(crate) fn leave_behind(runs: &mut [RunData], kept: fn(u32) -> u32) {
     for run in runs {
         for follower in (kept(run.manifest.quorum.get())..5).map(NodeId::Follower) {
             for (key, value) in &mut run.settled.get_mut(&follower).unwrap().store {
@@ -91,14 +91,14 @@ fn cancellation_also_needs_the_latency_of_the_fastest_followers() {
     assert_states(&render(&runs, None), &["because only W followers store each write"], &["leader cancels"]);
 }
 
-fn add_test(runs: &mut [RunData], test: IntegrationTest, outcome: TestOutcome) {
+pub(crate) fn add_test(runs: &mut [RunData], test: IntegrationTest, outcome: TestOutcome) {
     let likely_cause = Some("the leader waits for everyone".to_owned());
     let result = TestResult { test, quorum: Quorum::constant(4), outcome, detail: None, likely_cause };
-    runs[0].manifest.integration_tests = Some(IntegrationTests(vec![result]));
+    runs[0].manifest.integration_tests.get_or_insert(IntegrationTests(Vec::new())).0.push(result);
 }
 
 /// Delays every write so that the predicted mean at each W becomes `mean_ms(W)`, if that is longer.
-fn slow_down(runs: &mut [RunData], mean_ms: fn(u64) -> u64) {
+pub(crate) fn slow_down(runs: &mut [RunData], mean_ms: fn(u64) -> u64) {
     for run in runs {
         let quorum = u64::from(run.manifest.quorum.get());
         let queued = TimeSpan::new((1_000 * mean_ms(quorum)).saturating_sub(166_667 * quorum));

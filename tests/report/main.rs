@@ -13,6 +13,7 @@ mod referee;
 mod sample;
 mod schema;
 mod short_delays;
+mod slow_nodes;
 mod statements;
 mod summary;
 mod unresponsive;

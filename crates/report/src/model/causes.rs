@@ -77,8 +77,8 @@ impl Causes {
 /// Of the causes that fit the latency, keeps those that agree with the leader's known defects and the outcome of the
 /// integration tests.
 fn narrow(fit: &mut LatencyFit, defects: &[Diagnosis], tests: Option<&IntegrationTests>) {
-    use LatencyCause::{FixedQuorum, OffByOne, ParticularFollowers, Queueing, Sequential, Timeout};
-    /// A leader that is too slow for one of these reasons also waits for a paused follower.
+    use LatencyCause::{FixedQuorum, OffByOne, ParticularFollowers, Queueing, Sequential, SharedDelay, Timeout};
+    /// A leader that is too slow for one of these reasons also waits for a paused follower, unless its fixed W is below N.
     const WAITS_TOO_LONG: [LatencyCause; 4] = [FixedQuorum, OffByOne, Sequential, ParticularFollowers];
 
     let LatencyFit { causes, limit, .. } = fit;
@@ -86,17 +86,21 @@ fn narrow(fit: &mut LatencyFit, defects: &[Diagnosis], tests: Option<&Integratio
     let exceeds_followers = tests.is_some_and(|tests| tests.has_failed(IntegrationTest::ImpossibleQuorum));
     let defect = defects.iter().map(|defect| defect.fault).find(|defect| *defect != LeaderDefect::CancelsAtQuorum);
     let is_too_slow = causes.contains(&Queueing);
-    limit.take_if(|limit| defect.is_some() || !(limit.is_distinct || paused_follower == Some(TestOutcome::Passed)));
+    let may_wait_too_long =
+        paused_follower == Some(TestOutcome::Failed) && causes.iter().any(|cause| WAITS_TOO_LONG.contains(cause));
+    let may_ignore_w = exceeds_followers && causes.contains(&FixedQuorum);
+    // Each of these explains the curve without a queue.
+    if defect.is_some() || may_wait_too_long || may_ignore_w || causes.contains(&SharedDelay) {
+        *limit = None;
+    }
+    limit.take_if(|limit| !limit.is_distinct && paused_follower != Some(TestOutcome::Passed));
     if matches!(defect, Some(LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone)) {
         causes.retain(|cause| *cause == Timeout);
     } else if defect.is_some() || (exceeds_followers && causes.contains(&OffByOne) && !is_too_slow) {
         causes.retain(|cause| matches!(cause, FixedQuorum | OffByOne | Timeout));
     } else if is_too_slow && (limit.is_some() || paused_follower == Some(TestOutcome::Passed)) {
-        causes.retain(|cause| !WAITS_TOO_LONG.contains(cause));
-    } else if is_too_slow
-        && paused_follower == Some(TestOutcome::Failed)
-        && causes.iter().any(|cause| WAITS_TOO_LONG.contains(cause))
-    {
+        causes.retain(|cause| !WAITS_TOO_LONG.contains(cause) || (*cause == FixedQuorum && may_ignore_w));
+    } else if is_too_slow && may_wait_too_long {
         causes.retain(|cause| WAITS_TOO_LONG.contains(cause));
     }
 }
