@@ -110,7 +110,11 @@ pub(crate) fn slow_down(runs: &mut [RunData], mean_ms: fn(u64) -> u64) {
 fn a_departure_replaces_the_theory_and_the_hint_of_a_failed_test() {
     let mut runs = own_node(ReplicationOrder::Arrival);
     add_test(&mut runs, IntegrationTest::NotLate, TestOutcome::Failed);
-    assert_states(&render(&runs, None), &["waits for everyone", "happen to be slow together"], &["departs"]);
+    assert_states(
+        &render(&runs, None),
+        &["waits for everyone", "a straight line"],
+        &["departs", "happen to be slow together"],
+    );
 
     slow_down(&mut runs, |_| 1_500);
     let text = render(&runs, None);

@@ -5,7 +5,7 @@ use labctl::data::RunData;
 use labctl::data::TestOutcome::{Failed, Passed};
 use labctl::model::{ReplicationOrder, TimeSpan};
 
-use crate::causes::{add_test, assert_states, own_node, render};
+use crate::causes::{add_test, assert_states, leave_behind, own_node, render, slow_down};
 use crate::referee::text::section;
 
 /// Runs at W = 1, 3 and 5 whose latencies are spread evenly around these means.
@@ -36,4 +36,41 @@ fn a_limit_is_asserted_only_without_a_competing_design() {
         assert_states(section(&text, "Summary"), &[expected], &[]);
         assert_eq!(text.contains("limit on throughput"), expected == "writes queued", "{text}");
     }
+}
+
+const CONFIRMATIONS: [&str; 5] = [
+    "Latency rose because",
+    "The means agree",
+    "explains the means",
+    "happen to be slow together",
+    "explain most of the tail",
+];
+const DOUBT: &str = "because a check of the quorum failed";
+
+#[test]
+fn a_quorum_that_failed_a_test_is_not_confirmed() {
+    for test in [ImpossibleQuorum, NotLate] {
+        let mut runs = own_node(ReplicationOrder::Arrival);
+        add_test(&mut runs, test, Failed);
+        let text = render(&runs, None);
+        for title in ["Summary", "Write latency", "Conclusions"] {
+            assert_states(section(&text, title), &[DOUBT], &CONFIRMATIONS);
+        }
+        assert_states(&text, &["removes the race"], &["work in batches"]);
+        slow_down(&mut runs, |w| if w < 5 { 1_500 } else { 1_800 });
+        let present = ["In theory, a write waits", "writes queued", "In theory, the mean is the larger", DOUBT];
+        assert_states(&render(&runs, None), &present, &["explain the means"]);
+    }
+}
+
+#[test]
+fn cancelled_replication_is_no_quorum_defect() {
+    let mut runs = own_node(ReplicationOrder::Version);
+    leave_behind(&mut runs, |quorum| quorum);
+    let text = render(&runs, None);
+    assert_states(&text, &["the leader cancels", "The latency shows"], &[DOUBT]);
+    assert_states(&text, &CONFIRMATIONS, &[]);
+
+    add_test(&mut runs, ImpossibleQuorum, Failed);
+    assert_states(&render(&runs, None), &["the leader cancels", DOUBT], &["The latency shows"]);
 }

@@ -1,6 +1,7 @@
 //! The results of the correctness checks that were applied to the recorded data.
 
-use labctl_metrics::{Bounds, Convergence, ConvergenceState};
+use labctl_core::data::IntegrationTest::{ImpossibleQuorum, NotLate};
+use labctl_metrics::{Bounds, Convergence, ConvergenceState, LeaderDefect};
 use serde::Serialize;
 
 use crate::layout::number::listed;
@@ -28,6 +29,8 @@ pub(super) struct Checks {
     failed: Vec<&'static str>,
     /// Whether the measurements reveal a defect of the leader.
     has_diagnoses: bool,
+    /// Whether a test or the measurements indicate that the leader does not wait for exactly W followers.
+    is_quorum_in_doubt: bool,
 }
 
 /// Ordered from best to worst. The worst round decides the result at each W.
@@ -91,8 +94,16 @@ impl Checks {
             quorum_evidence: quorum_evidence(report),
             failed,
             has_diagnoses: !report.diagnoses.is_empty(),
+            is_quorum_in_doubt: is_quorum_in_doubt(report),
         }
     }
+}
+
+fn is_quorum_in_doubt(report: &Report) -> bool {
+    // A leader that cancels replication still waits for the W fastest followers.
+    report.diagnoses.iter().any(|found| found.fault != LeaderDefect::CancelsAtQuorum)
+        || report.tests().is_some_and(|tests| tests.has_failed(ImpossibleQuorum) || tests.has_failed(NotLate))
+        || report.all_rounds().any(|run| quorum(run) == Outcome::Failed)
 }
 
 fn quorum_evidence(report: &Report) -> Option<String> {
