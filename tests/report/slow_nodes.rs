@@ -7,6 +7,7 @@ use labctl::model::{ReplicationOrder, TimeSpan};
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render, slow_down};
 use crate::referee::text::section;
+use crate::verdicts::on_busy_machine;
 
 /// Runs at W = 1, 3 and 5 whose latencies are spread evenly around these means.
 fn with_means(means_ms: [u64; 3]) -> Vec<RunData> {
@@ -73,4 +74,10 @@ fn cancelled_replication_is_no_quorum_defect() {
 
     add_test(&mut runs, ImpossibleQuorum, Failed);
     assert_states(&render(&runs, None), &["the leader cancels", DOUBT], &["The latency shows"]);
+}
+
+#[test]
+fn overhead_on_a_busy_machine_may_be_the_nodes_own_work() {
+    let text = on_busy_machine(own_node(ReplicationOrder::Arrival), [200; 3]).markdown;
+    assert_states(&text, &["overhead on the busy machine or the nodes' own work raised them"], &[]);
 }

@@ -159,7 +159,7 @@ fn batches_have_no_simulation_at_a_constant_rate() {
 }
 
 /// Makes simulated runs look like real ones with this overhead at each W, on a saturated machine.
-fn on_busy_machine(mut runs: Vec<RunData>, overhead_ms: [u64; 3]) -> Rendered {
+pub(crate) fn on_busy_machine(mut runs: Vec<RunData>, overhead_ms: [u64; 3]) -> Rendered {
     for (run, overhead_ms) in runs.iter_mut().zip(overhead_ms) {
         "process".clone_into(&mut run.manifest.backend.name);
         run.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::ZERO, machine_busy: Some(1.0) });
