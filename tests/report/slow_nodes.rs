@@ -81,3 +81,12 @@ fn overhead_on_a_busy_machine_may_be_the_nodes_own_work() {
     let text = on_busy_machine(own_node(ReplicationOrder::Arrival), [200; 3]).markdown;
     assert_states(&text, &["overhead on the busy machine or the nodes' own work raised them"], &[]);
 }
+
+#[test]
+fn a_larger_w_slows_the_client_only_if_latency_rose() {
+    let explanation = ["a larger W slows the client", "a larger W slows it down", "With a longer gap"];
+    assert_states(&render(&own_node(ReplicationOrder::Arrival), None), &explanation, &[]);
+    let text = render(&with_means([500; 3]), None);
+    assert_states(&text, &["Divergent values fell", "mean time between the last two writes"], &explanation);
+    assert_states(&text, &[], &["did not space these writes", "did not prevent divergence"]);
+}

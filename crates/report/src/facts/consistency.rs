@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use labctl_core::data::OneKey;
 use labctl_metrics::{
-    CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, Mechanism, SteadyLoad,
+    CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, LatencyTrend, Mechanism, SteadyLoad,
 };
 use serde::Serialize;
 
@@ -24,7 +24,7 @@ pub(super) struct Consistency {
     decline: Option<String>,
     /// How closely writes followed each other. `None` unless keys were rewritten at two quorums.
     pace: Option<Pace>,
-    /// Whether divergence fell, was mostly due to reordering, and writes were slower at the highest W.
+    /// Whether divergence fell, was mostly due to reordering, and a rise in latency slowed the writes at the highest W.
     fell_with_rate: bool,
     diverged_at: String,
     matched_at: String,
@@ -147,6 +147,7 @@ impl Consistency {
             divergent: at_each_quorum(rows, divergent_share),
             fell_with_rate: decline.is_some()
                 && main_cause == "reordering"
+                && report.latency_trend.as_ref().is_some_and(LatencyTrend::rises)
                 && pace.as_ref().is_some_and(|pace| pace.slows),
             decline,
             pace,
