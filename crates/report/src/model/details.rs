@@ -28,7 +28,7 @@ pub(crate) struct RunDetails {
     /// The number of traced replication messages, and of those that timed out.
     pub(crate) messages: u64,
     pub(crate) timed_out_messages: u64,
-    /// Messages to readable followers that failed or timed out, and whose write a later one replaced on the leader.
+    /// Messages to readable followers that never arrived, and whose write a later one replaced on the leader.
     pub(crate) replaced_messages: u64,
     /// Writes that started while an earlier write to their key was in flight. Counted only if such writes wait for a lock.
     pub(crate) blocked_writes: u64,
@@ -94,14 +94,20 @@ fn is_traced_in_order(run: &RunData) -> bool {
 
 fn replaced_messages(run: &RunData) -> u64 {
     let Some(leader) = run.settled.get(&NodeId::Leader) else { return 0 };
-    let mut replaced = 0;
+    let mut replaced = BTreeSet::new();
     for message in run.replication.iter() {
-        let is_lost = matches!(message.outcome, ReplicationOutcome::Failed | ReplicationOutcome::Timeout);
-        if is_lost && run.settled.contains_key(&message.follower) {
-            replaced += u64::from(leader.versions.get(message.key.as_str()) > Some(&message.version.get()));
+        if matches!(message.outcome, ReplicationOutcome::Failed | ReplicationOutcome::Timeout)
+            && run.settled.contains_key(&message.follower)
+            && leader.versions.get(message.key.as_str()) > Some(&message.version.get())
+        {
+            replaced.insert((message.follower, message.version));
         }
     }
-    replaced
+    // A message also times out if only its acknowledgement is late or lost.
+    for arrival in run.arrivals.iter() {
+        replaced.remove(&(arrival.follower, arrival.version));
+    }
+    replaced.len() as u64
 }
 
 /// Whether a write locks its key until the quorum responds, as PostgreSQL's row lock does.

@@ -1,0 +1,31 @@
+//! A report withholds an explanation if a fault or a setting breaks its assumption.
+
+use std::io::ErrorKind;
+
+use labctl::config;
+
+use crate::causes::assert_states;
+use crate::{edge, verdicts};
+
+const NARROW_DELAYS: &str = "network.min_delay_ms = 40\nnetwork.max_delay_ms = 60";
+
+/// Both pages of the report on a simulated lab with these lines of TOML.
+fn pages(quorums: &[u32], settings: &[&str]) -> String {
+    let text = format!("default = 'x'\n[experiment.x]\nquorums = {quorums:?}\n{}", settings.join("\n"));
+    let mut file = config::parse(&text, &|_| Err(ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+    let (_, experiment) = file.experiments.pop_first().unwrap();
+    edge::markdown(&edge::render(&verdicts::runs(experiment.seed, |config| *config = experiment)))
+}
+
+fn fault_on_f2(kind: &str) -> String {
+    format!("[[experiment.x.fault]]\nnode = 'f2'\nat = 30\nuntil = 70\nkind = '{kind}'")
+}
+
+#[test]
+fn a_message_that_arrived_is_not_lost() {
+    let late = "network.follower.f5.ack_delay = { kind = 'constant', ms = 2500 }";
+    for setting in [late, &fault_on_f2("mute")] {
+        assert_states(&pages(&[1], &[NARROW_DELAYS, setting]), &["the followers matched"], &["did not resend"]);
+    }
+    assert_states(&pages(&[1], &[NARROW_DELAYS, &fault_on_f2("kill")]), &["lost messages; later writes"], &[]);
+}
