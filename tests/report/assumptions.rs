@@ -29,3 +29,16 @@ fn a_message_that_arrived_is_not_lost() {
     }
     assert_states(&pages(&[1], &[NARROW_DELAYS, &fault_on_f2("kill")]), &["lost messages; later writes"], &[]);
 }
+
+#[test]
+fn reordering_under_a_fault_is_not_explained_by_the_gaps() {
+    let explanation = ["Divergence fell because", "The race depends", "slows it down", "With a longer gap"];
+    assert_states(&pages(&[1, 5], &[]), &explanation, &["not counting the faults"]);
+
+    let text = pages(&[1, 5], &[NARROW_DELAYS, &fault_on_f2("slow"), "delay_ms = 1000"]);
+    assert_states(&text, &["For example, at W = 1", "mean time between the last two writes"], &explanation);
+    assert_states(&text, &["a fault can also cause them"], &["not attributed", "without faults", "did not space"]);
+
+    let text = pages(&[1], &[NARROW_DELAYS, &fault_on_f2("slow"), "delay_ms = 100"]);
+    assert_states(&text, &["ms, not counting the faults. A message is overtaken only if"], &[]);
+}

@@ -114,7 +114,7 @@ fn is_supported(runs: &[Value], sentence: &str) -> bool {
     } else if sentence == "It is unknown whether the followers converged" {
         runs.iter().all(|run| run["summary"]["diverged"].is_null())
     } else {
-        sentence == "Differences caused by out-of-order writes are not attributed to the fault"
+        sentence == "Differences caused by out-of-order writes are counted separately; a fault can also cause them"
     }
 }
 

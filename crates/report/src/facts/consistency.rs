@@ -25,6 +25,7 @@ pub(super) struct Consistency {
     /// How closely writes followed each other. `None` unless keys were rewritten at two quorums.
     pace: Option<Pace>,
     /// Whether divergence fell, was mostly due to reordering, and a rise in latency slowed the writes at the highest W.
+    /// Always false with faults, which can also reorder writes.
     fell_with_rate: bool,
     diverged_at: String,
     matched_at: String,
@@ -147,6 +148,7 @@ impl Consistency {
             divergent: at_each_quorum(rows, divergent_share),
             fell_with_rate: decline.is_some()
                 && main_cause == "reordering"
+                && !report.has_faults()
                 && report.latency_trend.as_ref().is_some_and(LatencyTrend::rises)
                 && pace.as_ref().is_some_and(|pace| pace.slows),
             decline,

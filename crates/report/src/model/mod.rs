@@ -281,6 +281,11 @@ impl Report {
         staleness.any(|staleness| staleness.reads.len() > 1 || staleness.reads.iter().any(|read| !read.at.is_empty()))
     }
 
+    /// Returns whether a fault took effect in any run.
+    pub(crate) fn has_faults(&self) -> bool {
+        self.all_rounds().any(|run| run.fault_periods().next().is_some())
+    }
+
     /// Returns the runs of the first round, followed by those of later rounds.
     pub(crate) fn all_rounds(&self) -> impl Iterator<Item = &RunReport> {
         self.runs.iter().chain(&self.rounds)

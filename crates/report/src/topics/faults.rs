@@ -109,7 +109,7 @@ pub(super) fn has_leader_loss(run: &RunReport) -> bool {
     run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some())
 }
 
-/// Reports whether recovered followers caught up. Reordering is ignored, because it also occurs without faults.
+/// Reports whether recovered followers caught up. Reordering is ignored, because the follower did receive the newest write.
 fn caught_up(runs: &[RunReport]) -> Option<String> {
     let recovered: Vec<&RunReport> = runs.iter().filter(|run| !recovered_followers(run).is_empty()).collect();
     let sentences = [
@@ -129,7 +129,9 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
         parts.push(capitalized(&format!("{at}{text}.")));
     }
     if runs.iter().flat_map(recovered_followers).any(|follower| follower.overtaken > 0) {
-        parts.push("Differences caused by out-of-order writes are not attributed to the fault.".to_owned());
+        parts.push(
+            "Differences caused by out-of-order writes are counted separately; a fault can also cause them.".to_owned(),
+        );
     }
     if parts.is_empty() {
         return None;
@@ -248,7 +250,7 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
     });
     let table = Table::new(
         "Final state of the keys on recovered followers. Missed: the newest write was lost or erased and never \
-         resent. Out of order: an older write arrived last, which also happens without faults.",
+         resent. Out of order: an older write arrived last.",
     )
     .numbers(&["W"])
     .text(&["follower"])
