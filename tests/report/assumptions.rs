@@ -42,3 +42,26 @@ fn reordering_under_a_fault_is_not_explained_by_the_gaps() {
     let text = pages(&[1], &[NARROW_DELAYS, &fault_on_f2("slow"), "delay_ms = 100"]);
     assert_states(&text, &["ms, not counting the faults. A message is overtaken only if"], &[]);
 }
+
+#[test]
+fn a_recovery_does_not_imply_that_writes_were_missed() {
+    let text = pages(&[1], &[NARROW_DELAYS, "workload.keys = 100", &fault_on_f2("pause")]);
+    assert_states(&text, &["the newest write to every key reached"], &["later writes to the same keys"]);
+
+    let versions = "network.order = 'version'\nnetwork.catch_up = 'snapshot'";
+    let text = pages(&[1], &[NARROW_DELAYS, versions, &fault_on_f2("slow"), "delay_ms = 1000"]);
+    let cause = "matched because the leader brings followers up to date, and no older write can replace a newer one.";
+    assert_states(&text, &[cause, "caught up on any writes"], &["the writes that they"]);
+}
+
+#[test]
+fn catch_up_is_part_of_the_cause_of_a_match_after_a_fault() {
+    let snapshot = "network.catch_up = 'snapshot'";
+    let text = pages(&[1], &[NARROW_DELAYS, snapshot, "workload.keys = 50", &fault_on_f2("kill")]);
+    assert_states(&text, &["to its key, and the leader resends any missed writes."], &[]);
+
+    let ordered = "network.link = 'ordered'";
+    let text = pages(&[2], &[ordered, snapshot, &fault_on_f2("kill")]);
+    assert_states(&text, &["later or resent writes replaced"], &["by chance: 0 of", "overtaken only if"]);
+    assert_states(&pages(&[2], &[ordered, snapshot]), &["because they receive writes in the leader's order."], &[]);
+}

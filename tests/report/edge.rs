@@ -252,8 +252,8 @@ fn faults_and_their_effects_are_reported() {
     assert!(main_results.contains("Failed writes among those that overlapped a fault: 0 of "), "{main_results}");
     assert!(
         main_results.contains(
-            "At W = 5, nothing was sent again, but later writes to the same keys replaced any that the recovered \
-             followers had missed. At W = 1, a recovered follower did not catch up on the writes that it had missed."
+            "At W = 5, nothing was sent again, but the newest write to every key reached the recovered \
+             followers. At W = 1, a recovered follower did not catch up on the writes that it had missed."
         ),
         "{main_results}"
     );

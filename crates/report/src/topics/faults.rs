@@ -142,11 +142,11 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
 /// Describes how followers that lack no write at the end obtained their values.
 fn recovery(manifest: &Manifest) -> &'static str {
     if manifest.capabilities().ordered_log || manifest.config.network.catch_up != CatchUp::Off {
-        "the recovered followers caught up on the writes that they had missed"
+        "the recovered followers caught up on any writes that they had missed"
     } else if manifest.system_name() == SystemName::LABNODE {
-        "nothing was sent again, but later writes to the same keys replaced any that the recovered followers had missed"
+        "nothing was sent again, but the newest write to every key reached the recovered followers"
     } else {
-        "the writes that the recovered followers had missed were either sent again or replaced by later writes"
+        "any writes that the recovered followers had missed were either sent again or replaced by later writes"
     }
 }
 
