@@ -65,3 +65,14 @@ fn catch_up_is_part_of_the_cause_of_a_match_after_a_fault() {
     assert_states(&text, &["later or resent writes replaced"], &["by chance: 0 of", "overtaken only if"]);
     assert_states(&pages(&[2], &[ordered, snapshot]), &["because they receive writes in the leader's order."], &[]);
 }
+
+#[test]
+fn a_paused_leader_is_a_failure_and_a_cause_of_latency() {
+    let without_faults =
+        ["failure was not tested", "did not fail", "the quorum alone", "it waited for f", "happen to be slow together"];
+    assert_states(&pages(&[1, 4, 5], &[]), &without_faults, &[]);
+    let pause = "fault = [{ node = 'leader', kind = 'pause', at = '1s', until = '2s' }]";
+    let present =
+        ["crash was not tested", "did not crash", "at every W, not counting the faults", "The slowest write, at"];
+    assert_states(&pages(&[1, 4, 5], &[pause]), &present, &without_faults);
+}

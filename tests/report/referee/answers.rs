@@ -75,7 +75,7 @@ pub(super) fn check(results: &Results, pages: &Pages) {
             "{verdicts:?}"
         );
     }
-    if results.levels.iter().flat_map(|level| &level.runs).any(|run| !run.faults.is_empty()) {
+    if results.has_faults() {
         return;
     }
     let item = summary

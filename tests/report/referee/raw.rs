@@ -362,6 +362,10 @@ impl Results {
         self.levels.iter().filter(|level| condition(level)).map(|level| level.quorum).collect()
     }
 
+    pub(super) fn has_faults(&self) -> bool {
+        self.levels.iter().flat_map(|level| &level.runs).any(|run| !run.faults.is_empty())
+    }
+
     pub(super) fn is_nothing_written(&self) -> bool {
         self.levels.iter().all(|level| level.acknowledged() == 0)
     }

@@ -327,8 +327,11 @@ fn durability(results: &Results, sentence: &str) -> bool {
         assert!(level.overwritten() > 0, "{sentence}");
     } else if sentence == "An acknowledgement did not guarantee durability" {
         assert!(!lost.is_empty(), "{sentence}");
-    } else if ["The leader failed during the workload", "A leader failure was not tested"].contains(&sentence) {
-        assert_eq!(results.levels.iter().any(has_leader_failed), sentence.starts_with("The"), "{sentence}");
+    } else if sentence == "The leader failed during the workload" {
+        assert!(results.levels.iter().any(has_leader_failed), "{sentence}");
+    } else if let Some([event]) = fields(sentence, "A leader {} was not tested") {
+        assert!(!results.levels.iter().any(has_leader_failed), "{sentence}");
+        assert_eq!(event, if results.has_faults() { "crash" } else { "failure" });
     } else {
         return false;
     }

@@ -96,7 +96,7 @@ impl SummaryTable {
             self.notes.push(format!("Lost writes{at} (measured): acknowledged writes missing from {nodes}."));
         }
         self.explain_gaps("Loss", summary, |row| match row.lost_writes.measured() {
-            None if !row.leader_failed => Some("the leader did not fail during the workload"),
+            None if !row.leader_failed => Some("the leader did not crash during the workload"),
             _ => row.lost_writes.reason(),
         });
     }

@@ -199,8 +199,11 @@ fn slowest(report: &Report) -> String {
         return "Timelines of individual writes at each W".to_owned();
     };
     let awaited = worst.followers.iter().filter(|leg| leg.in_quorum);
-    let last = awaited.max_by_key(|leg| leg.ack_rank);
-    let cause = last.map_or(String::new(), |leg| format!(": it waited for {}", leg.follower));
+    let cause = match awaited.max_by_key(|leg| leg.ack_rank) {
+        // During a fault, the write may have waited for the leader instead.
+        Some(last) if !report.has_faults() => format!(": it waited for {}", last.follower),
+        _ => String::new(),
+    };
     format!("The slowest write, at W = {}, took {} ms{cause}", worst.quorum, ms(worst.latency_ms))
 }
 
