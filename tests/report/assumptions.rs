@@ -76,3 +76,14 @@ fn a_paused_leader_is_a_failure_and_a_cause_of_latency() {
         ["crash was not tested", "did not crash", "at every W, not counting the faults", "The slowest write, at"];
     assert_states(&pages(&[1, 4, 5], &[pause]), &present, &without_faults);
 }
+
+#[test]
+fn the_estimate_of_stale_reads_ignores_overwrites_with_a_read_delay() {
+    let instant = "reads.at_ms = [100]";
+    let delay = "reads.request_delay = { kind = 'constant', ms = 1 }";
+    let caveats = ["0% at W = 5. This estimate ignores", "acknowledgement. The estimate ignores", "ignores overwrites"];
+    assert_states(&pages(&[5], &[instant, delay]), &caveats, &[]);
+    for settings in [&[instant][..], &[instant, delay, "network.order = 'version'"]] {
+        assert_states(&pages(&[5], settings), &["a stale follower read"], &["estimate ignores"]);
+    }
+}

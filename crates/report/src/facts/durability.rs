@@ -46,6 +46,8 @@ pub(super) struct Durability {
     documented_at: String,
     /// The estimated stale reads at the lowest and the highest W.
     stale: String,
+    /// Whether that estimate ignores that an older write can overwrite the new one, as it does with a read delay.
+    stale_ignores_overwrites: bool,
     /// Why some results are unavailable.
     reasons: Vec<String>,
     /// Whether `table` has any loss or share of stale reads.
@@ -87,6 +89,7 @@ impl Durability {
             is_at_risk_at_n: rows.iter().any(is_at_risk_at_n),
             documented_at: quorums(rows, |row| matches!(row.lost_writes, Sourced::Documented(_))),
             stale: extremes(&per_quorum(rows, stale_reads), "and"),
+            stale_ignores_overwrites: rows.iter().any(|row| row.stale_ignores_overwrites),
             reasons: rows.iter().flat_map(reasons).flatten().map(str::to_owned).collect(),
             has_results: table.iter().any(|row| [&row.lost, &row.lost_at_random, &row.stale] != [NONE; 3]),
             table,

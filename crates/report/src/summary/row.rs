@@ -6,7 +6,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::Rules;
 use labctl_metrics::{
     Bounds, CauseCounts, Convergence, FailoverFigures, Mechanism, Need, PooledLatency, Spacing, WriteFailures,
-    quantile_ranks,
+    can_be_replaced, quantile_ranks,
 };
 use serde::Serialize;
 
@@ -66,6 +66,9 @@ pub struct SummaryRow {
     /// Lost replication messages that were not sent again, but replaced by a later write.
     #[serde(skip)]
     pub(crate) replaced_messages: u64,
+    /// Whether `stale_reads` counts only writes that have not arrived, although an older write can overwrite one that has.
+    #[serde(skip)]
+    pub(crate) stale_ignores_overwrites: bool,
     /// The finding on failed writes.
     pub(crate) failures: WriteFailures,
 }
@@ -143,6 +146,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         has_durability_guarantee: report.none_lost_from(first).is_some_and(|minimum| first.quorum >= minimum)
             || first.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost),
         stale_reads: stale_reads(&rounds),
+        stale_ignores_overwrites: rounds.iter().copied().any(stale_ignores_overwrites),
         consistency: finding.clone(),
         match_cause: MatchCause::of(report, first, finding, spacing),
         spacing,
@@ -205,4 +209,10 @@ fn stale_reads(rounds: &[&RunReport]) -> Sourced<Bounds<f64>> {
         }
     }
     Sourced::Estimated(total.map(|total| total / rounds.len() as f64))
+}
+
+fn stale_ignores_overwrites(run: &RunReport) -> bool {
+    let at_ack = run.staleness().and_then(|staleness| staleness.at_ack.first());
+    can_be_replaced(&run.manifest)
+        && at_ack.is_some_and(|read| read.returns_older.is_none() && read.misses_write.is_some())
 }
