@@ -87,3 +87,17 @@ fn the_estimate_of_stale_reads_ignores_overwrites_with_a_read_delay() {
         assert_states(&pages(&[5], settings), &["a stale follower read"], &["estimate ignores"]);
     }
 }
+
+#[test]
+fn a_queue_in_the_client_is_neither_sampling_error_nor_processing() {
+    let reason = "because the predicted rise is too small";
+    let text = pages(&[1, 2, 3, 4, 5], &["workload = { pacing = 'open', rate_per_s = 30, concurrency = 10 }"]);
+    let present =
+        ["do not confirm this theory. At W", "queueing, scheduling and processing added", "The write rate was"];
+    assert_states(&text, &present, &[reason]);
+    assert_states(
+        &pages(&[1, 2], &["workload.writes = 10", "network.delay = { kind = 'exponential', mean_ms = 100 }"]),
+        &[reason],
+        &[],
+    );
+}

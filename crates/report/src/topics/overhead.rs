@@ -104,7 +104,8 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
     }
     let has_containers = runs.iter().all(|run| matches!(run.manifest.backend.name.as_str(), "compose" | "swarm"));
     Some(format!(
-        "Beyond the injected delays, {}scheduling and processing added {} ms per write at the median and {} ms at p99{}.",
+        "Beyond the injected delays, {}queueing, scheduling and processing added {} ms per write at the median \
+         and {} ms at p99{}.",
         if has_containers { "Docker, " } else { "" },
         range(medians, short_ms)?,
         range(quantiles(runs, OVERHEAD_P99), short_ms)?,
