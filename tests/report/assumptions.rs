@@ -101,3 +101,25 @@ fn a_queue_in_the_client_is_neither_sampling_error_nor_processing() {
         &[],
     );
 }
+
+#[test]
+fn a_fall_from_w_zero_is_not_denied() {
+    let denial = "do not show a fall";
+    let text = pages(&[0, 1, 5], &["workload.concurrency = 1"]);
+    assert_states(&text, &["Divergent values fell", "less often still in transit."], &[denial]);
+}
+
+#[test]
+fn an_open_loop_on_schedule_has_one_write_rate() {
+    let text = pages(&[1, 5], &["workload = { pacing = 'open', rate_per_s = 500 }"]);
+    let present = ["The mean time between the last two writes", "At a constant write rate", "did not space"];
+    assert_states(&text, &present, &["The write rate was"]);
+}
+
+#[test]
+fn no_delay_causes_the_race_if_no_key_was_written_twice() {
+    let explanation = ["so far apart", "One unusually slow message"];
+    let text = pages(&[5], &["workload = { key_order = 'random', keys = 10000 }"]);
+    assert_states(&text, &["no key was written twice"], &explanation);
+    assert_states(&pages(&[5], &["workload.keys = 50"]), &explanation, &[]);
+}
