@@ -51,3 +51,4 @@ runs:
       with:
         name: ${{ inputs.artifact }}
         path: ${{ inputs.folder }}/labctl
+        include-hidden-files: true

@@ -66,6 +66,7 @@ jobs:
             data/
             !report/reference/
             !**/aside.*/**
+          include-hidden-files: true
           if-no-files-found: warn
 
   test:
