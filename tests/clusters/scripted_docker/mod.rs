@@ -2,6 +2,7 @@
 
 #[cfg(target_os = "linux")] // Other systems build the image from source.
 mod image;
+mod ports;
 mod removal;
 
 use std::fs;

@@ -230,7 +230,7 @@ impl ComposeCluster {
     /// Records the IDs and addresses of the running containers, and returns them. If labctl itself runs in a container, it
     /// joins their networks.
     fn locate(&mut self, cancel: &CancellationToken) -> Result<BTreeMap<String, Container>, ClusterError> {
-        let mut running = self.running(cancel)?;
+        let mut running = self.await_ports(cancel)?;
         if let Some(inside) = &mut self.deployment.inside {
             inside.join(&self.project.docker, &mut running, cancel)?;
         }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
 use super::ComposeCluster;
 use super::explain::is_listening;
 use super::health::FailingCheck;
-use super::project::Container;
+use super::project::{Container, control_port};
 use crate::{ClusterError, PORT_TRIES};
 use labctl_core::model::{NodeAction, NodeId};
 
@@ -17,6 +17,9 @@ use labctl_core::model::{NodeAction, NodeId};
 const UP_LIMIT: Duration = Duration::from_mins(2);
 /// The time after which a slow `up` is first examined for a broken health check.
 const FIRST_EXAMINATION: Duration = Duration::from_secs(8);
+/// How long the engine may take to list the published ports of a running container.
+const PORT_LIMIT: Duration = Duration::from_secs(5);
+const PORT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl ComposeCluster {
     pub(super) fn start_services(
@@ -62,6 +65,31 @@ impl ComposeCluster {
         if failing.iter().any(|check| check.lacks_program() && is_listening(&check.container)) {
             stop.cancel();
         }
+    }
+
+    /// Like [`Self::running`], but waits for the published ports, which Docker Desktop can list after a container has
+    /// started. After [`PORT_LIMIT`], it returns the containers even if a port is missing.
+    pub(super) fn await_ports(&self, cancel: &CancellationToken) -> Result<BTreeMap<String, Container>, ClusterError> {
+        let mut running = self.running(cancel)?;
+        let deadline = Instant::now() + PORT_LIMIT;
+        while self.lacks_port(&running) && Instant::now() < deadline {
+            thread::sleep(PORT_POLL_INTERVAL);
+            running = self.running(cancel)?;
+        }
+        Ok(running)
+    }
+
+    /// Whether a port that labctl connects to is missing. `running` omits the nodes that a fault has removed.
+    fn lacks_port(&self, running: &BTreeMap<String, Container>) -> bool {
+        let mut needed = Vec::new();
+        for node in self.spec.nodes.iter().map(|spec| spec.node) {
+            let port = self.deployment.containers.port_of(node);
+            needed.extend([(node.to_string(), port), (self.spec.name_for_clients(node), port)]);
+        }
+        for link in &self.spec.links {
+            needed.push((link.name(), control_port(self.deployment.containers.port_of(link.to()))));
+        }
+        needed.iter().any(|(name, port)| running.get(name).is_some_and(|found| !found.addresses.contains_key(port)))
     }
 
     /// Like [`Self::locate`], but applies the restart policies until all nodes are running at once.
