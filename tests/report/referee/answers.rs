@@ -119,7 +119,10 @@ fn latency(results: &Results, sentence: &str) -> Option<bool> {
         return Some(rose && results.may_have_overhead());
     }
     Some(match sentence {
-        "Load on the machine could explain the rest" => results.may_have_overhead(),
+        "Load on the machine could explain the rest" => !case.is_users_node && results.may_have_overhead(),
+        "Load on the machine or the nodes' own work could explain the rest" => {
+            case.is_users_node && results.may_have_overhead()
+        }
         _ if sentence == LATENCY[0].0 || sentence == LATENCY[1].0 => rose,
         _ if sentence == LATENCY[3].0 => case.quorums == [0],
         _ if sentence == LATENCY[4].0 => ends(results).is_some() && !is_rise_evident(results),
@@ -128,7 +131,12 @@ fn latency(results: &Results, sentence: &str) -> Option<bool> {
         | "Here that follower has the same delay at every W, so the theory predicts no rise in latency"
         | "With these delays, the wait for a quorum does not depend on W" => has_equal_delays,
         "The order of the means follows this theory, but overhead on the busy machine raised them"
-        | "The wait for the W-th fastest follower explains the order of the means, and overhead raised them" => {
+        | "The order of the means follows this theory, but overhead on the busy machine or the nodes' own work raised them" => {
+            rose && case.is_machine_busy
+                && results.may_have_overhead()
+                && sentence.contains("own work") == case.is_users_node
+        }
+        "The wait for the W-th fastest follower explains the order of the means, and overhead raised them" => {
             rose && case.is_machine_busy && results.may_have_overhead()
         }
         "The means agree with this theory" | "The wait for the W-th fastest follower explains the means" => {

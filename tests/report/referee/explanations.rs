@@ -17,7 +17,8 @@ pub(super) fn check(results: &Results, report: &str) {
     if results.is_nothing_written() {
         assert!(!consistency.contains("### Wh"), "{consistency}");
     } else if !results.causes().is_empty() {
-        check_divergence(results, consistency);
+        // `sentences` checks this conclusion against the raw files.
+        check_divergence(results, consistency, report.contains("A larger write quorum increased latency"));
     }
     if results.case.is_users_node {
         for unobserved in ["did not arrive until", "Diagonal lines", "random seed", "simulated runs"] {
@@ -161,7 +162,7 @@ fn check_method(results: &Results, report: &str) {
     assert!(report.contains("requests concurrently") && !report.contains("ran at the same time"), "{report}");
 }
 
-fn check_divergence(results: &Results, section: &str) {
+fn check_divergence(results: &Results, section: &str, latency_rose: bool) {
     let (_, explanation) = section.split_once("### Why followers diverged\n").expect(section);
     if results.causes().into_keys().ne(["out-of-order arrival"]) {
         return;
@@ -171,9 +172,10 @@ fn check_divergence(results: &Results, section: &str) {
     assert!(explanation.contains("![overtaking figure]"), "{explanation}");
     let skipped = usize::from(results.levels.len() > 2 && !results.levels[0].runs[0].took_time());
     let [low, .., high] = &results.levels[skipped..] else { return };
-    const PACE: &str = "The write rate was {}, and the mean time between the last two writes to a key was {} ms at W = {} \
-        and {} ms at W = {}";
+    const PACE: &str = "The{}mean time between the last two writes to a key was {} ms at W = {} and {} ms at W = {}";
     let [rates, low_gap, _, high_gap, _] = find(explanation, PACE).expect(explanation);
+    let is_late = results.levels.iter().flat_map(|level| &level.runs).any(Run::is_behind_schedule);
+    assert_eq!(rates.starts_with(" write rate was "), results.case.pacing != "open" || is_late, "{explanation}");
     for row in text::table(section).iter().filter(|row| rates.contains(&format!("at W = {}", row.cell("W")))) {
         let rate = format!("{} writes/s at W = {}", row.cell("Writes/s"), row.cell("W"));
         assert!(rates.contains(&rate), "{rates}: {row:?}");
@@ -181,8 +183,14 @@ fn check_divergence(results: &Results, section: &str) {
     assert_number(low_gap, low.mean_gap_ms(), explanation);
     assert_number(high_gap, high.mean_gap_ms(), explanation);
     let has_slowed = high.mean_gap_ms() > 1.2 * low.mean_gap_ms();
-    assert_eq!(explanation.contains("With a longer gap"), has_slowed, "{explanation}");
-    assert_eq!(explanation.contains("did not space these writes further apart"), !has_slowed, "{explanation}");
+    let has_faults = results.has_faults();
+    for (statement, is_expected) in [
+        ("With a longer gap", !has_faults && has_slowed && latency_rose),
+        ("did not space these writes further apart", !has_faults && !has_slowed),
+        ("A fault can also reorder writes", has_faults),
+    ] {
+        assert_eq!(explanation.contains(statement), is_expected, "{statement}: {explanation}");
+    }
     let is_per_run = explanation.contains("In simulations") && results.case.rounds > 1;
     assert_eq!(explanation.contains("diverge per run"), is_per_run, "{explanation}");
     assert_eq!(explanation.contains("In simulations"), section.contains("at a constant write rate"), "{section}");
