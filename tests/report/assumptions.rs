@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 
 use labctl::config;
+use labctl::model::{TimeSpan, uniform_ms};
 
 use crate::causes::assert_states;
 use crate::{edge, verdicts};
@@ -95,11 +96,10 @@ fn a_queue_in_the_client_is_neither_sampling_error_nor_processing() {
     let present =
         ["do not confirm this theory. At W", "queueing, scheduling and processing added", "The write rate was"];
     assert_states(&text, &present, &[reason]);
-    assert_states(
-        &pages(&[1, 2], &["workload.writes = 10", "network.delay = { kind = 'exponential', mean_ms = 100 }"]),
-        &[reason],
-        &[],
-    );
+
+    let mut runs = verdicts::runs(42, |config| config.network.delay = uniform_ms(0, 2).unwrap());
+    runs.iter_mut().flat_map(|run| &mut run.writes).for_each(|write| write.latency_us = TimeSpan::new(5_000));
+    assert_states(&edge::render(&runs).markdown, &[reason], &[]);
 }
 
 #[test]
@@ -107,6 +107,7 @@ fn a_fall_from_w_zero_is_not_denied() {
     let denial = "do not show a fall";
     let text = pages(&[0, 1, 5], &["workload.concurrency = 1"]);
     assert_states(&text, &["Divergent values fell", "less often still in transit."], &[denial]);
+    assert_states(&pages(&[2, 3], &["seed = 3", "workload = { writes = 30, keys = 2 }"]), &[denial], &[]);
 }
 
 #[test]
