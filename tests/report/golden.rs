@@ -11,7 +11,7 @@ use labctl::report::{self, AnalysedRun, Extras, ReportedRuns};
 
 use crate::sample;
 
-fn golden() -> PathBuf {
+pub(crate) fn golden() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden")
 }
 

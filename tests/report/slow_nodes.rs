@@ -1,13 +1,14 @@
 //! Explanations for a user's node that is slow, or whose quorum failed a check.
 
 use labctl::data::IntegrationTest::{ImpossibleQuorum, NotLate};
-use labctl::data::RunData;
 use labctl::data::TestOutcome::{Failed, Passed};
+use labctl::data::{DataFolder, RunData};
 use labctl::model::{ReplicationOrder, TimeSpan};
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render, slow_down};
+use crate::golden::golden;
 use crate::referee::text::section;
-use crate::verdicts::on_busy_machine;
+use crate::verdicts::{self, on_busy_machine};
 
 /// Runs at W = 1, 3 and 5 whose latencies are spread evenly around these means.
 fn with_means(means_ms: [u64; 3]) -> Vec<RunData> {
@@ -61,6 +62,30 @@ fn a_quorum_that_failed_a_test_is_not_confirmed() {
         slow_down(&mut runs, |w| if w < 5 { 1_500 } else { 1_800 });
         let present = ["In theory, a write waits", "writes queued", "In theory, the mean is the larger", DOUBT];
         assert_states(&render(&runs, None), &present, &["explain the means"]);
+    }
+}
+
+#[test]
+fn a_quorum_with_a_diagnosed_defect_is_not_confirmed() {
+    // The mean at W = 3 is low enough for a diagnosis, but within the tolerance of the fit.
+    let mut runs = verdicts::runs(271_828, |_| {});
+    for write in &mut runs[1].writes {
+        write.latency_us = TimeSpan::new(write.latency_us.get() * 9 / 10);
+    }
+    let text = render(&runs, None);
+    assert_states(&text, &["fewer than W acknowledgements", DOUBT], &CONFIRMATIONS);
+}
+
+#[test]
+fn latency_supports_the_polls_only_if_the_quorum_passed_its_tests() {
+    let agreement = "does agree with a wait for W followers";
+    let folder = DataFolder::at(golden().join("saved/python-node"));
+    let mut runs: Vec<RunData> = folder.runs().unwrap().iter().map(|(_, path)| RunData::load(path).unwrap()).collect();
+    for outcome in [Passed, Failed] {
+        runs.iter_mut().for_each(|run| run.manifest.integration_tests = None);
+        add_test(&mut runs, ImpossibleQuorum, outcome);
+        let text = render(&runs, None);
+        assert_eq!(text.contains(agreement), outcome == Passed, "{text}");
     }
 }
 
