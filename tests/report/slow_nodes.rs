@@ -77,15 +77,17 @@ fn a_quorum_with_a_diagnosed_defect_is_not_confirmed() {
 }
 
 #[test]
-fn latency_supports_the_polls_only_if_the_quorum_passed_its_tests() {
-    let agreement = "does agree with a wait for W followers";
+fn latency_supports_other_statements_only_if_the_quorum_passed_its_tests() {
     let folder = DataFolder::at(golden().join("saved/python-node"));
     let mut runs: Vec<RunData> = folder.runs().unwrap().iter().map(|(_, path)| RunData::load(path).unwrap()).collect();
+    runs.iter_mut().for_each(|run| run.manifest.load_cost = None);
     for outcome in [Passed, Failed] {
         runs.iter_mut().for_each(|run| run.manifest.integration_tests = None);
         add_test(&mut runs, ImpossibleQuorum, outcome);
         let text = render(&runs, None);
-        assert_eq!(text.contains(agreement), outcome == Passed, "{text}");
+        for agreement in ["does agree with a wait for W followers", "The measurements agree"] {
+            assert_eq!(text.contains(agreement), outcome == Passed, "{agreement}: {text}");
+        }
     }
 }
 
