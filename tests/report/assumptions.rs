@@ -32,6 +32,16 @@ fn a_message_that_arrived_is_not_lost() {
 }
 
 #[test]
+fn a_lost_trace_does_not_show_that_a_message_was_lost() {
+    let mute = "[[experiment.x.fault]]\nnode = 'f2'\nat = 0\nuntil = 20\nkind = 'mute'";
+    assert_states(
+        &pages(&[5], &[NARROW_DELAYS, mute, &fault_on_f2("kill")]),
+        &["did not resend 37 lost messages"],
+        &[],
+    );
+}
+
+#[test]
 fn reordering_under_a_fault_is_not_explained_by_the_gaps() {
     let explanation = ["Divergence fell because", "The race depends", "slows it down", "With a longer gap"];
     assert_states(&pages(&[1, 5], &[]), &explanation, &["not counting the faults"]);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::OneKey;
-use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
+use labctl_core::data::{Manifest, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
 use labctl_core::model::{NodeId, ReplicationOrder};
 use labctl_metrics::{ClientReads, LastWrites, RunFigures, Spacing, WriteFailures};
 use labctl_text::truncated;
@@ -98,6 +98,7 @@ fn replaced_messages(run: &RunData) -> u64 {
     for message in run.replication.iter() {
         if matches!(message.outcome, ReplicationOutcome::Failed | ReplicationOutcome::Timeout)
             && run.settled.contains_key(&message.follower)
+            && !may_have_arrived_untraced(run, &message)
             && leader.versions.get(message.key.as_str()) > Some(&message.version.get())
         {
             replaced.insert((message.follower, message.version));
@@ -108,6 +109,13 @@ fn replaced_messages(run: &RunData) -> u64 {
         replaced.remove(&(arrival.follower, arrival.version));
     }
     replaced.len() as u64
+}
+
+/// Whether a message timed out, and its follower lost its trace after the message was sent.
+fn may_have_arrived_untraced(run: &RunData, message: &ReplicationRow) -> bool {
+    let Some(sent_us) = message.sent_us else { return false };
+    let mut exits = run.faults.iter().filter(|fault| fault.node == message.follower && fault.kind.ends_the_node());
+    message.outcome == ReplicationOutcome::Timeout && exits.any(|fault| fault.ended_us > sent_us)
 }
 
 /// Whether a write locks its key until the quorum responds, as PostgreSQL's row lock does.
