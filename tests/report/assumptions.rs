@@ -71,6 +71,9 @@ fn catch_up_is_part_of_the_cause_of_a_match_after_a_fault() {
     let text = pages(&[1], &[NARROW_DELAYS, snapshot, "workload.keys = 50", &fault_on_f2("kill")]);
     assert_states(&text, &["to its key, and the leader resends any missed writes."], &[]);
 
+    let text = pages(&[1], &[NARROW_DELAYS, snapshot, &fault_on_f2("slow"), "delay_ms = 100"]);
+    assert_states(&text, &["of 500 messages arrived out of order"], &["resent writes", "resends any"]);
+
     let ordered = "network.link = 'ordered'";
     let text = pages(&[2], &[ordered, snapshot, &fault_on_f2("kill")]);
     assert_states(&text, &["later or resent writes replaced"], &["by chance: 0 of", "overtaken only if"]);

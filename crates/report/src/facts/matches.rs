@@ -1,6 +1,5 @@
 //! Template variables that explain why followers matched the leader.
 
-use labctl_core::model::CatchUp;
 use labctl_metrics::{Mechanism, Spacing};
 use serde::Serialize;
 
@@ -35,8 +34,8 @@ pub(super) struct Match {
     messages: String,
     /// For example, `51 lost messages`: those that later writes replaced. Empty if there were none.
     replaced: String,
-    /// Whether catch-up may have resent writes after a fault or a timeout. `overtaken` and `messages` omit such writes.
-    may_have_resent: bool,
+    /// Whether the leader's catch-up resent writes, which `overtaken` and `messages` omit.
+    has_resent_writes: bool,
 }
 
 /// Unless `separates_idle` is set, `has_idle_versions` is always false.
@@ -46,12 +45,11 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool
         let is_idle = separates_idle && row.has_idle_versions && row.match_cause == Some(MatchCause::Versions);
         Some((row.quorum, (row.match_cause?, is_idle, outlook(report, row), row.convergence, is_partial)))
     });
-    let resends = report.runs.iter().any(|run| run.manifest.config.network.catch_up != CatchUp::Off);
     let mut matches = Vec::new();
     for ((cause, has_idle_versions, outlook, mechanism, is_partial), quorums) in group_quorums(reasons) {
         let own = rows.iter().filter(|row| quorums.contains(&row.quorum));
         let spacing = Spacing::total(own.clone().map(|row| row.spacing));
-        let has_timeouts = own.clone().any(|row| row.timed_out_messages > 0);
+        let has_resent_writes = own.clone().any(|row| row.has_resent_writes);
         let replaced: u64 = own.map(|row| row.replaced_messages).sum();
         let last = report.causes.last_writes(|quorum| quorums.contains(&quorum));
         let predicted: Option<f64> = quorums.iter().map(|quorum| report.predicted_values(*quorum)).sum();
@@ -70,7 +68,7 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool
             overtaken: grouped(spacing.overtaken),
             messages: grouped(spacing.messages),
             replaced: if replaced > 0 { count(replaced, "lost message") } else { String::new() },
-            may_have_resent: resends && (has_timeouts || report.has_faults()),
+            has_resent_writes,
         });
     }
     matches

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::OneKey;
 use labctl_core::data::{Manifest, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
-use labctl_core::model::{NodeId, ReplicationOrder};
+use labctl_core::model::{CatchUp, NodeId, ReplicationOrder};
 use labctl_metrics::{ClientReads, LastWrites, RunFigures, Spacing, WriteFailures};
 use labctl_text::truncated;
 
@@ -30,6 +30,8 @@ pub(crate) struct RunDetails {
     pub(crate) timed_out_messages: u64,
     /// Messages to readable followers that never arrived, and whose write a later one replaced on the leader.
     pub(crate) replaced_messages: u64,
+    /// Whether the trace shows a write that arrived through the leader's catch-up.
+    pub(crate) has_resent_writes: bool,
     /// Writes that started while an earlier write to their key was in flight. Counted only if such writes wait for a lock.
     pub(crate) blocked_writes: u64,
     pub(crate) values: FinalValues,
@@ -70,6 +72,8 @@ impl RunDetails {
             messages: run.replication.len() as u64,
             timed_out_messages: timed_out.count() as u64,
             replaced_messages: replaced_messages(run),
+            has_resent_writes: run.manifest.config.network.catch_up != CatchUp::Off
+                && run.arrivals.iter().any(|arrival| arrival.catch_up),
             blocked_writes: if has_row_locks(&run.manifest) { overlapping_writes(&run.writes) } else { 0 },
             values: FinalValues::new(run, figures),
             race: Race::of(run, settled),

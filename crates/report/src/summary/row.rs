@@ -66,6 +66,9 @@ pub struct SummaryRow {
     /// Lost replication messages that were not sent again, but replaced by a later write.
     #[serde(skip)]
     pub(crate) replaced_messages: u64,
+    /// Whether the leader's catch-up resent writes in some round.
+    #[serde(skip)]
+    pub(crate) has_resent_writes: bool,
     /// Whether `stale_reads` counts only writes that have not arrived, although an older write can overwrite one that has.
     #[serde(skip)]
     pub(crate) stale_ignores_overwrites: bool,
@@ -152,6 +155,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         spacing,
         has_idle_versions: details.iter().all(|run| run.has_idle_versions),
         replaced_messages: details.iter().map(|run| run.replaced_messages).sum(),
+        has_resent_writes: details.iter().any(|run| run.has_resent_writes),
         failures,
     }
 }
