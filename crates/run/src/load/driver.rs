@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use futures_util::future::join_all;
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 
+use super::gate::WriteGate;
 use super::plan::{Plan, Schedule};
 use labctl_core::config::{Experiment, Fault, FaultKind};
 use labctl_core::data::{WriteOutcome, WriteRow};
@@ -25,15 +26,8 @@ pub(super) struct Listeners<'a> {
     pub(super) done: &'a (dyn Fn(&WriteRow) + Send + Sync),
 }
 
-/// Sends every planned write and returns the rows ordered by write number. Times are relative to `start_us`.
-pub(super) async fn drive(
-    session: &dyn Session,
-    plan: &Plan,
-    clock: &Clock,
-    start_us: Micros,
-    listeners: Listeners<'_>,
-) -> Vec<WriteRow> {
-    let client = Client { session, clock, start_us, listeners };
+/// Sends every planned write and returns the rows ordered by write number. Times are relative to the client's `start_us`.
+pub(super) async fn drive(client: Client<'_>, plan: &Plan) -> Vec<WriteRow> {
     let mut rows: Vec<WriteRow> = match &plan.schedule {
         Schedule::Window => {
             let writes = stream::iter(0..plan.writes.len()).map(|index| client.send(&plan.writes[index], None));
@@ -58,6 +52,7 @@ pub(super) struct Client<'a> {
     pub(super) session: &'a dyn Session,
     pub(super) clock: &'a Clock,
     pub(super) start_us: Micros,
+    pub(super) gate: &'a WriteGate,
     pub(super) listeners: Listeners<'a>,
 }
 
@@ -88,13 +83,14 @@ impl Client<'_> {
         self.measure(write, intended, || self.session.write(write)).await
     }
 
-    /// Sends one write with `send`. Latency is measured from `intended` if it is given, and from now otherwise.
+    /// Sends one write with `send`. Latency is measured from `intended` if it is given, and from sending otherwise.
     pub(super) async fn measure<F: Future<Output = WriteAnswer>>(
         &self,
         write: &PlannedWrite,
         intended: Option<Micros>,
         send: impl FnOnce() -> F,
     ) -> WriteRow {
+        self.gate.pass().await;
         (self.listeners.started)(write.id);
         let sent_us = self.now() - self.start_us;
         let response = send().await;
@@ -189,7 +185,7 @@ mod tests {
 
     use super::*;
     use labctl_core::config::{Arrivals, Kill, Pacing, Trigger, Workload};
-    use labctl_core::model::{Endpoints, NodeId, StoreDump};
+    use labctl_core::model::{Capabilities, Endpoints, NodeId, StoreDump};
     use labctl_systems::{Found, PendingCopies, SessionError, SettleLimits, Trace};
 
     /// A store that takes 10 ms per write and stalls from 1 s to 2 s. Stalled writes complete 10 ms after the stall.
@@ -264,7 +260,9 @@ mod tests {
         let clock = Clock::at_zero();
         let session = Stalling { clock, in_flight: Mutex::default() };
         let listeners = Listeners { started: &|_| (), done: &|_| () };
-        let rows = drive(&session, &Plan::new(&workload, 42), &clock, Micros::ZERO, listeners).await;
+        let gate = WriteGate::new(&Capabilities::LABNODE);
+        let client = Client { session: &session, clock: &clock, start_us: Micros::ZERO, gate: &gate, listeners };
+        let rows = drive(client, &Plan::new(&workload, 42)).await;
         let peak = session.in_flight.lock().unwrap().1;
         (rows, peak)
     }

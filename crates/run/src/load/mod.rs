@@ -4,6 +4,9 @@ mod clients;
 mod driver;
 mod failover;
 mod faults;
+mod gate;
+#[cfg(test)]
+mod kill_tests;
 mod plan;
 mod read_back;
 mod readers;

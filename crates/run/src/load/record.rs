@@ -145,12 +145,13 @@ pub(super) mod tests {
         pub(in crate::load) fails_permanently: bool,
         /// Whether the store may contain data before the run.
         pub(in crate::load) is_reused: bool,
+        pub(in crate::load) write_time: Duration,
     }
 
     impl Session for OneStore {
         fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
             self.held.lock().unwrap().insert(write.key.to_string(), write.value.clone());
-            async { WriteAnswer::ok() }.boxed()
+            tokio::time::sleep(self.write_time).map(|()| WriteAnswer::ok()).boxed()
         }
 
         fn read<'a>(&'a self, _: NodeId, key: &'a str) -> BoxFuture<'a, Result<Option<Found>, SessionError>> {

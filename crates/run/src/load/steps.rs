@@ -9,6 +9,7 @@ use super::clients::Sessions;
 use super::driver::{Client, LeaderWatchdog, Listeners, drive};
 use super::failover::Survivors;
 use super::faults::{FaultRun, LoadState};
+use super::gate::WriteGate;
 use super::plan::{Plan, connections};
 use super::readers::{Readers, SentWrites};
 use super::settle::{settle, settle_quietly};
@@ -35,6 +36,7 @@ pub(super) struct RunSteps<'a> {
     state: watch::Sender<LoadState>,
     sent: SentWrites,
     watchdog: LeaderWatchdog,
+    gate: WriteGate,
     /// The error of the most recent unanswered write.
     last_error: Mutex<String>,
     /// The writes that client sessions have completed.
@@ -76,6 +78,7 @@ impl<'a> RunSteps<'a> {
             state,
             sent,
             watchdog,
+            gate: WriteGate::new(&capabilities),
             last_error,
             session_writes,
             is_over,
@@ -105,7 +108,7 @@ impl<'a> RunSteps<'a> {
         let failing_over = survivors.zip(faults.leader_death());
         let failing_over = failing_over.map(|(survivors, death)| survivors.take_over(death, start_us));
         let failing_over = async { Ok(OptionFuture::from(failing_over).await.flatten()) };
-        let injecting = async { Ok(faults.run(start_us, self.state.subscribe()).await?) };
+        let injecting = async { Ok(faults.run(start_us, self.state.subscribe(), &self.gate).await?) };
         let ((writes, last_ack_us), (), failover) = try_join3(self.drive(start_us), injecting, failing_over).await?;
         Ok(Loaded { writes, last_ack_us, failover })
     }
@@ -131,7 +134,8 @@ impl<'a> RunSteps<'a> {
         if !self.experiment.clients.has_reads() {
             let listeners =
                 Listeners { started: &|write| self.write_started(write), done: &|row| self.write_done(row) };
-            return drive(self.session, self.plan, self.clock, start_us, listeners).await;
+            let client = Client { session: self.session, clock: self.clock, start_us, gate: &self.gate, listeners };
+            return drive(client, self.plan).await;
         }
         // The channel cannot close, because `self` owns the sender.
         let _ = self.session_writes.subscribe().wait_for(|rows| rows.len() == self.plan.writes.len()).await;
@@ -152,7 +156,7 @@ impl<'a> RunSteps<'a> {
             self.session_writes.send_modify(|rows| rows.push(row.clone()));
         };
         let listeners = Listeners { started: &|write| self.write_started(write), done: &done };
-        let client = Client { session, clock, start_us, listeners };
+        let client = Client { session, clock, start_us, gate: &self.gate, listeners };
         let history = Sessions { client, experiment, plan, leftovers: &self.leftovers }.run().await;
         self.state.send_modify(|state| state.sessions_ended = true);
         history

@@ -11,6 +11,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::{oneshot, watch};
 
 use super::failover::LeaderDeath;
+use super::gate::WriteGate;
 use super::settle::ExpectedAfterFaults;
 use labctl_clusters::ClusterError;
 use labctl_core::collections::CollectBTree as _;
@@ -153,11 +154,13 @@ impl<'a> FaultRun<'a> {
         &mut self,
         start_us: Micros,
         mut load: watch::Receiver<LoadState>,
+        gate: &WriteGate,
     ) -> Result<(), ClusterError> {
         while self.steps.iter().any(|step| !step.done) {
             let state = *load.borrow_and_update();
             let now_us = self.now();
             if let Some(index) = self.next(|step| step.is_due(state, now_us.since(start_us))) {
+                let _closed = gate.close_for(&self.steps[index].action).await;
                 self.apply(index).await?;
                 continue;
             }

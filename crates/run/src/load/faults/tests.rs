@@ -5,7 +5,7 @@ use futures_util::future::join;
 use super::*;
 use labctl_core::config::{CutFrom, FaultKind, Kill, Partition, Pause, Slow, Stop};
 use labctl_core::data::FaultEvent;
-use labctl_core::model::NodeId;
+use labctl_core::model::{Capabilities, NodeId};
 
 /// A cluster that only records the actions applied to it.
 struct Scripted {
@@ -67,7 +67,8 @@ async fn run<'a>(faults: &[Fault], cluster: &'a Scripted, writes: u64) -> (Fault
     run.before_load().await.unwrap();
     clock.sleep(Duration::from_micros(1_000_000 - clock.now_us())).await;
     let (sender, state) = watch::channel(LoadState::default());
-    let (_, ended) = join(load(clock, sender, writes), run.run(Micros::new(1_000_000), state)).await;
+    let gate = WriteGate::new(&Capabilities::LABNODE);
+    let (_, ended) = join(load(clock, sender, writes), run.run(Micros::new(1_000_000), state, &gate)).await;
     (run, ended)
 }
 
@@ -164,5 +165,6 @@ async fn failed_injection_is_an_error() {
 async fn returns_immediately_without_faults() {
     let clock = Clock::at_zero();
     let (_sender, state) = watch::channel(LoadState::default());
-    FaultRun::new(&[], &NoFaults, &clock).run(Micros::ZERO, state).await.unwrap();
+    let gate = WriteGate::new(&Capabilities::LABNODE);
+    FaultRun::new(&[], &NoFaults, &clock).run(Micros::ZERO, state, &gate).await.unwrap();
 }
