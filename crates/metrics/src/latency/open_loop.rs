@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::statistics::descriptive::Sample;
 use labctl_core::config::Pacing;
-use labctl_core::data::{RunData, WriteOutcome, WriteRow};
+use labctl_core::data::{FaultEvent, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, TimeSpan};
 
 /// How closely an open-loop workload kept to its schedule.
@@ -19,7 +19,7 @@ pub struct OpenLoop {
     pub late_p99_ms: f64,
     /// The maximum start delay.
     pub late_max_ms: f64,
-    /// Writes that were sent more than [`LATE_MS`] later than intended.
+    /// Writes that were sent more than [`LATE_MS`] later than intended, beyond any wait for a kill of the leader.
     pub late: u64,
     /// Late writes that were blocked by the `concurrency` limit.
     pub held_up: u64,
@@ -38,8 +38,7 @@ impl OpenLoop {
     pub(crate) fn new(run: &RunData) -> Option<Self> {
         let rate = run.manifest.config.workload.rate_per_s.filter(|_| is_open(run))?;
         let late_by: Sample = run.writes.iter().map(WriteRow::late_by).collect();
-        let is_late = |row: &&WriteRow| row.late_by() > TimeSpan::from(LATE_MS * 1_000);
-        let late: Vec<&WriteRow> = run.writes.iter().filter(is_late).collect();
+        let late: Vec<&WriteRow> = run.writes.iter().filter(|row| is_late(run, row)).collect();
         let (sent, ended) = sent_and_ended(run);
         let allowed = run.manifest.config.workload.concurrency.get() as usize;
         let in_flight_at =
@@ -60,6 +59,20 @@ impl OpenLoop {
     pub(crate) fn is_held_up(&self, writes: usize) -> bool {
         self.held_up as f64 >= LATE_SHARE * writes as f64 && self.held_up > 0
     }
+}
+
+/// Whether a write was sent later than the kills of the leader can explain. Behind proxies, no write starts during such a
+/// kill, and the resulting backlog can delay each later write by up to the kill's duration.
+fn is_late(run: &RunData, write: &WriteRow) -> bool {
+    let mut allowed = TimeSpan::from(LATE_MS * 1_000);
+    for fault in &run.faults {
+        let holds_writes =
+            fault.node.is_leader() && fault.kind == FaultEvent::Kill && !run.manifest.capabilities().own_delays;
+        if holds_writes && write.sent_us >= Some(fault.ended_us) {
+            allowed += fault.ended_us.since(fault.begun_us.max(Micros::ZERO));
+        }
+    }
+    write.late_by() > allowed
 }
 
 /// When writes were sent, and when they ended, both in ascending order.
@@ -107,6 +120,8 @@ pub(crate) fn has_growing_latency(run: &RunData) -> bool {
 pub(crate) mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, right_leader};
+    use labctl_core::data::{FaultRow, without_trace};
+    use labctl_core::model::NodeId;
 
     /// An open-loop run at ten writes per second, given each write's start delay and service time.
     pub(crate) fn open(late_and_taken_ms: &[(u64, u64)], concurrency: i64) -> RunData {
@@ -146,5 +161,24 @@ pub(crate) mod tests {
         assert_eq!((measured.late, measured.held_up, measured.is_late, measured.late_max_ms), (2, 1, true, 50.0));
         assert!(measured.is_held_up(4) && !analyze(&late, 2).is_held_up(4));
         assert_eq!(OpenLoop::new(&RunBuilder::new(1).load(right_leader).build()), None);
+    }
+
+    #[test]
+    fn a_wait_for_the_kill_of_the_leader_does_not_make_the_client_late() {
+        // The kill lasts from 150 to 350 ms, and holds the third and the fourth write.
+        let (begun_us, ended_us) = (Micros::new(150_000), Micros::new(350_000));
+        let kill = FaultRow { begun_us, ended_us, node: NodeId::Leader, kind: FaultEvent::Kill, detail: None };
+        for (first_late_ms, last_late_ms, own_delays, late) in
+            [(0, 20, false, 0), (0, 20, true, 3), (6, 20, false, 1), (0, 206, false, 1)]
+        {
+            let mut run = open(&[(first_late_ms, 20), (0, 20), (150, 60), (110, 10), (last_late_ms, 20)], 1);
+            run.faults.push(kill.clone());
+            if !own_delays {
+                run = without_trace(run);
+            }
+            let measured = OpenLoop::new(&run).unwrap();
+            assert_eq!((measured.late, measured.is_late), (late, late > 0), "{measured:?}");
+            assert!(measured.held_up <= late && measured.late_max_ms >= 150.0, "{measured:?}");
+        }
     }
 }

@@ -191,9 +191,11 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
         .rows(runs.iter().map(load_row));
     let mut blocks = vec![Block::Table(rates)];
     if open_loops(runs).next().is_some() {
+        let may_hold_writes = runs.iter().any(|run| run.leader_failed() && !run.manifest.capabilities().own_delays);
+        let beyond = if may_hold_writes { ", beyond the duration of any earlier kill of the leader" } else { "" };
         let caption = format!(
-            "Time in ms by which writes were sent behind schedule. Late: by more than {LATE_MS} ms. Blocked: late \
-             because the `concurrency` limit was reached."
+            "Time in ms by which writes were sent behind schedule. Late: by more than {LATE_MS} ms{beyond}. Blocked: \
+             late because the `concurrency` limit was reached."
         );
         let late = Table::new(caption)
             .numbers(&["W", "target writes/s", "median", "p99", "maximum", "late", "blocked"])
