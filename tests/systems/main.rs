@@ -36,6 +36,7 @@ mod platforms;
 mod polling;
 mod postgres;
 mod postgres_compose;
+mod postgres_warm_up;
 mod python_node;
 mod read_levels;
 mod redis;

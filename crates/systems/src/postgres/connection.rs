@@ -15,6 +15,7 @@ use super::server::{DATABASE, DATABASE_USER};
 use crate::connections::{CONNECT_TIMEOUT, ConnectionPurpose, ServerConnection};
 use labctl_core::model::ignore_poison;
 
+pub(super) const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The `application_name` that identifies write connections in `pg_stat_activity`.
 pub(super) const WRITER: &str = "labctl-writer";
 /// The `application_name` of all other connections.
@@ -131,6 +132,16 @@ impl PostgresConnection {
                 within(limit, self.client.query_typed(UPSERT, &values)).await.map(drop)
             }
         }
+    }
+
+    /// Writes and deletes a key in one transaction, whose commit waits for no standby. Each connection needs its own
+    /// `number`, or the transactions would wait for each other.
+    pub(super) async fn commit_without_a_row(&self, number: usize) -> Result<(), PostgresError> {
+        let key = format!("labctlwarmup{number}");
+        within(QUERY_TIMEOUT, self.client.batch_execute("BEGIN; SET LOCAL synchronous_commit = local")).await?;
+        self.upsert(&key, "", QUERY_TIMEOUT).await?;
+        within(QUERY_TIMEOUT, self.client.batch_execute(&format!("DELETE FROM store WHERE key = '{key}'; COMMIT")))
+            .await
     }
 
     /// The first warning on this connection. A statement's warning is recorded before its result is returned.

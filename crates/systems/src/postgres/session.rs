@@ -5,12 +5,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
+use tokio::time::{sleep, timeout};
 use tokio_postgres::types::{PgLsn, ToSql, Type};
 use tokio_postgres::{Row, SimpleQueryMessage};
 
-use super::connection::{PostgresConnection, PostgresError, UPSERT, within};
+use super::connection::{PostgresConnection, PostgresError, QUERY_TIMEOUT, UPSERT, within};
 use super::pending::{LogEnd, STANDBYS, Writers, pending, standbys, writers_query};
 use crate::connections::ConnectionPool;
 use crate::delays::longest_delay;
@@ -21,12 +22,13 @@ use crate::session::{
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, StoreDump, ignore_poison};
 
-const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// In containers, this timeout includes creating the data directories.
 const READY_TIMEOUT: Duration = Duration::from_mins(2);
 /// Standbys report their position once per second. A standby counts as unreachable after this much silence, plus the
 /// link delay.
 const SILENT: Duration = Duration::from_secs(3);
+/// The interval at which the standbys are checked after the warm-up.
+const WARM_UP_POLL: Duration = Duration::from_millis(10);
 
 /// Commits a WAL record that changes no data, which forces earlier asynchronous commits to be flushed.
 const MARK: &str = "SELECT pg_logical_emit_message(true, 'labctl', '')";
@@ -104,6 +106,29 @@ impl PostgresSession {
             (Err(error @ PostgresError::TimedOut(_)), None) => WriteAnswer::none(error.to_string()),
             (Err(error), None) => WriteAnswer::none(format!("the connection broke: {error}")),
         }
+    }
+
+    /// Opens the write connections and commits once on each. The first commits of a new cluster are slow, and would
+    /// otherwise determine p95 and p99.
+    async fn warm_up_writers(&self, count: usize) -> Result<(), SessionError> {
+        let writers = try_join_all((0..count).map(|_| self.connections.writer_with_retry())).await;
+        let writers = writers.map_err(|error| SessionError::new(NodeId::Leader, "connect", error.to_string()))?;
+        let commits = writers.iter().enumerate().map(|(number, writer)| writer.commit_without_a_row(number));
+        try_join_all(commits).await.map_err(|error| SessionError::new(NodeId::Leader, "warm-up", error.to_string()))?;
+        for writer in writers {
+            self.connections.keep(writer);
+        }
+        // A fault may keep a standby from receiving the commits, so a timeout is not an error.
+        let limit = QUERY_TIMEOUT.min(SILENT + 2 * self.link);
+        timeout(limit, self.await_standbys()).await.unwrap_or(Ok(()))
+    }
+
+    /// Waits until every connected standby has replayed the WAL.
+    async fn await_standbys(&self) -> Result<(), SessionError> {
+        while self.in_flight_now().await?.copies > 0 {
+            sleep(WARM_UP_POLL).await;
+        }
+        Ok(())
     }
 
     /// Runs a query on one node in a single round trip.
@@ -260,8 +285,7 @@ impl Session for PostgresSession {
     }
 
     fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        let fail = |error: PostgresError| SessionError::new(NodeId::Leader, "connect", error.to_string());
-        self.connections.open(connections).map_err(fail).boxed()
+        self.warm_up_writers(connections).boxed()
     }
 
     fn ready_limit(&self) -> Duration {
