@@ -20,6 +20,8 @@ pub(super) struct Durability {
     lost: String,
     /// Measured losses whose lower bound is zero.
     possibly_lost: String,
+    /// The quorums at which, in some round, the leader failed only after it had acknowledged every write.
+    ended_first_at: String,
     /// Whether the nodes elected a new leader at every W with a measured loss.
     was_rolled_back: bool,
     /// The quorums at which the nodes elected a new leader.
@@ -74,6 +76,7 @@ impl Durability {
             leader_failed: rows.iter().any(|row| row.leader_failed),
             lost: measured_losses(rows, |lost| lost.writes.lower > 0.0),
             possibly_lost: measured_losses(rows, |lost| lost.writes.lower == 0.0 && lost.writes.upper > 0.0),
+            ended_first_at: quorums(rows, |row| row.ended_before_failure),
             was_rolled_back: !losses.is_empty() && losses.iter().all(|row| had_election(report, row)),
             elected_at: quorums(rows, |row| had_election(report, row)),
             resumed_after_ms: range(outages_ms.into_iter(), compact_ms),

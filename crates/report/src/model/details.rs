@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::OneKey;
-use labctl_core::data::{Manifest, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
+use labctl_core::data::{Manifest, ReplicationOutcome, ReplicationRow, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{CatchUp, NodeId, ReplicationOrder};
 use labctl_metrics::{ClientReads, LastWrites, RunFigures, Spacing, WriteFailures};
 use labctl_text::truncated;
@@ -34,6 +34,8 @@ pub(crate) struct RunDetails {
     pub(crate) has_resent_writes: bool,
     /// Writes that started while an earlier write to their key was in flight. Counted only if such writes wait for a lock.
     pub(crate) blocked_writes: u64,
+    /// Whether the leader failed, but only after it had acknowledged every write.
+    pub(crate) ended_before_failure: bool,
     pub(crate) values: FinalValues,
     pub(crate) race: Option<Race>,
     pub(crate) first_writes: Vec<TracedWrite>,
@@ -75,6 +77,7 @@ impl RunDetails {
             has_resent_writes: run.manifest.config.network.catch_up != CatchUp::Off
                 && run.arrivals.iter().any(|arrival| arrival.catch_up),
             blocked_writes: if has_row_locks(&run.manifest) { overlapping_writes(&run.writes) } else { 0 },
+            ended_before_failure: ended_before_failure(run),
             values: FinalValues::new(run, figures),
             race: Race::of(run, settled),
             first_writes: TracedWrite::first_of(run),
@@ -120,6 +123,13 @@ fn may_have_arrived_untraced(run: &RunData, message: &ReplicationRow) -> bool {
     let Some(sent_us) = message.sent_us else { return false };
     let mut exits = run.faults.iter().filter(|fault| fault.node == message.follower && fault.kind.ends_the_node());
     message.outcome == ReplicationOutcome::Timeout && exits.any(|fault| fault.ended_us > sent_us)
+}
+
+/// A write that succeeded after the fault had taken effect was acknowledged by a successor, or after a restart.
+fn ended_before_failure(run: &RunData) -> bool {
+    let failure = run.faults.iter().find(|fault| fault.node.is_leader() && fault.kind.ends_the_node());
+    let Some(failure) = failure else { return false };
+    run.writes.iter().all(|write| write.outcome == WriteOutcome::Ok && write.end() <= failure.ended_us)
 }
 
 /// Whether a write locks its key until the quorum responds, as PostgreSQL's row lock does.

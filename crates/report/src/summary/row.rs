@@ -72,6 +72,9 @@ pub struct SummaryRow {
     /// Whether `stale_reads` counts only writes that have not arrived, although an older write can overwrite one that has.
     #[serde(skip)]
     pub(crate) stale_ignores_overwrites: bool,
+    /// Whether, in some round, the leader failed only after it had acknowledged every write.
+    #[serde(skip)]
+    pub(crate) ended_before_failure: bool,
     /// The finding on failed writes.
     pub(crate) failures: WriteFailures,
 }
@@ -156,6 +159,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         has_idle_versions: details.iter().all(|run| run.has_idle_versions),
         replaced_messages: details.iter().map(|run| run.replaced_messages).sum(),
         has_resent_writes: details.iter().any(|run| run.has_resent_writes),
+        ended_before_failure: details.iter().any(|run| run.ended_before_failure),
         failures,
     }
 }
