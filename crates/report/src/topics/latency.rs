@@ -11,6 +11,7 @@ use crate::layout::number::{capitalized, count, grouped, interval, listed, maybe
 use crate::model::metrics::MEAN;
 use crate::model::{Report, RunReport};
 use crate::prose::several_runs::{first_and_last, quorums_where};
+use crate::summary::SummaryRow;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired, PooledLatency};
@@ -45,18 +46,34 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
     let chart = summary_chart(report);
     let mut subtitle = "Solid lines are measured.".to_owned();
+    // This shorter legend leaves room for a note on failed writes.
+    let mut legend = "Solid: measured.".to_owned();
     if report.latencies.iter().any(|latency| latency.mean.interval_ms.lower.is_some()) {
         subtitle += " Bars are 95% confidence intervals of the mean.";
+        legend += " Bars: 95% confidence intervals of the mean.";
     }
     let mut reading = subtitle.clone();
     if let Some(method) = method(statistics) {
         subtitle += " The dashed line is the predicted mean.";
+        legend += " Dashed: predicted mean.";
         reading += &format!(" The dashed line is the mean predicted from {BASIS}, {method}.");
+    }
+    if let Some(omitted) = omitted_writes(page.inputs.summary) {
+        subtitle = format!("{omitted} {legend}");
+        reading = format!("{omitted} {reading}");
     }
     page.set_caption(if report.latencies.is_empty() { page.finding().to_owned() } else { CAPTION.to_owned() });
     let figure =
         page.figure(reading + &unpredicted(&report.runs), &subtitle, Table::default(), |title| chart.scene(title))?;
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
+}
+
+/// Names the W with the largest share of failed writes. Returns `None` if no write failed.
+fn omitted_writes(rows: &[SummaryRow]) -> Option<String> {
+    let with_failures = rows.iter().filter(|row| row.failed_writes > 0);
+    let worst = with_failures.max_by(|a, b| (a.failed_writes * b.writes).cmp(&(b.failed_writes * a.writes)))?;
+    let (failed, writes) = (grouped(worst.failed_writes), grouped(worst.writes));
+    Some(format!("Failed writes are omitted (worst: {failed} of {writes} at W = {}).", worst.quorum))
 }
 
 fn finding(runs: &[RunReport]) -> String {
