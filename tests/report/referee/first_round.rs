@@ -31,7 +31,7 @@ const LISTS: [(&str, &str, &[&str]); 6] = [
             "/faults/leader_loss/union",
         ],
     ),
-    ("A read from", "", &["/staleness/at_ack/0/misses_write", "/staleness/at_ack/0/returns_older", "/quorum"]),
+    ("A read of", "", &["/staleness/at_ack/0/misses_write", "/staleness/at_ack/0/returns_older", "/quorum"]),
 ];
 
 fn value(json: &Value, pointer: &str) -> Range {

@@ -104,7 +104,7 @@ impl SummaryTable {
     fn add_stale_reads(&mut self, summary: &[SummaryRow]) {
         self.column("Stale\nreads", summary, |row| maybe(row.stale_reads.value(), |stale| bounds(*stale, share)));
         let mut note =
-            "Stale reads (estimated): for a read from a random follower at the moment of acknowledgement.".to_owned();
+            "Stale reads (estimated): for a random follower's local state at the moment of acknowledgement.".to_owned();
         if summary.iter().any(|row| row.stale_ignores_overwrites) {
             note.push_str(" The estimate ignores that an older write can overwrite the new one.");
         }

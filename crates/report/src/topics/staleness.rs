@@ -42,7 +42,7 @@ fn at_ack(run: &RunReport) -> Option<(String, Option<String>)> {
 }
 
 fn finding(runs: &[RunReport]) -> String {
-    let read = "Estimated share of follower reads at the moment of acknowledgement that";
+    let read = "Estimated share of reads of a follower's local state at the moment of acknowledgement that";
     match first_and_last(runs, at_ack).as_slice() {
         [] => "No acknowledged write has known arrival times at the followers, so staleness is unknown".to_owned(),
         [(quorum, (missed, older))] => {
@@ -68,7 +68,7 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
         return None;
     }
     Some(format!(
-        "A read from a random follower at the moment of the acknowledgement would have {}.",
+        "A read of a random follower's local state at the moment of the acknowledgement would have {}.",
         outcomes.join(", ")
     ))
 }
