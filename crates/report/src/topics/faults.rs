@@ -119,8 +119,11 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
     ];
     let mut parts = Vec::new();
     for (outcome, text) in sentences {
-        let quorums: Vec<u32> =
-            recovered.iter().filter(|run| all_caught_up(run) == outcome).map(|run| run.quorum).collect();
+        let mut runs: Vec<&RunReport> = recovered.iter().copied().filter(|run| all_caught_up(run) == outcome).collect();
+        if outcome == Some(true) {
+            runs.retain(|run| !may_have_rolled_back(run));
+        }
+        let quorums: Vec<u32> = runs.iter().map(|run| run.quorum).collect();
         if quorums.is_empty() {
             continue;
         }
@@ -137,6 +140,11 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
         return None;
     }
     Some(parts.join(" "))
+}
+
+/// After a rollback, a follower matches the leader although it never received the discarded writes.
+fn may_have_rolled_back(run: &RunReport) -> bool {
+    run.lost_acknowledged_writes() || !run.manifest.leader_changes.is_empty()
 }
 
 /// Describes how followers that lack no write at the end obtained their values.
