@@ -171,7 +171,7 @@ pub(super) fn result_line(summary: &Summary, values: u64, run: &RunData) -> Stri
         return format!("W={}  none of {writes} writes succeeded; first error: {reason}", summary.quorum);
     }
     let mut line = format!("W={}  {} ok", summary.quorum, summary.n);
-    for (count, word) in [(summary.failed, "failed"), (summary.unknown, "without a response")] {
+    for (count, word) in [(summary.failed, "failed"), (summary.unknown, "with an unknown outcome")] {
         if count > 0 {
             line += &format!(", {count} {word}");
         }

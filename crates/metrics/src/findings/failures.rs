@@ -45,7 +45,7 @@ impl FailureCause {
             Self::ReplicationTimeout => "replication timeouts",
             Self::ReplicationFailure => "failed replication requests",
             Self::ErrorResponse => "error responses",
-            Self::ConnectionError => "connection errors",
+            Self::ConnectionError => "errors with an unknown outcome",
         }
     }
 }

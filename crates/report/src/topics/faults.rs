@@ -25,8 +25,8 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let faults: Vec<&FaultReport> = report.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
     let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().copied().map(fault_panel).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
-        rejected writes, and rings received no response. Shading marks the duration of a fault.";
-    let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response. Shading: fault in effect.";
+        rejected writes, and rings have an unknown outcome. Shading marks the duration of a fault.";
+    let subtitle = "Dot: acknowledged. Cross: rejected. Ring: unknown outcome. Shading: fault in effect.";
     let all: Vec<(u32, &FaultPeriod)> = faults
         .iter()
         .flat_map(|fault| fault.figures.spells.iter().map(|period| (fault.figures.quorum, period)))
@@ -186,7 +186,7 @@ fn spells(all: &[(u32, &FaultPeriod)]) -> Table {
     ))
     .numbers(&["W"])
     .text(&["fault", "detail"])
-    .numbers(&["from", "to", "acknowledged", "rejected", "no response", "messages refused", "timed out"])
+    .numbers(&["from", "to", "acknowledged", "rejected", "unknown outcome", "messages refused", "timed out"])
     .rows(all.iter().map(|(quorum, period)| period_row(*quorum, period)))
 }
 
@@ -229,7 +229,7 @@ fn missed(all: &[(u32, &FaultPeriod)]) -> Table {
     ))
     .numbers(&["W"])
     .text(&["fault"])
-    .numbers(&["writes", "rejected", "after", "after sending", "no response", "after"])
+    .numbers(&["writes", "rejected", "after", "after sending", "unknown outcome", "after"])
     .rows(all.iter().map(|(quorum, period)| missed_row(*quorum, period)))
 }
 
@@ -311,10 +311,10 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
     let table = Table::new(
         "Acknowledged writes lost in the leader failure if the leader is replaced by the survivor with the newest \
          write, by a random survivor (mean), or by all survivors' data combined. Messages still waiting out their \
-         injected delay were lost with the leader, whereas a real network would deliver messages already sent. Stored \
-         without response: writes that received no response but are stored on a survivor.",
+         injected delay were lost with the leader, whereas a real network would deliver messages already sent. Unknown \
+         but stored: writes that have an unknown outcome and are stored on a survivor.",
     )
-    .numbers(&["W", "acknowledged", "most up-to-date", "random", "combined", "stored without response"])
+    .numbers(&["W", "acknowledged", "most up-to-date", "random", "combined", "unknown but stored"])
     .text(&["survivors"])
     .rows(dead.iter().map(|(quorum, loss)| {
         vec![

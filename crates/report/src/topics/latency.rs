@@ -194,7 +194,7 @@ fn interrupted_writes(run: &RunReport) -> String {
 fn failures(runs: &[RunReport]) -> Option<String> {
     let (failed, unknown) = runs.iter().fold((0, 0), |(f, u), run| (f + run.latency.failed, u + run.latency.unknown));
     let all = failed + unknown + runs.iter().map(|run| run.latency.n).sum::<u64>();
-    let parts = [(failed, "missed the quorum"), (unknown, "received no response")]
+    let parts = [(failed, "missed the quorum"), (unknown, "had an unknown outcome")]
         .into_iter()
         .filter(|(number, _)| *number > 0);
     let parts = listed(parts.map(|(number, outcome)| format!("{} {outcome}", grouped(number))));
@@ -268,7 +268,7 @@ fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
         method_sentence(statistics),
         bias_note(runs)
     ))
-    .numbers(&["W", "n", "rejected", "no response", "interrupted"])
+    .numbers(&["W", "n", "rejected", "unknown outcome", "interrupted"])
     .numbers(&BESIDE_PREDICTION)
     .rows(runs.iter().zip(statistics).map(|(run, statistics)| latency_row(run, statistics)))
 }

@@ -151,7 +151,7 @@ fn failover_table(all: &[&FailoverFigures]) -> Table {
     .text(&["new leader", "survivors"])
     .numbers(&["acknowledged", "in flight", "lost"])
     .text(&["loss permitted", "lost write numbers"])
-    .numbers(&["stored without response", "promoted after", "writable after"])
+    .numbers(&["unknown but stored", "promoted after", "writable after"])
     .rows(all.iter().copied().map(failover_row))
 }
 

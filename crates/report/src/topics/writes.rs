@@ -104,8 +104,8 @@ fn latency_over_time(report: &Report, page: &mut Page<'_>) -> Blocks {
     let shown = evenly(&report.runs, MAX_PANELS);
     let scatter = scatter(shown.iter().map(|run| panel(run.quorum, &run.course.plotted, Vec::new())).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
-        rejected writes, and rings received no response.";
-    let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response.";
+        rejected writes, and rings have an unknown outcome.";
+    let subtitle = "Dot: acknowledged. Cross: rejected. Ring: unknown outcome.";
     let table =
         Table::new("The number of acknowledged writes in each half of the run, and their median latency in ms.")
             .numbers(&["W", "writes, first half", "median, first half", "writes, second half", "median, second half"])
