@@ -30,7 +30,10 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
          R guarantees a fresh read.";
     let can_be_replaced =
         report.ordering() == FollowerOrder::Arrival && runs.iter().any(|run| can_be_replaced(&run.manifest));
-    blocks.push(Block::paragraph(format!("{promise}{}", if can_be_replaced { limit } else { "" })));
+    // If followers acknowledge a write before it is readable, the overlap promises nothing about reads.
+    if !runs.iter().any(|run| run.manifest.capabilities().acks_unseen) {
+        blocks.push(Block::paragraph(format!("{promise}{}", if can_be_replaced { limit } else { "" })));
+    }
     blocks.extend(latencies(runs).and_then(|table| Block::details("Modelled read and write latency", table)));
     Ok(blocks)
 }

@@ -15,9 +15,9 @@ use crate::prose::several_runs::quorums_where;
 use crate::summary::SummaryRow;
 
 const POLLING_NOTE: &str = "This system has no replication trace (a record of when each write reached each follower), \
-    so labctl polled the followers by reading from them repeatedly during the run. Each write arrived between the \
-    last poll that missed it and the first poll that returned it. Results are therefore ranges, from the earliest to \
-    the latest possible arrival times.";
+    so labctl polled the followers by reading from them repeatedly during the run. Each write became readable \
+    between the last poll that missed it and the first poll that returned it. The results count that moment as its \
+    arrival, and are therefore ranges from the earliest to the latest possible times.";
 
 pub(crate) struct Topic {
     /// The topic's name in template directives, in HTML anchors and in the `findings` of `summary.json`.
