@@ -6,6 +6,7 @@ use serde::Serialize;
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, maybe, per_second, range, share};
 use crate::model::Report;
+use crate::prose::several_runs::group_quorums;
 use crate::summary::{LossScope, LostWrites, Sourced, SummaryRow};
 
 /// An estimate of the share of stale reads is omitted if its bounds are further apart than this.
@@ -22,6 +23,10 @@ pub(super) struct Durability {
     possibly_lost: String,
     /// The quorums at which, in some round, the leader failed only after it had acknowledged every write.
     ended_first_at: String,
+    /// The distinct scopes of the measured losses: `successor`, `all_nodes` or both.
+    scopes: Vec<LossScope>,
+    /// The quorums at which writes were lost because the followers copied the state of a leader that restarted empty.
+    emptied_at: String,
     /// Whether the nodes elected a new leader at every W with a measured loss.
     was_rolled_back: bool,
     /// The quorums at which the nodes elected a new leader.
@@ -72,11 +77,14 @@ impl Durability {
         let table: Vec<DurabilityRow> = rows.iter().map(DurabilityRow::new).collect();
         let losses: Vec<&SummaryRow> = rows.iter().filter(|row| row.has_measured_loss()).collect();
         let outages_ms: Vec<f64> = report.all_rounds().filter_map(|run| run.failover.as_ref()?.leaderless_ms).collect();
+        let scopes = group_quorums(rows.iter().filter_map(|row| Some((row.quorum, row.lost_writes.measured()?.scope))));
         Self {
             leader_failed: rows.iter().any(|row| row.leader_failed),
             lost: measured_losses(rows, |lost| lost.writes.lower > 0.0),
             possibly_lost: measured_losses(rows, |lost| lost.writes.lower == 0.0 && lost.writes.upper > 0.0),
             ended_first_at: quorums(rows, |row| row.ended_before_failure),
+            scopes: scopes.into_iter().map(|(scope, _)| scope).collect(),
+            emptied_at: quorums(rows, |row| was_emptied(report, row)),
             was_rolled_back: !losses.is_empty() && losses.iter().all(|row| had_election(report, row)),
             elected_at: quorums(rows, |row| had_election(report, row)),
             resumed_after_ms: range(outages_ms.into_iter(), compact_ms),
@@ -121,6 +129,10 @@ fn measured_losses(rows: &[SummaryRow], is_selected: fn(&LostWrites) -> bool) ->
 
 fn had_election(report: &Report, row: &SummaryRow) -> bool {
     report.rounds_at(row.quorum).any(|run| !run.manifest.leader_changes.is_empty())
+}
+
+fn was_emptied(report: &Report, row: &SummaryRow) -> bool {
+    report.rounds_at(row.quorum).any(|run| run.survival.was_leader_emptied && run.lost_acknowledged_writes())
 }
 
 /// At W = N, every follower has received each acknowledged write. Without a follower fault, only an overwrite removes it.
