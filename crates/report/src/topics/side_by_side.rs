@@ -289,7 +289,8 @@ const DIFFERENCES: [(Concern, &str); 5] = [
     (
         Concern::Network,
         "The network differs from that of {first} for {these}. Latency, staleness, divergence and losses are not \
-         comparable with {first}. Overhead is comparable, because it excludes network delay.",
+         comparable with {first}. Overhead excludes the delay of one round trip, but a write can need more, as in \
+         MongoDB.",
     ),
     (
         Concern::Load,
