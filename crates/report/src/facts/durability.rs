@@ -42,7 +42,7 @@ pub(super) struct Durability {
     contradicted_at: String,
     /// The quorum N, if a write was lost there because an older write overwrote it on the successor.
     overwritten_at: String,
-    /// Whether W = 1 and every higher W were measured to lose nothing.
+    /// Whether the measured loss was zero at exactly the quorums above 0, and no guarantee starts above W = 1.
     one_was_enough: bool,
     /// The estimated loss at the lowest and the highest W at which at least half of the writes succeeded.
     estimated: String,
@@ -94,7 +94,8 @@ impl Durability {
             contradicted_at: quorums(rows, |row| row.has_durability_guarantee && row.has_measured_loss()),
             overwritten_at: quorums(rows, |row| was_overwritten_at_n(report, row)),
             one_was_enough: rows.iter().any(|row| row.quorum == 1 && row.failed_writes < row.writes)
-                && rows.iter().filter(|row| row.quorum > 0).all(lost_nothing),
+                && rows.iter().all(|row| lost_nothing(row) == (row.quorum > 0))
+                && !guarantee_needs_several_acks(report),
             estimated: extremes(&per_quorum(rows, estimated_loss), "and"),
             estimate_falls: matches!(estimates.as_slice(), [first, .., last] if first.lower > last.upper + 0.1),
             is_at_risk_at_n: rows.iter().any(is_at_risk_at_n),
@@ -151,6 +152,11 @@ fn was_overwritten_at_n(report: &Report, row: &SummaryRow) -> bool {
 fn stayed_unwritable(report: &Report, row: &SummaryRow) -> bool {
     let mut failovers = report.rounds_at(row.quorum).filter_map(|run| run.failover.as_ref());
     failovers.any(|failover| failover.promoted_after_ms.is_some() && failover.leaderless_ms.is_none())
+}
+
+fn guarantee_needs_several_acks(report: &Report) -> bool {
+    let of_failovers = report.all_rounds().filter_map(|run| run.failover.as_ref()?.facts.none_lost_from);
+    of_failovers.chain(report.none_lost_from).any(|minimum| minimum > 1)
 }
 
 fn lost_nothing(row: &SummaryRow) -> bool {
