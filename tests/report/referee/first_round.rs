@@ -66,7 +66,7 @@ fn numbers(sentence: &str) -> Vec<[&str; 2]> {
 fn expected(summary: &Value, sentence: &str) -> Vec<Range> {
     let runs = summary["runs"].as_array().unwrap();
     if let Some((_, condition, pointers)) = LISTS.iter().find(|(start, ..)| sentence.starts_with(start)) {
-        let listed = runs.iter().filter(|run| condition.is_empty() || value(run, condition)[1] > 0.0);
+        let listed = runs.iter().filter(|run| condition.is_empty() || value(run, condition)[0] > 0.0);
         return listed.flat_map(|run| pointers.iter().map(|pointer| value(run, pointer))).collect();
     }
     if sentence.starts_with("Each additional acknowledgement") {

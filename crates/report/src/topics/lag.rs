@@ -71,7 +71,7 @@ fn lag_finding(runs: &[RunReport]) -> String {
         return format!("Acknowledged writes that at least one follower never received: {never}");
     }
     match first_and_last(runs, finite_mean).as_slice() {
-        [] => "No acknowledged write is known to have reached every follower".to_owned(),
+        [] => "The mean lag of the last follower is unknown".to_owned(),
         [(quorum, mean)] => {
             format!("At W = {quorum} the mean lag of the last follower was {mean} ms")
         }
@@ -81,8 +81,9 @@ fn lag_finding(runs: &[RunReport]) -> String {
     }
 }
 
+/// The upper bound alone proves nothing, because a write can be replaced between two polls.
 fn never_received(run: &RunReport) -> Option<String> {
-    let lag = run.lag().filter(|lag| lag.never_everywhere.upper > 0)?;
+    let lag = run.lag().filter(|lag| lag.never_everywhere.lower > 0)?;
     Some(format!("{} of {} at W = {}", bounds(lag.never_everywhere, grouped), grouped(lag.n), run.quorum))
 }
 
