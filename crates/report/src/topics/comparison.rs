@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::{Block, Noted, Table};
-use crate::layout::number::{fixed, grouped, listed, maybe, ms};
+use crate::layout::number::{count, fixed, grouped, listed, maybe, ms};
 use crate::model::{ComparedExperiment, ComparedRun, Report};
 use crate::topics::side_by_side::{HUES, NamedSystems};
 use crate::topics::throughput_table::{rate, throughput};
@@ -132,9 +132,10 @@ fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
     let drawn = drawn(experiments);
     let omission = match experiments.len() - drawn.len() {
         0 => String::new(),
-        omitted => {
-            format!(" The plot omits the {omitted} experiments with the least divergence; the table includes them.")
-        }
+        omitted => format!(
+            " The plot omits {} with the least divergence; the table is complete.",
+            count(omitted as u64, "experiment")
+        ),
     };
     let reading = format!(
         "The percentage of follower values that diverged. Solid lines are measured; dashed lines of the same colour \
@@ -161,8 +162,9 @@ fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
     // Choose the W at which the experiments differ most, or the lowest such W.
     let quorum = quorums(experiments)
         .into_iter()
-        .max_by_key(|quorum| (divergence_spread(experiments, *quorum), Reverse(*quorum)));
-    let Some(quorum) = quorum else {
+        .filter_map(|quorum| Some((divergence_spread(experiments, quorum)?, Reverse(quorum))))
+        .max();
+    let Some((_, Reverse(quorum))) = quorum else {
         return Some("Other experiments".to_owned());
     };
     let items = experiments.iter().filter_map(|experiment| {
@@ -173,10 +175,10 @@ fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
     Some(format!("Divergent values at W = {quorum}, in one run each: {}", listed(items)))
 }
 
-/// Returns the difference between the highest and the lowest number of divergent values at one W.
-fn divergence_spread(experiments: &[ComparedExperiment], quorum: u32) -> u64 {
+/// Returns the difference between the highest and the lowest number of divergent values at one W, if any was counted.
+fn divergence_spread(experiments: &[ComparedExperiment], quorum: u32) -> Option<u64> {
     let counts = experiments.iter().filter_map(|experiment| run_at(experiment, quorum)?.diverged);
-    counts.clone().max().unwrap_or(0) - counts.min().unwrap_or(0)
+    Some(counts.clone().max()? - counts.min()?)
 }
 
 fn run_at(experiment: &ComparedExperiment, quorum: u32) -> Option<&ComparedRun> {

@@ -199,14 +199,18 @@ fn mean_loss(loss: Loss) -> String {
 
 /// Tabulates the losses estimated from the trace and from the model.
 fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
-    Table::new(
+    // The tables of a system without a trace omit their empty columns.
+    let model = if all.iter().any(|(run, durability)| durability.expected_loss.is_some() || run.withheld.is_empty()) {
+        " The model columns summarize simulated runs: their mean loss, and the range in which 95% of their peaks fall."
+    } else {
+        ""
+    };
+    Table::new(format!(
         "Estimated number of acknowledged writes lost if the leader fails and is replaced by the follower with the \
          newest write, by a random follower, or by all followers' data combined. Each cell gives the mean over the \
-         workload and the peak. The model columns summarize simulated runs: their mean loss, and the range in which \
-         95% of their peaks fall. Only reachable followers can become the \
-         leader. Messages still waiting out their injected delay are lost with the leader, whereas a real network \
-         would deliver messages already sent.",
-    )
+         workload and the peak.{model} Only reachable followers can become the leader. Messages still waiting out \
+         their injected delay are lost with the leader, whereas a real network would deliver messages already sent.",
+    ))
     .numbers(&["W", "most up-to-date", "most up-to-date, model", "random", "random, model"])
     .numbers(&["combined", "combined, model"])
     .rows(all.iter().map(|(run, durability)| loss_row(run, durability)))
