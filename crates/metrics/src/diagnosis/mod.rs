@@ -3,7 +3,6 @@
 //! The measurements alone prove a bug only if arrival times are precise. Otherwise a failed integration test supplies the
 //! proof, and the measurements identify the bug.
 
-use labctl_text::count;
 use serde::Serialize;
 
 pub use self::evidence::LeaderEvidence;
@@ -212,16 +211,11 @@ fn below_prediction(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
     let below = |run: &&Compared| run.is_shown_later && run.mean_ms + run.margin_ms < run.predicted.mean_ms;
     let runs: Vec<Compared> = experiment.compared.iter().filter(below).copied().collect();
     let worst = runs.iter().max_by(|a, b| shortfall(a).total_cmp(&shortfall(b)))?;
-    let distance =
-        |quorum: &u32| experiment.predicted_ms(*quorum).map_or(f64::INFINITY, |ms| (ms - worst.mean_ms).abs());
-    let closest = (0..worst.quorum).min_by(|a, b| distance(a).total_cmp(&distance(b)))?;
     Some(Diagnosis {
         fault: LeaderDefect::FewerThanW,
         sentence: format!(
-            "Latency is below the prediction ({}) and is close to the time needed for {}: \
-             the leader responds with fewer than W acknowledgements.",
-            describe(worst),
-            count(closest.into(), "acknowledgement"),
+            "Latency is below the prediction ({}): the leader responds with fewer than W acknowledgements.",
+            describe(worst)
         ),
         readings: readings(&runs),
     })

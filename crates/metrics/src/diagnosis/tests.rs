@@ -75,7 +75,8 @@ fn detects_a_quorum_capped_at_two() {
     let runs = runs(|_| {}, capped);
     assert_eq!(faults(&runs), [LeaderDefect::FewerThanW]);
     let diagnosis = &found(&runs)[0];
-    assert!(diagnosis.sentence.contains("close to the time needed for 2 acknowledgements"), "{}", diagnosis.sentence);
+    let conclusion = "): the leader responds with fewer than W acknowledgements.";
+    assert!(diagnosis.sentence.ends_with(conclusion), "{}", diagnosis.sentence);
     assert!(diagnosis.readings.iter().all(|reading| reading.quorum > 2));
 }
 
