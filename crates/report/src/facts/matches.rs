@@ -4,7 +4,7 @@ use labctl_metrics::{Mechanism, Spacing};
 use serde::Serialize;
 
 use crate::layout::number::{compact_ms, count, fixed, grouped, listed};
-use crate::model::{Outlook, Report};
+use crate::model::{Outlook, Report, RunReport};
 use crate::prose::several_runs::group_quorums;
 use crate::summary::{MatchCause, SummaryRow};
 
@@ -32,7 +32,8 @@ pub(super) struct Match {
     /// The messages that arrived after a newer write to their key, and all messages.
     overtaken: String,
     messages: String,
-    /// For example, `51 lost messages`: those that later writes replaced. Empty if there were none.
+    /// For example, `51 lost messages`: those that later writes replaced. It starts with `at least` if a node lost its
+    /// trace, and is empty if there were none.
     replaced: String,
     /// Whether the leader's catch-up resent writes, which `overtaken` and `messages` omit.
     has_resent_writes: bool,
@@ -51,6 +52,8 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool
         let spacing = Spacing::total(own.clone().map(|row| row.spacing));
         let has_resent_writes = own.clone().any(|row| row.has_resent_writes);
         let replaced: u64 = own.map(|row| row.replaced_messages).sum();
+        let mut faults = quorums.iter().flat_map(|quorum| report.rounds_at(*quorum)).flat_map(RunReport::fault_periods);
+        let bound = if faults.any(|fault| fault.kind.ends_the_node()) { "at least " } else { "" };
         let last = report.causes.last_writes(|quorum| quorums.contains(&quorum));
         let predicted: Option<f64> = quorums.iter().map(|quorum| report.predicted_values(*quorum)).sum();
         matches.push(Match {
@@ -67,7 +70,7 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool
             spread_ms: compact_ms(spacing.delay_spread_us.as_ms()),
             overtaken: grouped(spacing.overtaken),
             messages: grouped(spacing.messages),
-            replaced: if replaced > 0 { count(replaced, "lost message") } else { String::new() },
+            replaced: if replaced > 0 { format!("{bound}{}", count(replaced, "lost message")) } else { String::new() },
             has_resent_writes,
         });
     }
