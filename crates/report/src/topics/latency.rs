@@ -35,7 +35,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         return Ok(blocks);
     }
     blocks.push(Block::Table(intervals(&statistics, "Write latency")));
-    blocks.extend(Block::details("Paired comparison of quorums", pairs(&report.paired, report.has_faults())));
+    blocks.extend(Block::details("Paired comparison of quorums", pairs(report)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
     if let Some(reason) = withheld {
         blocks.push(Block::paragraph(format!("Individual writes cannot be compared across quorums: {reason}.")));
@@ -280,12 +280,16 @@ fn latency_row(run: &RunReport, statistics: &Statistics) -> Vec<String> {
 }
 
 /// Tabulates the latency that one more acknowledgement added to the same writes.
-fn pairs(paired: &[Paired], has_faults: bool) -> Table {
+fn pairs(report: &Report) -> Table {
+    let paired = &report.paired;
+    let is_simulated = report.runs.iter().all(|run| run.manifest.backend.is_virtual_time());
     let is_paired = paired.iter().all(Paired::is_paired);
-    let reason = if is_paired && has_faults {
+    let reason = if is_paired && report.has_faults() {
         "Each write had the same injected delays at every W, not counting the faults."
-    } else if is_paired {
+    } else if is_paired && is_simulated {
         "Each write had the same injected delays at every W, so the difference is due to the quorum alone."
+    } else if is_paired {
+        "Each write had the same injected delays at every W, but not the same overhead."
     } else {
         "The statistics cover only writes whose recorded delays were the same in both runs; n counts all writes that \
          were acknowledged in both runs."
