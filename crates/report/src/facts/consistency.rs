@@ -9,10 +9,10 @@ use labctl_metrics::{
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
-use super::matches::{Match, matches};
+use super::matches::{Match, matches, outlook};
 use super::race::RaceFacts;
 use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, per_second, percent};
-use crate::model::{FollowerOrder, Report, decline};
+use crate::model::{FollowerOrder, Outlook, Report, decline};
 use crate::summary::SummaryRow;
 
 #[derive(Serialize)]
@@ -25,8 +25,10 @@ pub(super) struct Consistency {
     /// How closely writes followed each other. `None` unless keys were rewritten at two quorums.
     pace: Option<Pace>,
     /// Whether divergence fell, was mostly due to reordering, and a rise in latency slowed the writes at the highest W.
-    /// Always false with faults, which can also reorder writes.
+    /// Always false with faults, which can also reorder writes, and with `has_improbable_match`.
     fell_with_rate: bool,
+    /// Whether the followers matched at some W although the race, which appeared at another, predicts many divergent values.
+    has_improbable_match: bool,
     diverged_at: String,
     matched_at: String,
     /// The quorums at which the followers matched without a guarantee.
@@ -144,13 +146,16 @@ impl Consistency {
         let pace = Pace::new(report, rows);
         let main_cause = causes.first().map_or("", |(_, (name, _))| name);
         let mechanism = rows.first().and_then(|row| row.convergence);
+        let has_improbable_match = rows.iter().any(|row| outlook(report, row) == Some(Outlook::Improbable));
         Self {
             divergent: at_each_quorum(rows, divergent_share),
             fell_with_rate: decline.is_some()
                 && main_cause == "reordering"
                 && !report.has_faults()
+                && !has_improbable_match
                 && report.latency_trend.as_ref().is_some_and(LatencyTrend::rises)
                 && pace.as_ref().is_some_and(|pace| pace.slows),
+            has_improbable_match,
             decline,
             pace,
             diverged_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Diverged),

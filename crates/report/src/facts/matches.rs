@@ -21,8 +21,8 @@ pub(super) struct Match {
     guarantee: Option<&'static str>,
     /// Whether some follower could not be read, so that only the others are known to match.
     is_partial: bool,
-    /// `far_apart`, `few`, `prevented` or `unexplained`, and the divergent values that the race predicts at these
-    /// quorums. `None` if the cause is known from a trace or the configuration, or if the delays are not known.
+    /// `far_apart`, `few`, `prevented`, `unexplained` or `improbable`, and the divergent values that the race predicts at
+    /// these quorums. `None` if the cause is known from a trace or the configuration, or if the delays are not known.
     outlook: Option<Outlook>,
     predicted: Option<String>,
     /// The mean time between the last two writes to a key. `None` if no key was written twice.

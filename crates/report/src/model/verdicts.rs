@@ -33,6 +33,8 @@ pub(crate) enum Outlook {
     Prevented,
     /// As many values are predicted, but the `one-key` test shows that no mechanism prevents the race.
     Unexplained,
+    /// As many values are predicted, but the race appeared at another W, so neither chance nor a mechanism explains the match.
+    Improbable,
 }
 
 impl Report {
@@ -183,6 +185,8 @@ impl Report {
             Some(if self.has_observed_reordering() { Outlook::Unexplained } else { Outlook::Prevented })
         } else if own < NEGLIGIBLE_VALUES {
             Some(Outlook::FarApart)
+        } else if total >= MANY_VALUES && !is_traced {
+            Some(Outlook::Improbable)
         } else {
             Some(Outlook::Few)
         }
