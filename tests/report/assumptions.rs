@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 
 use labctl::config;
+use labctl::data::RunData;
 use labctl::model::{TimeSpan, uniform_ms};
 
 use crate::causes::assert_states;
@@ -10,12 +11,17 @@ use crate::{edge, verdicts};
 
 const NARROW_DELAYS: &str = "network.min_delay_ms = 40\nnetwork.max_delay_ms = 60";
 
-/// Both pages of the report on a simulated lab with these lines of TOML.
-fn pages(quorums: &[u32], settings: &[&str]) -> String {
+/// The runs of a simulated lab with these lines of TOML.
+pub(crate) fn simulated_lab(quorums: &[u32], settings: &[&str]) -> Vec<RunData> {
     let text = format!("default = 'x'\n[experiment.x]\nquorums = {quorums:?}\n{}", settings.join("\n"));
     let mut file = config::parse(&text, &|_| Err(ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
     let (_, experiment) = file.experiments.pop_first().unwrap();
-    edge::markdown(&edge::render(&verdicts::runs(experiment.seed, |config| *config = experiment)))
+    verdicts::runs(experiment.seed, |config| *config = experiment)
+}
+
+/// Both pages of the report on such a lab.
+pub(crate) fn pages(quorums: &[u32], settings: &[&str]) -> String {
+    edge::markdown(&edge::render(&simulated_lab(quorums, settings)))
 }
 
 fn fault_on_f2(kind: &str) -> String {
@@ -36,9 +42,11 @@ fn a_lost_trace_does_not_show_that_a_message_was_lost() {
     let mute = "[[experiment.x.fault]]\nnode = 'f2'\nat = 0\nuntil = 20\nkind = 'mute'";
     assert_states(
         &pages(&[5], &[NARROW_DELAYS, mute, &fault_on_f2("kill")]),
-        &["did not resend 37 lost messages"],
+        &["did not resend at least 37 lost messages"],
         &[],
     );
+    let partition = "fault = [{ node = 'f2', kind = 'partition', from = 'leader', at = 5, until = 50 }]";
+    assert_states(&pages(&[5], &[NARROW_DELAYS, partition]), &["did not resend"], &["resend at least"]);
 }
 
 #[test]
@@ -48,7 +56,7 @@ fn reordering_under_a_fault_is_not_explained_by_the_gaps() {
 
     let text = pages(&[1, 5], &[NARROW_DELAYS, &fault_on_f2("slow"), "delay_ms = 1000"]);
     assert_states(&text, &["For example, at W = 1", "mean time between the last two writes"], &explanation);
-    assert_states(&text, &["a fault can also cause them"], &["not attributed", "without faults", "did not space"]);
+    assert_states(&text, &["a fault can also cause them"], &["not attributed", "without faults", "more than a fifth"]);
 
     let text = pages(&[1], &[NARROW_DELAYS, &fault_on_f2("slow"), "delay_ms = 100"]);
     assert_states(&text, &["ms, not counting the faults. A message is overtaken only if"], &[]);
@@ -126,8 +134,9 @@ fn a_fall_from_w_zero_is_not_denied() {
 #[test]
 fn an_open_loop_on_schedule_has_one_write_rate() {
     let text = pages(&[1, 5], &["workload = { pacing = 'open', rate_per_s = 500 }"]);
-    let present = ["The mean time between the last two writes", "At a constant write rate", "did not space"];
-    assert_states(&text, &present, &["The write rate was"]);
+    let present =
+        ["The mean time between the last two writes", "At a constant write rate", "not grow by more than a fifth"];
+    assert_states(&text, &present, &["The write rate was", "did not space", "did not make the race"]);
 }
 
 #[test]
@@ -136,4 +145,12 @@ fn no_delay_causes_the_race_if_no_key_was_written_twice() {
     let text = pages(&[5], &["workload = { key_order = 'random', keys = 10000 }"]);
     assert_states(&text, &["no key was written twice"], &explanation);
     assert_states(&pages(&[5], &["workload.keys = 50"]), &explanation, &[]);
+}
+
+#[test]
+fn only_a_simulation_attributes_a_paired_difference_to_the_quorum_alone() {
+    let mut runs = simulated_lab(&[1, 2], &[]);
+    assert_states(&edge::render(&runs).details_markdown, &["due to the quorum alone"], &[]);
+    runs.iter_mut().for_each(|run| "process".clone_into(&mut run.manifest.backend.name));
+    assert_states(&edge::render(&runs).details_markdown, &["the same injected delays at every W"], &["quorum alone"]);
 }

@@ -225,3 +225,24 @@ fn the_report_says_that_runs_were_parallel() {
     runs.iter_mut().for_each(|run| run.manifest.jobs = 5.try_into().ok());
     assert_states(&render(&runs, None), &["Up to 3 values of W ran at the same time"], &["same sequence of delays"]);
 }
+
+/// Gives every follower the leader's final values.
+fn repair(run: &mut RunData) {
+    let values = run.settled[&NodeId::Leader].store.clone();
+    run.settled.values_mut().for_each(|dump| dump.store.clone_from(&values));
+}
+
+#[test]
+fn a_match_against_many_predicted_values_is_not_chance() {
+    let explanations =
+        ["by chance", "a larger W slows the client", "which is why divergence fell", "The longer this gap"];
+    let mut runs = own_node_with(edge::with_quorums(&[1, 2, 3, 5]), ReplicationOrder::Arrival);
+    // The race predicts 0.9 divergent values at W = 5, and 6.1 at W = 3.
+    repair(&mut runs[3]);
+    assert_states(&render(&runs, None), &explanations, &["The runs do not show why"]);
+
+    repair(&mut runs[2]);
+    let present =
+        ["This race condition", "matched, although out-of-order arrival predicts", "The runs do not show why"];
+    assert_states(&render(&runs, None), &present, &explanations);
+}

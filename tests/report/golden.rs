@@ -62,6 +62,12 @@ fn a_users_node_matches_the_golden_report() {
     compare_files("report-python-node", &[("report.md", &saved_report("python-node").markdown)]);
 }
 
+/// The runs of a real system that are saved in `tests/golden/saved`.
+pub(crate) fn saved_runs(experiment: &str) -> Vec<RunData> {
+    let folder = DataFolder::at(golden().join("saved").join(experiment));
+    folder.runs().unwrap().iter().map(|(_, path)| RunData::load(path).unwrap()).collect()
+}
+
 /// The report on runs of a real system that are saved in `tests/golden/saved`.
 pub(crate) fn saved_report(experiment: &str) -> report::Rendered {
     let folder = DataFolder::at(golden().join("saved").join(experiment));

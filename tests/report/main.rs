@@ -4,11 +4,13 @@
 mod assumptions;
 mod browser;
 mod causes;
+mod databases;
 mod edge;
 mod experiments;
 mod fault_schedules;
 mod golden;
 mod lab_report;
+mod losses;
 mod networks;
 mod referee;
 mod sample;

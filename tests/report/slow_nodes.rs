@@ -1,12 +1,12 @@
 //! Explanations for a user's node that is slow, or whose quorum failed a check.
 
 use labctl::data::IntegrationTest::{ImpossibleQuorum, NotLate};
+use labctl::data::RunData;
 use labctl::data::TestOutcome::{Failed, Passed};
-use labctl::data::{DataFolder, RunData};
 use labctl::model::{ReplicationOrder, TimeSpan};
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render, slow_down};
-use crate::golden::golden;
+use crate::golden::saved_runs;
 use crate::referee::text::section;
 use crate::verdicts::{self, on_busy_machine};
 
@@ -78,8 +78,7 @@ fn a_quorum_with_a_diagnosed_defect_is_not_confirmed() {
 
 #[test]
 fn latency_supports_other_statements_only_if_the_quorum_passed_its_tests() {
-    let folder = DataFolder::at(golden().join("saved/python-node"));
-    let mut runs: Vec<RunData> = folder.runs().unwrap().iter().map(|(_, path)| RunData::load(path).unwrap()).collect();
+    let mut runs = saved_runs("python-node");
     runs.iter_mut().for_each(|run| run.manifest.load_cost = None);
     for outcome in [Passed, Failed] {
         runs.iter_mut().for_each(|run| run.manifest.integration_tests = None);
@@ -115,5 +114,5 @@ fn a_larger_w_slows_the_client_only_if_latency_rose() {
     assert_states(&render(&own_node(ReplicationOrder::Arrival), None), &explanation, &[]);
     let text = render(&with_means([500; 3]), None);
     assert_states(&text, &["Divergent values fell", "mean time between the last two writes"], &explanation);
-    assert_states(&text, &[], &["did not space these writes", "did not prevent divergence"]);
+    assert_states(&text, &[], &["more than a fifth", "did not prevent divergence"]);
 }

@@ -5,8 +5,10 @@ use labctl::data::WriteOutcome;
 use labctl::model::{CatchUp, LinkOrder, ReplicationOrder, Version, uniform_ms};
 use labctl::report::{self, Rendered};
 
+use crate::assumptions::simulated_lab;
 use crate::causes::assert_states;
 use crate::networks::{rendered, simulated};
+use crate::referee::text::section;
 use crate::{edge, sample, verdicts};
 
 #[test]
@@ -115,4 +117,16 @@ fn the_compose_listing_has_each_changed_variable_on_the_service_that_reads_it() 
       REPLICATION_TIMEOUT_S: "3"
   f1: { command: [node], environment: { ROLE: follower, REPLICATION_ORDER: "version" } }"#;
     assert_eq!(listing, changed);
+}
+
+#[test]
+fn the_main_plot_names_the_quorum_with_the_most_failed_writes() {
+    const NOTE: &str = "Failed writes are omitted (worst: 99 of 100 at W = 5).";
+    let rendered = edge::render(&simulated_lab(&[1, 4, 5], &["network.global_request_timeout_s = 0.5"]));
+    assert_states(section(&rendered.markdown, "Summary"), &[NOTE], &[]);
+    // The debug output includes the text of the PNG files.
+    assert_states(&format!("{rendered:?}"), &[&format!("{NOTE} Solid: measured.")], &[]);
+
+    let rendered = edge::render(&simulated_lab(&[1, 4, 5], &[]));
+    assert!(!format!("{rendered:?}").contains("Failed writes are omitted"));
 }

@@ -186,7 +186,7 @@ fn check_divergence(results: &Results, section: &str, latency_rose: bool) {
     let has_faults = results.has_faults();
     for (statement, is_expected) in [
         ("With a longer gap", !has_faults && has_slowed && latency_rose),
-        ("did not space these writes further apart", !has_faults && !has_slowed),
+        ("this gap did not grow by more than a fifth", !has_faults && !has_slowed),
         ("A fault can also reorder writes", has_faults),
     ] {
         assert_eq!(explanation.contains(statement), is_expected, "{statement}: {explanation}");
