@@ -1,6 +1,6 @@
 //! Statements beside a measured loss.
 
-use labctl::data::{FaultEvent, FaultRow, RunData, WriteOutcome};
+use labctl::data::{FaultEvent, FaultRow, RunData, WriteOutcome, without_trace};
 use labctl::model::{NodeId, TimeSpan};
 
 use crate::assumptions::{pages, simulated_lab};
@@ -83,4 +83,12 @@ fn a_loss_of_a_users_node_without_a_fault_may_come_from_its_dump() {
         let headline = edge::render(&runs).answer.sentence;
         assert_eq!((headline.contains("were lost"), headline.contains(NOTE)), (is_lost, has_note), "{headline}");
     }
+}
+
+#[test]
+fn late_writes_are_a_lower_bound_after_a_kill_behind_proxies() {
+    let run =
+        simulated_lab(&[1], &["workload = { pacing = 'open', rate_per_s = 100, concurrency = 2 }", KILL]).remove(0);
+    assert_states(&edge::render(&[without_trace(run.clone())]).markdown, &["sent late: at least"], &[]);
+    assert_states(&edge::render(&[run]).markdown, &["sent late: "], &["sent late: at least"]);
 }

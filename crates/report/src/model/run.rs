@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::details::RunDetails;
 use super::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteSeries, downsample};
 use labctl_core::data::OneKey;
-use labctl_core::data::{Contradiction, Manifest, RunData};
+use labctl_core::data::{Contradiction, FaultEvent, Manifest, RunData};
 use labctl_metrics::{
     ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, FaultPeriod, Lag, Latency, LatencySamples,
     LeaderEvidence, Load, Need, NothingWritten, OpenLoop, Overhead, Overtaking, PollingResults, ReplicationHistory,
@@ -226,6 +226,12 @@ impl RunReport {
     /// Returns the statistics of an open-loop workload that fell behind its schedule.
     pub(crate) fn late_writes(&self) -> Option<OpenLoop> {
         self.load?.open_loop.filter(|stats| stats.is_late)
+    }
+
+    /// Returns whether the leader was killed behind proxies, in which case `late_writes` allows for the kill's duration.
+    pub(crate) fn was_killed_behind_proxies(&self) -> bool {
+        !self.manifest.capabilities().own_delays
+            && self.fault_periods().any(|period| period.node.is_leader() && period.kind == FaultEvent::Kill)
     }
 
     pub(crate) fn fault_periods(&self) -> impl Iterator<Item = &FaultPeriod> {

@@ -197,8 +197,9 @@ fn late_writes(runs: &[&RunReport]) -> Option<String> {
             grouped(first.manifest.config.workload.concurrency.get().into())
         ),
     };
+    let bound = if late.iter().any(|(run, _)| run.was_killed_behind_proxies()) { "at least " } else { "" };
     Some(format!(
-        "{}, writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){blocked}. \
+        "{}, writes were sent late: {bound}{} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){blocked}. \
          Their latency includes this wait.",
         at_quorums(late.iter().map(|(run, _)| run.quorum)),
         grouped(late.iter().map(|(_, stats)| stats.late).sum()),

@@ -191,8 +191,8 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
         .rows(runs.iter().map(load_row));
     let mut blocks = vec![Block::Table(rates)];
     if open_loops(runs).next().is_some() {
-        let may_hold_writes = runs.iter().any(|run| run.leader_failed() && !run.manifest.capabilities().own_delays);
-        let beyond = if may_hold_writes { ", beyond the duration of any earlier kill of the leader" } else { "" };
+        let has_kill = runs.iter().any(RunReport::was_killed_behind_proxies);
+        let beyond = if has_kill { ", beyond the duration of any earlier kill of the leader" } else { "" };
         let caption = format!(
             "Time in ms by which writes were sent behind schedule. Late: by more than {LATE_MS} ms{beyond}. Blocked: \
              late because the `concurrency` limit was reached."
