@@ -125,7 +125,11 @@ fn the_main_plot_names_the_quorum_with_the_most_failed_writes() {
     let rendered = edge::render(&simulated_lab(&[1, 4, 5], &["network.global_request_timeout_s = 0.5"]));
     assert_states(section(&rendered.markdown, "Summary"), &[NOTE], &[]);
     // The debug output includes the text of the PNG files.
-    assert_states(&format!("{rendered:?}"), &[&format!("{NOTE} Solid: measured.")], &[]);
+    assert_states(
+        &format!("{rendered:?}"),
+        &[&format!("{NOTE} Solid: measured."), &format!("{NOTE} A dashed line")],
+        &[],
+    );
 
     let rendered = edge::render(&simulated_lab(&[1, 4, 5], &[]));
     assert!(!format!("{rendered:?}").contains("Failed writes are omitted"));

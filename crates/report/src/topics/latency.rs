@@ -1,7 +1,8 @@
 //! Write latency by quorum, and paired comparisons between quorums.
 
 use super::statistics::{
-    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method, method_sentence, summary_chart,
+    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method, method_sentence, omitted_writes,
+    summary_chart,
 };
 use crate::ReportError;
 use crate::charts::against_quorum::PHONE;
@@ -11,7 +12,6 @@ use crate::layout::number::{capitalized, count, grouped, interval, listed, maybe
 use crate::model::metrics::MEAN;
 use crate::model::{Report, RunReport};
 use crate::prose::several_runs::{first_and_last, quorums_where};
-use crate::summary::SummaryRow;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired, PooledLatency};
@@ -66,14 +66,6 @@ fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Re
     let figure =
         page.figure(reading + &unpredicted(&report.runs), &subtitle, Table::default(), |title| chart.scene(title))?;
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
-}
-
-/// Names the W with the largest share of failed writes. Returns `None` if no write failed.
-fn omitted_writes(rows: &[SummaryRow]) -> Option<String> {
-    let with_failures = rows.iter().filter(|row| row.failed_writes > 0);
-    let worst = with_failures.max_by(|a, b| (a.failed_writes * b.writes).cmp(&(b.failed_writes * a.writes)))?;
-    let (failed, writes) = (grouped(worst.failed_writes), grouped(worst.writes));
-    Some(format!("Failed writes are omitted (worst: {failed} of {writes} at W = {}).", worst.quorum))
 }
 
 fn finding(runs: &[RunReport]) -> String {

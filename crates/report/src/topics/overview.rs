@@ -5,7 +5,7 @@ use std::path::Path;
 use labctl_core::model::NodeId;
 use labctl_core::model::store::StoreModel;
 
-use super::statistics::summary_chart;
+use super::statistics::{omitted_writes, summary_chart};
 use crate::charts::against_quorum::NARROW;
 use crate::charts::topology;
 use crate::layout::document::{Block, ColumnGroup, Link, Table, ValueCell, ValueRow, ValueTable};
@@ -44,9 +44,11 @@ fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
     // answer.png is a compact version of the latency plot, for slides and READMEs.
     let chart = summary_chart(report);
     page.set_caption("Write latency by quorum");
-    page.picture("Solid lines are measured; a dashed line is the predicted mean.", |title, subtitle| {
-        chart.scene_of_width(NARROW, Some((title, subtitle)))
-    });
+    let subtitle = match omitted_writes(page.inputs.summary) {
+        Some(omitted) => format!("{omitted} A dashed line is the predicted mean."),
+        None => "Solid lines are measured; a dashed line is the predicted mean.".to_owned(),
+    };
+    page.picture(&subtitle, |title, subtitle| chart.scene_of_width(NARROW, Some((title, subtitle))));
 
     let SummaryTable { headings, rows, mut notes } = SummaryTable::new(report, page.inputs.summary);
     notes.extend(table_notes(report));

@@ -7,6 +7,7 @@ use crate::layout::figures::whiskers;
 use crate::layout::number::{count, fixed, grouped, interval, listed, maybe, ms};
 use crate::model::metrics::{MEAN, MEDIAN, P95, P99};
 use crate::model::{Report, RunReport};
+use crate::summary::SummaryRow;
 use labctl_metrics::{Interval, Mean, MonteCarlo, PooledLatency, PredictedFigures, Quantile, RunSpread};
 
 /// The basis of the predictions. A timeout can cap them, but a user's node may have none.
@@ -181,6 +182,14 @@ pub(super) fn summary_chart(report: &Report) -> Chart {
     }
     let limits = [(report.limits.p99_ms, Hue::Vermillion), (report.limits.median_ms, Hue::Blue)];
     Chart { limits: limits.into_iter().filter_map(|(limit, hue)| Some((limit?, hue))).collect(), ..chart }
+}
+
+/// Names the W with the largest share of failed writes. Returns `None` if no write failed.
+pub(super) fn omitted_writes(rows: &[SummaryRow]) -> Option<String> {
+    let with_failures = rows.iter().filter(|row| row.failed_writes > 0);
+    let worst = with_failures.max_by(|a, b| (a.failed_writes * b.writes).cmp(&(b.failed_writes * a.writes)))?;
+    let (failed, writes) = (grouped(worst.failed_writes), grouped(worst.writes));
+    Some(format!("Failed writes are omitted (worst: {failed} of {writes} at W = {}).", worst.quorum))
 }
 
 /// Plots one line per statistic.
