@@ -106,7 +106,7 @@ fn the_estimate_of_stale_reads_ignores_overwrites_with_a_read_delay() {
     let caveats = ["0% at W = 5. This estimate ignores", "acknowledgement. The estimate ignores", "ignores overwrites"];
     assert_states(&pages(&[5], &[instant, delay]), &caveats, &[]);
     for settings in [&[instant][..], &[instant, delay, "network.order = 'version'"]] {
-        assert_states(&pages(&[5], settings), &["a stale follower read"], &["estimate ignores"]);
+        assert_states(&pages(&[5], settings), &["local state was stale"], &["estimate ignores"]);
     }
 }
 

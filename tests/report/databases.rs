@@ -20,7 +20,11 @@ fn a_stale_local_state_does_not_imply_stale_reads() {
     assert_states(&text, &["Until then, a follower's local state can be stale."], &["eventual consistency"]);
 
     let estimates = ["often a read of a random follower's local state", "A read of a random follower's local state at"];
-    assert_states(&pages(&[1], &[]), &estimates, &["miss its own write", "A read from a random follower"]);
+    assert_states(
+        &pages(&[1], &[]),
+        &estimates,
+        &["miss its own write", "A read from a random follower", "a read from one", "Reads from R"],
+    );
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn at_ack(run: &RunReport) -> Option<(String, Option<String>)> {
 }
 
 fn finding(runs: &[RunReport]) -> String {
-    let read = "Estimated share of reads of a follower's local state at the moment of acknowledgement that";
+    let read = "Estimated share of reads of a follower's local state at acknowledgement that";
     match first_and_last(runs, at_ack).as_slice() {
         [] => "No acknowledged write has known arrival times at the followers, so staleness is unknown".to_owned(),
         [(quorum, (missed, older))] => {
@@ -97,11 +97,11 @@ fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError>
     };
     let dashed = if known(runs).any(|result| result.basis.is_some()) { " Dashed: predicted." } else { "" };
     let reading = format!(
-        "The probability that a read from {readers} returns a write, by time since its acknowledgement. Each write \
+        "The probability that the local state of {readers} has a write, by time since its acknowledgement. Each write \
          is considered in isolation (t-visibility; P. Bailis et al., VLDB 2012). {source}{dashed}{}",
         basis(runs)
     );
-    let subtitle = format!("Probability that a read from {readers} returns a write. {from}{dashed}");
+    let subtitle = format!("Probability that the local state of {readers} has a write. {from}{dashed}");
     page.figure(reading, &subtitle, numbers(runs), |title| chart.lines(title))
 }
 

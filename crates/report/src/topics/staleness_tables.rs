@@ -277,8 +277,8 @@ pub(super) fn replicas(runs: &[RunReport]) -> Table {
         rows.push(row);
     }
     Table::new(
-        "Reads from R random followers at the moment of acknowledgement. A read misses the write if it has not \
-         become readable on any follower queried (prediction in parentheses). A read is stale if every follower queried \
+        "Reads of the local state of R random followers at the moment of acknowledgement. A read misses the write if it \
+         has not become readable on any follower queried (prediction in parentheses). A read is stale if every follower queried \
          returns an older version or no value. Missed and stale reads differ because a newer write can arrive early \
          and an older write can arrive late. Killed followers count as empty, and unreachable followers are \
          excluded.",
