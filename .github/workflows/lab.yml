@@ -44,6 +44,16 @@ jobs:
         run: |
           mkdir -p data report
           find data report ! -type d ! -newer "$RUNNER_TEMP/checked-out" -delete
+      # `run all` exits with 0 even if one of these tests failed.
+      - name: Check the integration tests
+        if: ${{ !cancelled() }}
+        run: |
+          [ -f data/integration-tests.json ] || exit 0
+          failed=$(jq -r '[.tests[] | select(.outcome == "failed") | .test] | join(", ")' data/integration-tests.json)
+          if [ -n "$failed" ]; then
+            echo "::error::Failed integration tests: $failed. The report gives the details."
+            exit 1
+          fi
       - name: Show the tables
         if: always()
         run: |

@@ -1,8 +1,9 @@
-//! The scripts that run `labctl conformance` on grading platforms and in CI.
+//! The scripts that run labctl on grading platforms and in CI.
 
 use std::fs;
 
-use labctl_test_support::lab::Lab;
+use labctl_test_support::lab::{Lab, SMALL};
+use labctl_test_support::require;
 
 use crate::conformance::{CONFIG, ROOT, conformance, fake_program, json, shell, submit};
 
@@ -60,5 +61,28 @@ fn the_action_downloads_its_own_version() {
     {
         let variables = format!("VERSION={input} ACTION_REF={reference} RUNNER_TEMP=$PWD GITHUB_ACTION_PATH=$ROOT");
         assert_eq!(shell(&lab, &format!("{variables}\n{step}")).stdout.trim(), expected);
+    }
+}
+
+#[test]
+#[ignore = "needs jq"]
+fn the_lab_workflow_fails_only_if_an_integration_test_failed() {
+    require::command("jq", "--version");
+    let workflow = fs::read_to_string(format!("{ROOT}/.github/workflows/lab.yml")).unwrap();
+    let step = workflow.split("- name: ").find(|step| step.starts_with("Check the integration tests")).unwrap();
+    let (_, script) = step.split_once("run: |").unwrap();
+    let lab = Lab::new(SMALL);
+    assert_eq!(shell(&lab, script).code, Some(0), "without a file");
+
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
+    let mut saved = json(&lab, "data/integration-tests.json");
+    saved["one_key"] = "diverged".into();
+    for (outcome, code) in [("passed", 0), ("inconclusive", 0), ("not_applicable", 0), ("failed", 1)] {
+        saved["tests"][2]["outcome"] = outcome.into();
+        saved["tests"][4]["outcome"] = outcome.into();
+        fs::write(lab.path("data/integration-tests.json"), saved.to_string()).unwrap();
+        let ended = shell(&lab, script);
+        assert_eq!(ended.code, Some(code), "{ended:?}");
+        assert_eq!(ended.stdout.contains("tests: followers_apply, followers_match."), code == 1, "{ended:?}");
     }
 }
