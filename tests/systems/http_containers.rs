@@ -70,7 +70,7 @@ fn unruly_service_is_measured_and_cleaned_up() {
 fn crashed_hung_or_garbled_service_is_reported() {
     build_base_image();
     for (mode, expected) in [
-        ("crash", "leader: its container is not running (exited)"),
+        ("crash", "leader: its container is not running (exited with status 7)"),
         ("hang", "leader: the node is running, but none of the last 20 writes received a response"),
         ("html", "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot index"),
     ] {
@@ -86,5 +86,5 @@ fn a_failed_check_names_the_crash() {
     build_base_image();
     let (_, ended) = with_misbehaving("crash", &["conformance", "--seed", "1", "--only", "replication"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");
-    assert!(ended.stdout.contains("leader: its container is not running (exited)"), "{ended:?}");
+    assert!(ended.stdout.contains("leader: its container is not running (exited with status 7)"), "{ended:?}");
 }

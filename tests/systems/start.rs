@@ -167,7 +167,7 @@ fn services_that_fail_to_start_give_a_one_line_error() {
     let started = Instant::now();
     let ends =
         run_error(&lab(&start, &COMPOSE.replacen("labctl, node", "labctl, no-such-command", 1)), &["run", "all"]);
-    assert!(ends.contains("leader: its container is not running (exited)"), "{ends}");
+    assert!(ends.contains("leader: its container is not running (exited with status 2)"), "{ends}");
     assert!(started.elapsed() < Duration::from_secs(100), "{:?}", started.elapsed());
     let elsewhere = "[system.mine.environment]\nLISTEN_ADDR = \"0.0.0.0:7000\"\n";
     let elsewhere = lab(&format!("{}{elsewhere}", start.replace("120", "2")), COMPOSE);

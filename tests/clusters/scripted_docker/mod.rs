@@ -1,5 +1,6 @@
 //! The Compose backend against a scripted `docker`: its calls, their environment, and its handling of the output.
 
+mod exits;
 #[cfg(target_os = "linux")] // Other systems build the image from source.
 mod image;
 mod ports;

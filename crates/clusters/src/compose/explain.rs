@@ -71,11 +71,24 @@ impl ComposeCluster {
     }
 
     pub(super) fn not_running(&self, node: String, container: &Container) -> ClusterError {
-        let mut reason = format!("its container is not running ({})", container.state);
+        let state = self.exit_description(container).unwrap_or_else(|| container.state.clone());
+        let mut reason = format!("its container is not running ({state})");
         if node.parse().is_ok_and(|node| self.restarts.has_restarted(node)) {
             reason += ", although it was restarted under its restart policy";
         }
         ClusterError::Node { node, reason, log: self.project.log_tail(&container.id) }
+    }
+
+    /// For example, `exited with status 137, out of memory`. `None` if the container has not exited or the query fails.
+    fn exit_description(&self, container: &Container) -> Option<String> {
+        if container.state != "exited" {
+            return None;
+        }
+        let query = ["inspect", "--format", "[{{.State.ExitCode}}, {{.State.OOMKilled}}]", &container.id];
+        let output = self.project.docker.query().args(query).read(&CancellationToken::new()).ok()?;
+        let (status, is_out_of_memory): (i32, bool) = serde_json::from_str(&output).ok()?;
+        let cause = if is_out_of_memory { ", out of memory" } else { "" };
+        Some(format!("exited with status {status}{cause}"))
     }
 
     /// Whether a node's last known address leads to a listener.
