@@ -199,3 +199,20 @@ fn unusable_directories_are_reported_before_the_run() {
         assert_eq!(ended.stderr.matches("os error").count(), 1, "{}", ended.stderr);
     }
 }
+
+#[test]
+fn probe_is_advised_only_if_no_write_succeeded_on_real_nodes() {
+    // Every message times out, so writes succeed only at W = 0.
+    let config = "default = 'x'\n[experiment.x]\nfollowers = 2\nworkload.writes = 2\n\
+                  network = { min_delay_ms = 200, max_delay_ms = 200, replication_timeout_s = 0.05 }";
+    for (backend, quorums, is_advised) in [("process", "1,2", true), ("process", "0,1,2", false), ("sim", "1,2", false)]
+    {
+        let lab = Lab::new(config);
+        let ended = lab.run(&["run", quorums, "--backend", backend]);
+        assert_eq!(ended.code, Some(1), "{ended:?}");
+        assert!(ended.stderr.contains("no write succeeded at W = 1 and 2"), "{ended:?}");
+        for text in [ended.stderr, lab.read("report/report.md")] {
+            assert_eq!(text.contains("labctl probe"), is_advised, "{text}");
+        }
+    }
+}

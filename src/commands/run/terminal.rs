@@ -23,7 +23,8 @@ use crate::metrics::{
     Convergence, MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict, WriteFailures,
     faults_left_out,
 };
-use crate::model::{NodeId, Quorum, TimeSpan};
+use crate::model::{NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
+use crate::report::number::listed;
 
 /// The result of one round of an experiment, as printed by `--format json`.
 #[derive(Serialize)]
@@ -95,6 +96,18 @@ impl<'a> Terminal<'a> {
     /// The command that inspects the round's nodes.
     fn probe(&self, round: &Round) -> Suggestion {
         self.lab.paths.suggest(Suggestion::new("probe").arg(&round.plan.name).optional("--backend", self.args.backend))
+    }
+
+    /// Names the quorums at which every write failed. A success at any W shows that the requests need no probing.
+    fn describe_total_failures(&self, round: &Round, result: &RoundResult) -> String {
+        let mut text = format!("no write succeeded at W = {}", listed(&result.nothing_written));
+        if let Some(number) = result.round {
+            text += &format!(" in round {number}");
+        }
+        if result.backend != VIRTUAL_TIME && result.runs.iter().all(|run| run.n == 0) {
+            text += &format!(": `{}` shows one write and how its response is interpreted", self.probe(round));
+        }
+        text
     }
 }
 
@@ -193,9 +206,7 @@ impl Observer for Terminal<'_> {
             say!("{}", test_lines(tests));
         }
         if !result.nothing_written.is_empty() {
-            let probe = self.probe(round);
-            self.lab
-                .remark(format!("no write succeeded: `{probe}` shows one write and how its response is interpreted"));
+            self.lab.remark(self.describe_total_failures(round, &result));
         }
         result.integration_tests = tests;
         self.outcome.rounds.push(result);

@@ -300,7 +300,7 @@ fn clock(runs: &[RunReport]) -> String {
     )
 }
 
-fn is_virtual(runs: &[RunReport]) -> bool {
+pub(super) fn is_virtual(runs: &[RunReport]) -> bool {
     runs.iter().all(|run| run.manifest.backend.is_virtual_time())
 }
 

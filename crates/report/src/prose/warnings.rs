@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::layout::number::{count, grouped, listed, ms, percent, range};
 use crate::model::{Report, RunReport};
 use crate::options::Presentation;
+use crate::prose::method::is_virtual;
 use crate::prose::node_warnings::node_warnings;
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
@@ -75,11 +76,15 @@ pub(crate) fn total_failures(report: &Report, presentation: &Presentation) -> im
         None => (RECIPE.into(), " in the report's directory"),
     };
     let probe = Suggestion::new("probe").arg(&report.experiment).path("--config", &recipe);
+    let advice = if report.is_nothing_written() && !is_virtual(&report.runs) {
+        format!(" Run `{probe}`{place} to inspect one write and its response.")
+    } else {
+        String::new()
+    };
     let failures = report.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
     group_quorums(failures).into_iter().map(move |(failure, quorums)| {
         format!(
-            "At W = {} none of {} succeeded. The first error was `{}`. Run `{probe}`{place} to inspect one write and \
-             its response.",
+            "At W = {} none of {} succeeded. The first error was `{}`.{advice}",
             listed(quorums),
             count(failure.writes, "write"),
             failure.reason,
