@@ -14,9 +14,9 @@ use crate::metrics::{
     Bounds, Comparison, ExperimentFigures, PairAgreement, RunComparison, RunFigures, Shift, SideBySide, compare,
 };
 use crate::model::SystemName;
-use crate::report::labels;
 use crate::report::number::bounds;
 use crate::report::side_by_side::{NamedSystems, Noted};
+use crate::report::{Origin, labels};
 use crate::sim::simulate;
 
 /// Compares two sets of runs in detail, or several systems in an overview.
@@ -255,7 +255,10 @@ fn systems(args: &Compare, paths: &[&Path], all: &[SavedRuns<RunFigures>]) -> an
     Layout::say(args.format, &printed, |layout| render_systems(layout, &named, &printed, &others))?;
     if let Some(file) = &args.figure {
         let title = "Write latency of the systems against the write quorum";
-        write_figure(file, &named.figure(Some((title, "Solid: measured. Dashed: predicted from the network delays"))))?;
+        let plotted = measured.iter().flat_map(|figures| &figures.runs);
+        let origin = Origin::of(plotted.map(|run| run.manifest.backend.is_virtual_time()));
+        let subtitle = format!("Solid: {}. Dashed: predicted from the network delays", origin.solid());
+        write_figure(file, &named.figure(Some((title, &subtitle))))?;
     }
     all.iter().try_for_each(SavedRuns::check_sound)?;
     Ok(Exit::Success)

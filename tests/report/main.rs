@@ -10,6 +10,7 @@ mod experiments;
 mod fault_schedules;
 mod golden;
 mod lab_report;
+mod legends;
 mod losses;
 mod networks;
 mod referee;

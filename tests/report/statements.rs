@@ -127,7 +127,7 @@ fn the_main_plot_names_the_quorum_with_the_most_failed_writes() {
     // The debug output includes the text of the PNG files.
     assert_states(
         &format!("{rendered:?}"),
-        &[&format!("{NOTE} Solid: measured."), &format!("{NOTE} A dashed line")],
+        &[&format!("{NOTE} Solid: simulated."), &format!("{NOTE} A dashed line")],
         &[],
     );
 

@@ -27,6 +27,8 @@ pub struct Advice {
     /// How the input was read and what was assumed.
     pub notes: Vec<String>,
     pub(crate) verdicts: JudgedQuorums,
+    /// Whether the saved runs were simulated.
+    pub(crate) is_simulated: bool,
 }
 
 /// A summary of the input for one follower.
@@ -83,6 +85,7 @@ pub fn advise(question: &Question) -> Result<Advice, AdviceError> {
     Ok(Advice {
         quorum: chosen.map(|row| row.quorum),
         is_measured: matches!(question.basis, Basis::Runs(_)),
+        is_simulated: matches!(&question.basis, Basis::Runs(runs) if runs.iter().any(|run| run.is_simulated)),
         followers: question.replicas.iter().map(|replica| follower_row(replica, &voters)).collect(),
         store: question.store,
         instructions,

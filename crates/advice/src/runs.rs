@@ -12,6 +12,7 @@ pub struct MeasuredRun {
     pub(crate) latencies_ms: Vec<f64>,
     /// Acknowledged writes that were certainly lost.
     pub(crate) lost: Option<u64>,
+    pub(crate) is_simulated: bool,
     median: Option<Quantile>,
     p99: Option<Quantile>,
     unacknowledged: u64,
@@ -30,6 +31,7 @@ impl MeasuredRun {
             followers: config.followers.get(),
             latencies_ms: ok_latencies(run).iter_ms().collect(),
             lost: losses.into_iter().flatten().map(|lost| lost.lower).max(),
+            is_simulated: run.manifest.backend.is_virtual_time(),
             median: latency.median,
             p99: latency.p99,
             unacknowledged: if has_leader_fault { 0 } else { latency.failed + latency.unknown },

@@ -35,6 +35,8 @@ pub use exports::files;
 pub use exports::summary_json::SCHEMA;
 pub use layout::templates::Templates;
 pub use layout::{document, figures, number, page};
+#[doc(hidden)]
+pub use model::Origin;
 pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, DistributionCurves, DistributionPoint,
     FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport, WriteSeries,

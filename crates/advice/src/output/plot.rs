@@ -25,7 +25,13 @@ impl Advice {
 
         let title =
             self.quorum.map_or_else(|| "Write latency per W".to_owned(), |quorum| format!("Recommended: W={quorum}"));
-        let source = if self.is_measured { "Measured in saved runs." } else { "Estimated from round trips." };
+        let source = if self.is_simulated {
+            "From simulated runs."
+        } else if self.is_measured {
+            "Measured in saved runs."
+        } else {
+            "Estimated from round trips."
+        };
         let legend = if chart.limits.is_empty() { "" } else { " Thin lines mark your limits." };
         chart.scene(Some((&title, &format!("{source}{legend}"))))
     }

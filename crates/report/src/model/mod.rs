@@ -17,6 +17,7 @@ mod excerpts;
 mod listings;
 pub(crate) mod metrics;
 mod ordering;
+mod origin;
 mod race;
 mod run;
 mod traced_write;
@@ -26,6 +27,7 @@ pub(crate) use causes::Causes;
 pub(crate) use details::{FinalValues, RunDetails};
 pub use excerpts::{ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries};
 pub(crate) use ordering::FollowerOrder;
+pub use origin::Origin;
 pub(crate) use race::{Race, RacingWrite};
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 pub(crate) use traced_write::TracedWrite;
@@ -113,6 +115,9 @@ pub struct Report {
     /// race is a cause of the divergence.
     #[serde(skip)]
     pub(crate) race: Option<Race>,
+    /// The simulated experiments, among this one and the others that have data.
+    #[serde(skip)]
+    pub(crate) simulations: Vec<ExperimentName>,
 }
 
 /// An experiment in the comparison table.
@@ -214,6 +219,7 @@ impl Report {
             one_key: details.iter().find_map(|run| run.one_key),
             causes,
             race: None,
+            simulations: origin::simulations(std::iter::once(&figures).chain(&other_figures)),
             convergence,
             latencies: all_rounds.latencies().to_vec(),
             latency_trend: all_rounds.latency_trend(),
@@ -235,6 +241,10 @@ impl Report {
             report.race = races.min_by_key(|race| !race.was_overwritten).cloned();
         }
         Some((report.with_guarantee(None), details))
+    }
+
+    pub(crate) fn origin(&self) -> Origin {
+        Origin::of(self.all_rounds().map(|run| run.manifest.backend.is_virtual_time()))
     }
 
     /// Returns whether the race explains divergent values: a trace shows it, polling shows it for every value, or it

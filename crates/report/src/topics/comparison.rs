@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::{Block, Noted, Table};
-use crate::layout::number::{count, fixed, grouped, listed, maybe, ms};
-use crate::model::{ComparedExperiment, ComparedRun, Report};
+use crate::layout::number::{capitalized, count, fixed, grouped, listed, maybe, ms};
+use crate::model::{ComparedExperiment, ComparedRun, Origin, Report};
 use crate::topics::side_by_side::{HUES, NamedSystems};
 use crate::topics::throughput_table::{rate, throughput};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::ExperimentName;
 use labctl_core::model::ReplicationOrder;
 use labctl_metrics::{ComparedSystem, Concern, SystemRun, Throughput};
 
@@ -42,14 +43,20 @@ fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let is_predicted = systems.iter().flat_map(|system| &system.runs).any(|run| run.predicted.is_some());
     let dashed =
         if is_predicted { " Dashed lines of the same colour are predicted from the network delays." } else { "" };
+    let (origin, simulations) = origin_of(report, systems.iter().map(|system| &system.experiment));
+    let solid = origin.solid();
     let reading = format!(
-        "Each system received the same writes. Solid lines show one measured run per W and do not indicate \
-         variation between runs.{dashed}{}",
+        "Each system received the same writes. Solid lines show one {solid} run per W and do not indicate \
+         variation between runs.{dashed}{simulations}{}",
         diverged(systems)
     );
-    let subtitle = if is_predicted { "Solid: measured. Dashed: predicted from the network delays" } else { "Measured" };
+    let subtitle = if is_predicted {
+        format!("Solid: {solid}. Dashed: predicted from the network delays")
+    } else {
+        capitalized(solid)
+    };
     let Noted { table, notes } = named.latency();
-    let figure = page.figure(reading, subtitle, table, |title| named.figure(title))?;
+    let figure = page.figure(reading, &subtitle, table, |title| named.figure(title))?;
     let mut blocks: Vec<Block> = Block::list(named.differences()).into_iter().chain([figure]).collect();
     blocks.extend(Block::list(notes));
     blocks.extend(named.overview().into_blocks());
@@ -59,6 +66,16 @@ fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let conditions = named.conditions();
     blocks.extend(conditions.and_then(|table| Block::details("Conditions that differ between the systems", table)));
     Ok(blocks)
+}
+
+/// Returns the origin of the plotted experiments and, if it is mixed, a sentence that names the simulations.
+fn origin_of<'a>(report: &Report, plotted: impl Iterator<Item = &'a ExperimentName> + Clone) -> (Origin, String) {
+    let origin = Origin::of(plotted.clone().map(|name| report.simulations.contains(name)));
+    if origin != Origin::Mixed {
+        return (origin, String::new());
+    }
+    let names = listed(plotted.filter(|name| report.simulations.contains(name)));
+    (origin, format!(" The runs of {names} were simulated."))
 }
 
 /// Returns the systems whose network matches the first system's.
@@ -137,22 +154,26 @@ fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
             count(omitted as u64, "experiment")
         ),
     };
+    let (origin, simulations) = origin_of(report, drawn.iter().map(|experiment| &experiment.name));
+    let solid = origin.solid();
+    let dashed = origin.dashed();
     let reading = format!(
-        "The percentage of follower values that diverged. Solid lines are measured; dashed lines of the same colour \
-         are simulated means.{omission}"
+        "The percentage of follower values that diverged. Solid lines are {solid}; dashed lines of the same colour \
+         are {dashed} means.{simulations}{omission}"
     );
-    let subtitle = "Follower values that differ from the leader's at the end. Solid: measured. Dashed: simulated mean.";
+    let subtitle =
+        format!("Follower values that differ from the leader's at the end. Solid: {solid}. Dashed: {dashed} mean.");
     let lines = drawn.into_iter().enumerate().map(|(i, experiment)| line(i, experiment));
     let chart = Chart::new("Divergent values (%)", "%", lines.collect());
-    let caption = "Divergent values out of all follower values, with the simulated mean in parentheses.";
-    let divergent = by_quorum(caption, experiments, |run| {
+    let caption = format!("Divergent values out of all follower values, with the {dashed} mean in parentheses.");
+    let divergent = by_quorum(&caption, experiments, |run| {
         let divergent = maybe(run.diverged, grouped);
         let all = grouped(run.pairs);
         format!("{divergent} of {all} ({})", maybe(run.expected_diverged, |mean| fixed(mean, 1)))
     });
     let caption = "Mean write latency in ms, with the number of acknowledged writes in parentheses.";
     let latency = by_quorum(caption, experiments, |run| format!("{} ({})", maybe(run.mean_ms, ms), grouped(run.n)));
-    let figure = page.figure(reading, subtitle, divergent, |title| chart.scene(title))?;
+    let figure = page.figure(reading, &subtitle, divergent, |title| chart.scene(title))?;
     Ok(vec![Block::Table(conditions(experiments)), figure, Block::Table(latency)])
 }
 

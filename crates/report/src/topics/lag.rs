@@ -55,10 +55,12 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         } else {
             "omitted"
         },
-        reading(&statistics)
+        reading(&statistics, report.origin())
     );
-    let subtitle =
-        format!("Time from a write's acknowledgement until the last follower has it. {}", short_reading(&statistics));
+    let subtitle = format!(
+        "Time from a write's acknowledgement until the last follower has it. {}",
+        short_reading(&statistics, report.origin())
+    );
     let chart = chart(&statistics, "Lag of the last follower (ms)");
     let table = intervals(&statistics, "Lag of the last follower");
     let figure = page.figure(reading, &subtitle, table, |title| chart.scene(title))?;

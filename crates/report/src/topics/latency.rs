@@ -45,9 +45,10 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 
 fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
     let chart = summary_chart(report);
-    let mut subtitle = "Solid lines are measured.".to_owned();
+    let solid = report.origin().solid();
+    let mut subtitle = format!("Solid lines are {solid}.");
     // This shorter legend leaves room for a note on failed writes.
-    let mut legend = "Solid: measured.".to_owned();
+    let mut legend = format!("Solid: {solid}.");
     if report.latencies.iter().any(|latency| latency.mean.interval_ms.lower.is_some()) {
         subtitle += " Bars are 95% confidence intervals of the mean.";
         legend += " Bars: 95% confidence intervals of the mean.";

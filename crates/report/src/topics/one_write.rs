@@ -14,7 +14,8 @@ pub(super) const TOPIC: Topic =
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some((quorum, write)) = choose(report, page.inputs.details) else { return Ok(Vec::new()) };
     let reading = format!(
-        "The acknowledgements were measured at W = {quorum}. The lower lines show when they allow a response at each W."
+        "The acknowledgements were {} at W = {quorum}. The lower lines show when they allow a response at each W.",
+        report.origin().solid()
     );
     page.set_caption(format!(
         "Write {} to {}: the response waits for the W-th acknowledgement",

@@ -6,7 +6,7 @@ use crate::charts::crossing::{Crossing, CrossingWrite};
 use crate::layout::document::Table;
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::{fixed, maybe};
-use crate::model::{Race, RacingWrite, Report};
+use crate::model::{Origin, Race, RacingWrite, Report};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::ConvergenceState;
 
@@ -87,9 +87,10 @@ fn simulated(name: &str, hue: Hue, predicted: Vec<(u32, f64)>) -> Line {
 }
 
 fn divergence(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let mut reading = "The solid line is measured.".to_owned();
+    let origin = report.origin();
+    let mut reading = format!("The solid line is {}.", origin.solid());
     let mut series = vec![Line {
-        name: "measured".to_owned(),
+        name: if origin == Origin::Simulated { "this simulation" } else { origin.solid() }.to_owned(),
         hue: Some(Hue::Blue),
         measured: measured(report),
         predicted: Vec::new(),
@@ -105,18 +106,22 @@ fn divergence(report: &Report, page: &mut Page<'_>) -> Blocks {
         changes.push("with version checks");
     }
     if !changes.is_empty() {
-        reading += &format!(" Dashed lines are simulated: the mean of the same workload {}.", changes.join(", and "));
+        reading += &format!(
+            " Dashed lines are {}: the mean of the same workload {}.",
+            origin.dashed(),
+            changes.join(", and ")
+        );
     }
-    let table = divergence_table(&series);
+    let table = divergence_table(&series, origin);
     let chart = Chart::new("Divergent values per run", "", series);
     let figure = page.figure(&reading, &reading, table, |title| chart.low_scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &chart.low_scene(PHONE, None))?])
 }
 
-/// Tabulates the measured line, which comes first, beside the simulated lines.
-fn divergence_table(series: &[Line]) -> Table {
+/// Tabulates the solid line, which comes first, beside the dashed lines.
+fn divergence_table(series: &[Line], origin: Origin) -> Table {
     let mut headings = vec!["W".to_owned(), series[0].name.clone()];
-    headings.extend(series[1..].iter().map(|line| format!("{} (simulated)", line.name)));
+    headings.extend(series[1..].iter().map(|line| format!("{} ({})", line.name, origin.dashed())));
     let mut rows = Vec::new();
     for point in &series[0].measured {
         let mut row = vec![point.quorum.to_string(), fixed(point.value, 1)];

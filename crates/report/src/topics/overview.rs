@@ -46,7 +46,7 @@ fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
     page.set_caption("Write latency by quorum");
     let subtitle = match omitted_writes(page.inputs.summary) {
         Some(omitted) => format!("{omitted} A dashed line is the predicted mean."),
-        None => "Solid lines are measured; a dashed line is the predicted mean.".to_owned(),
+        None => format!("Solid lines are {}; a dashed line is the predicted mean.", report.origin().solid()),
     };
     page.picture(&subtitle, |title, subtitle| chart.scene_of_width(NARROW, Some((title, subtitle))));
 

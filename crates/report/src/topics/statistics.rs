@@ -4,9 +4,9 @@ use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::Table;
 use crate::layout::figures::whiskers;
-use crate::layout::number::{count, fixed, grouped, interval, listed, maybe, ms};
+use crate::layout::number::{capitalized, count, fixed, grouped, interval, listed, maybe, ms};
 use crate::model::metrics::{MEAN, MEDIAN, P95, P99};
-use crate::model::{Report, RunReport};
+use crate::model::{Origin, Report, RunReport};
 use crate::summary::SummaryRow;
 use labctl_metrics::{Interval, Mean, MonteCarlo, PooledLatency, PredictedFigures, Quantile, RunSpread};
 
@@ -75,15 +75,15 @@ const fn predicted_values(values: &PredictedFigures) -> [f64; 4] {
 }
 
 /// Explains the lines and error bars of the chart.
-pub(super) fn reading(all: &[Statistics]) -> String {
+pub(super) fn reading(all: &[Statistics], origin: Origin) -> String {
     let bars = if has_intervals(all) && simulated_runs(all).is_none() { ", with 95% confidence intervals" } else { "" };
     let dashed = format!("; dashed lines are predicted from {BASIS}");
     let predicted = method(all).map(|method| format!("{dashed}, {method}")).unwrap_or_default();
-    format!("Solid lines are measured{bars}{predicted}.{}{}", unbounded(all), correlation_note(all))
+    format!("Solid lines are {}{bars}{predicted}.{}{}", origin.solid(), unbounded(all), correlation_note(all))
 }
 
 /// Returns a shorter explanation for the subtitle of a PNG file.
-pub(super) fn short_reading(all: &[Statistics]) -> String {
+pub(super) fn short_reading(all: &[Statistics], origin: Origin) -> String {
     let bars = if simulated_runs(all).is_some() {
         ", with the central 95% of simulated runs"
     } else if has_intervals(all) {
@@ -92,8 +92,8 @@ pub(super) fn short_reading(all: &[Statistics]) -> String {
         ""
     };
     match method(all) {
-        Some(method) => format!("Solid: measured{bars}. Dashed: predicted from {BASIS}, {method}."),
-        None => format!("Measured{bars}."),
+        Some(method) => format!("Solid: {}{bars}. Dashed: predicted from {BASIS}, {method}.", origin.solid()),
+        None => format!("{}{bars}.", capitalized(origin.solid())),
     }
 }
 

@@ -6,7 +6,7 @@ use crate::charts::rows::{Scatter, ScatterPanel, Shade};
 use crate::charts::shares::{SHOWN, ShareChart, ShareCurve};
 use crate::charts::{Hue, Shape};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{NONE, grouped, maybe, ms, percent};
+use crate::layout::number::{NONE, capitalized, grouped, maybe, ms, percent};
 use crate::model::{DistributionPoint, PlottedWrite, Report, RunReport};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -42,7 +42,8 @@ pub(super) const TIMELINES: Topic = Topic {
 };
 
 fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let steps = "Solid lines show the cumulative distribution of the measured latencies";
+    let solid = report.origin().solid();
+    let steps = format!("Solid lines show the cumulative distribution of the {solid} latencies");
     let statistics: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
     let is_predicted = report.runs.iter().any(|run| !run.distribution.predicted.is_empty());
     let (reading, subtitle) = match method(&statistics) {
@@ -50,9 +51,9 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
             format!(
                 "{steps}. Dashed lines show the distribution of the W-th smallest injected delay, computed {method}."
             ),
-            format!("Solid: measured. Dashed: predicted from {BASIS}, {method}."),
+            format!("Solid: {solid}. Dashed: predicted from {BASIS}, {method}."),
         ),
-        _ => (format!("{steps}."), "Measured.".to_owned()),
+        _ => (format!("{steps}."), format!("{}.", capitalized(solid))),
     };
     let chart = ShareChart {
         x_title: "Latency (ms)",
