@@ -233,16 +233,20 @@ fn repair(run: &mut RunData) {
 }
 
 #[test]
-fn a_match_against_many_predicted_values_is_not_chance() {
+fn a_match_against_many_predicted_values_is_not_attributed_to_chance() {
     let explanations =
-        ["by chance", "a larger W slows the client", "which is why divergence fell", "The longer this gap"];
+        ["matched by chance", "a larger W slows the client", "which is why divergence fell", "The longer this gap"];
     let mut runs = own_node_with(edge::with_quorums(&[1, 2, 3, 5]), ReplicationOrder::Arrival);
     // The race predicts 0.9 divergent values at W = 5, and 6.1 at W = 3.
     repair(&mut runs[3]);
-    assert_states(&render(&runs, None), &explanations, &["The runs do not show why"]);
+    assert_states(&render(&runs, None), &explanations, &["The runs do not show why", "share one delay per write"]);
 
     repair(&mut runs[2]);
-    let present =
-        ["This race condition", "matched, although out-of-order arrival predicts", "The runs do not show why"];
+    let present = [
+        "This race condition",
+        "matched, although out-of-order arrival predicts",
+        "The runs do not show why",
+        "share one delay per write",
+    ];
     assert_states(&render(&runs, None), &present, &explanations);
 }
