@@ -92,3 +92,9 @@ fn late_writes_are_a_lower_bound_after_a_kill_behind_proxies() {
     assert_states(&edge::render(&[without_trace(run.clone())]).markdown, &["sent late: at least"], &[]);
     assert_states(&edge::render(&[run]).markdown, &["sent late: "], &["sent late: at least"]);
 }
+
+#[test]
+fn the_durability_table_has_no_rate_that_includes_an_outage() {
+    assert_states(&pages(&[1], &[FAILOVER]), &["| W | Writes/s | Lost writes"], &[]);
+    assert_states(&pages(&[1], &[FAILOVER, KILL]), &["| W | Lost writes, after the failure |"], &["Writes/s | Lost"]);
+}
