@@ -98,3 +98,11 @@ fn the_durability_table_has_no_rate_that_includes_an_outage() {
     assert_states(&pages(&[1], &[FAILOVER]), &["| W | Writes/s | Lost writes"], &[]);
     assert_states(&pages(&[1], &[FAILOVER, KILL]), &["| W | Lost writes, after the failure |"], &["Writes/s | Lost"]);
 }
+
+#[test]
+fn a_missing_loss_does_not_imply_that_the_followers_are_unknown() {
+    const REASON: &str = "labctl did not determine how many writes a random survivor lacked";
+    let run = without_trace(simulated_lab(&[1], &[FAILOVER, KILL]).remove(0));
+    assert_states(&edge::render(&[run]).markdown, &[REASON], &["are unknown"]);
+    assert_states(&pages(&[1], &[KILL]), &[], &[REASON]);
+}

@@ -65,7 +65,7 @@ pub(super) fn lost_with_random_successor(rounds: &[&RunReport], lost: &Sourced<L
     }
     match lost.measured().zip(total) {
         Some((lost, writes)) => Sourced::Measured(LostWrites { writes, scope: LossScope::Successor, ..*lost }),
-        None => Sourced::Unavailable("the data of each follower at the leader failure are unknown".to_owned()),
+        None => Sourced::Unavailable("labctl did not determine how many writes a random survivor lacked".to_owned()),
     }
 }
 
