@@ -170,7 +170,9 @@ fn missing_value_notes(comparison: &Comparison) -> String {
         !run.is_dependent && run.p99.difference_ms.is_some() && (ends.lower.is_none() || ends.upper.is_none())
     };
     let few = at(is_unbounded).map(|quorums| {
-        format!("The p99 confidence interval is unbounded (shown as ?) at W = {quorums}: there are too few writes.")
+        format!(
+            "The p99 confidence interval is unbounded (shown as - or ?) at W = {quorums}: there are too few writes."
+        )
     });
     [cut_off, dependent, few].into_iter().flatten().map(|sentence| format!("\n{sentence}\n")).collect()
 }
