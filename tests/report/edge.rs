@@ -116,9 +116,8 @@ fn renders_asynchronous_and_impossible_quorums() {
         "{main_results}"
     );
     assert!(
-        main_results.contains(
-            "Of 200 writes, 100 missed the quorum; they are excluded from the latency statistics. W = 6 exceeds"
-        ),
+        main_results
+            .contains("Of 200 writes, 100 were rejected; they are excluded from the latency statistics. W = 6 exceeds"),
         "{main_results}"
     );
     assert!(rendered.csv.lines().nth(2).unwrap().starts_with("6,0,100,0,,,,,,,,,,,"), "{}", rendered.csv);
@@ -142,7 +141,7 @@ fn failed_and_unanswered_writes_are_reported() {
     let rendered = render(&runs);
     let main_results = main_results(&rendered);
     assert!(main_results.contains("based on 97 to 100 acknowledged writes per quorum"), "{main_results}");
-    assert!(main_results.contains("Of 200 writes, 2 missed the quorum and 1 had an unknown outcome"), "{main_results}");
+    assert!(main_results.contains("Of 200 writes, 2 were rejected and 1 had an unknown outcome"), "{main_results}");
     assert!(rendered.csv.lines().nth(1).unwrap().starts_with("1,97,2,1,"));
 }
 

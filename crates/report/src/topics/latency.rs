@@ -187,9 +187,8 @@ fn interrupted_writes(run: &RunReport) -> String {
 fn failures(runs: &[RunReport]) -> Option<String> {
     let (failed, unknown) = runs.iter().fold((0, 0), |(f, u), run| (f + run.latency.failed, u + run.latency.unknown));
     let all = failed + unknown + runs.iter().map(|run| run.latency.n).sum::<u64>();
-    let parts = [(failed, "missed the quorum"), (unknown, "had an unknown outcome")]
-        .into_iter()
-        .filter(|(number, _)| *number > 0);
+    let rejected = if failed == 1 { "was rejected" } else { "were rejected" };
+    let parts = [(failed, rejected), (unknown, "had an unknown outcome")].into_iter().filter(|(number, _)| *number > 0);
     let parts = listed(parts.map(|(number, outcome)| format!("{} {outcome}", grouped(number))));
     if parts.is_empty() {
         return None;
