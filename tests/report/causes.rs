@@ -58,7 +58,7 @@ const ABOUT_THE_RACE: [&str; 5] =
 fn the_counts_decide_whatever_the_one_key_test_found() {
     for one_key in [None, Some(OneKey::Diverged), Some(OneKey::Converged)] {
         let text = render(&own_node(ReplicationOrder::Arrival), one_key);
-        assert_states(&text, &ABOUT_THE_RACE, &["simulated", "departs", "do not show the cause"]);
+        assert_states(&text, &ABOUT_THE_RACE, &["simulated", "departs", "did not determine the cause"]);
         assert_states(&text, &["Followers probably diverged because writes to a key arrived out of order"], &[]);
 
         let text = render(&own_node(ReplicationOrder::Version), one_key);

@@ -183,7 +183,7 @@ fn causes_are_unknown_without_a_trace() {
     runs[0].replication.clear();
     runs[0].arrivals.clear();
     let rendered = render(&runs);
-    assert!(html(&rendered).contains("the recorded data do not show the cause"));
+    assert!(html(&rendered).contains("labctl did not determine the cause"));
     assert!(html(&rendered).contains("has all its delays in the trace"));
     assert!(!markdown(&rendered).contains("timelines.png"));
 }

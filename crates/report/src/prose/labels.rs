@@ -53,7 +53,7 @@ pub(crate) const LETTERS: [(&str, &str); 6] = [
     ("X", "lost: replication of the leader's version timed out or failed"),
     ("E", "erased: the follower had the leader's version and was restarted empty"),
     ("F", "foreign: a value the leader never had"),
-    ("?", "unexplained: the recorded data do not show the cause"),
+    ("?", "unexplained: labctl did not determine the cause"),
 ];
 
 /// Returns the letter for the cause of a mismatch.
@@ -141,7 +141,7 @@ pub(crate) fn explain(cell: &Cell) -> String {
             format!("{newest} arrived later, {} ms into the run", ms(at_us.as_ms()))
         }
         Cause::Lagging { arrived_us: None, .. } => format!("{newest} was still in transit"),
-        Cause::Unknown => "the recorded data do not show the cause".to_owned(),
+        Cause::Unknown => "labctl did not determine the cause".to_owned(),
     }
 }
 
@@ -237,7 +237,7 @@ mod tests {
     fn values_are_named_without_versions() {
         let cell =
             Cell { follower_version: None, leader_version: None, ..cell(CellState::Stale, Some(Cause::Unknown)) };
-        assert_eq!(describe(&cell), "f2, key k3: v72 (leader: v82): the recorded data do not show the cause");
+        assert_eq!(describe(&cell), "f2, key k3: v72 (leader: v82): labctl did not determine the cause");
         let lagging = Cause::Lagging { version: None, arrived_us: None };
         let missing = Cell { state: CellState::Missing, follower_write: None, cause: Some(lagging), ..cell };
         let expected = "f2, key k3: nothing (leader: v82): v82 was still in transit";
