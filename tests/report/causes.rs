@@ -151,6 +151,7 @@ fn a_limit_on_throughput_keeps_the_ordinary_explanation() {
         let text = render(&runs, None);
         tables::check(&text);
         assert_states(&text, &[quorums, "an order statistic", "Little's law"], &["departs", "--concurrency 1"]);
+        assert_states(&text, &["approximately, allowing for overhead"], &["cannot fall below", "fits every"]);
     }
 }
 
