@@ -106,3 +106,12 @@ fn a_missing_loss_does_not_imply_that_the_followers_are_unknown() {
     assert_states(&edge::render(&[run]).markdown, &[REASON], &["are unknown"]);
     assert_states(&pages(&[1], &[KILL]), &[], &[REASON]);
 }
+
+#[test]
+fn rows_that_cover_different_periods_are_named() {
+    const NOTE: &str = "Latency at W = 1 covers only the writes acknowledged before the first fault.";
+    let mut runs = simulated_lab(&[0, 1], &[FAILOVER, KILL]);
+    assert_states(&edge::render(&runs[1..]).markdown, &[NOTE], &["covers the whole run"]);
+    runs[0].writes.retain(|write| write.outcome == WriteOutcome::Ok);
+    assert_states(&edge::render(&runs).markdown, &[NOTE, "Latency at W = 0 covers the whole run."], &[]);
+}

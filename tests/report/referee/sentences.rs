@@ -360,6 +360,8 @@ fn notes(results: &Results, sentence: &str) -> bool {
         fields(sentence, "Latency at W = {} covers only the writes acknowledged before {}")
     {
         assert_eq!(integers(quorums), results.quorums(|level| level.is_interrupted() && level.exclusion().is_some()));
+    } else if let Some([quorums]) = fields(sentence, "Latency at W = {} covers the whole run") {
+        assert_eq!(integers(quorums), results.quorums(|level| !level.is_interrupted() && level.acknowledged() > 0));
     } else if let Some([quorums, state]) = fields(sentence, "At W = {}, f1 {}, so only the other followers are counted")
     {
         assert_eq!(

@@ -162,7 +162,14 @@ fn latency_notes(report: &Report, summary: &[SummaryRow]) -> Vec<String> {
     let interrupted = latencies.clone().filter(|(_, latency)| latency.is_before_fault);
     let interrupted = listed(interrupted.map(|(quorum, _)| quorum));
     if !interrupted.is_empty() {
-        notes.push(format!("Latency at W = {interrupted} covers only the writes acknowledged before the first fault."));
+        let mut note =
+            format!("Latency at W = {interrupted} covers only the writes acknowledged before the first fault.");
+        let others =
+            listed(latencies.clone().filter(|(_, latency)| !latency.is_before_fault).map(|(quorum, _)| quorum));
+        if !others.is_empty() {
+            note += &format!(" Latency at W = {others} covers the whole run.");
+        }
+        notes.push(note);
     }
     let mostly_failed = report.latencies.iter().filter(|latency| latency.exclusion == Some(Exclusion::MostFailed));
     let mostly_failed = listed(mostly_failed.map(|latency| latency.quorum));
