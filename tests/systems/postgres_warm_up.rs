@@ -2,15 +2,17 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 use labctl::clusters::{Cluster as _, ClusterSpec, ProcessCluster};
 use labctl::config;
 use labctl::load::await_ready;
-use labctl::model::{NodeAction, NodeId, Quorum};
+use labctl::model::Quorum;
 use labctl::systems::{KINDS, system_of};
 use labctl_network::clock::Clock;
 use labctl_test_support::{program, require};
 use tokio::task::block_in_place;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 const CONFIG: &str = r#"
@@ -53,8 +55,13 @@ async fn every_connection_commits_without_a_quorum_and_leaves_no_row() {
         WHERE application_name = 'labctl-writer' AND state = 'idle' AND query LIKE '%COMMIT'";
     assert_eq!(query(&endpoints.leader, committed), "5");
 
-    block_in_place(|| cluster.inject(NodeId::Follower(0), &[NodeAction::Cut], &cancel)).unwrap();
-    session.warm_up(7).await.unwrap();
+    // This standby keeps replying without catching up, so only the time limit can end the wait. The session is new,
+    // because the first one would reuse a WAL position that the standby already has.
+    query(&endpoints.followers[0], "SELECT pg_wal_replay_pause()");
+    let second = system.connect(&endpoints, &experiment, impossible, clock).unwrap();
+    let started = Instant::now();
+    timeout(Duration::from_mins(1), second.warm_up(2)).await.unwrap().unwrap();
+    assert!(started.elapsed() >= Duration::from_secs(3), "{:?}", started.elapsed());
     assert_eq!(query(&endpoints.leader, committed), "7");
     block_in_place(|| cluster.down()).unwrap();
 }
