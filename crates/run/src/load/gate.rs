@@ -14,7 +14,8 @@ pub(super) struct WriteGate(Option<Mutex<()>>);
 
 impl WriteGate {
     /// The gate never closes for a system that injects its own delays. Such a system keeps replicating during the kill,
-    /// so holding the writes would let its replication drain.
+    /// so holding the writes would let its replication drain. The exception is a link that has a proxy for another fault:
+    /// the kill cuts that link while writes continue, so the loss can be too high.
     pub(super) fn new(capabilities: &Capabilities) -> Self {
         Self(if capabilities.own_delays { None } else { Some(Mutex::new(())) })
     }
