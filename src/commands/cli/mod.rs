@@ -142,7 +142,11 @@ impl From<Exit> for ExitCode {
 /// The list of exit codes at the end of `--help`.
 fn exit_codes() -> String {
     let lines = Exit::ALL.map(|(exit, meaning)| format!("\n  {:>3}  {meaning}", exit as u8));
-    format!("Exit status:{}", lines.concat())
+    format!(
+        "Exit status:{}\n\nThe results of the integration tests do not affect the exit status.\n\
+         Only `run` and `check-consistency` check the expectations `consistent_at` and `guarantees`.",
+        lines.concat()
+    )
 }
 
 /// Input and output locations, shared by all commands.
