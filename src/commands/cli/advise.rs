@@ -61,7 +61,7 @@ pub struct Advise {
     /// Host in a --ping file that is not a follower, or an exclusion for a saved measurement; repeatable
     #[arg(long, value_name = "HOST", conflicts_with_all = ["delay", "regions"])]
     pub exclude: Vec<String>,
-    /// Write a configuration file that measures the recommendation, and print the command that runs it
+    /// Write a configuration file that measures the recommendation, and print the command that runs it; requires --ping, --delay or --regions
     #[arg(long, value_name = "FILE", conflicts_with = "experiment")]
     pub write_experiment: Option<PathBuf>,
     /// Plot latency against W in this PNG file

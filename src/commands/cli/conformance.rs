@@ -36,7 +36,7 @@ pub struct Conformance {
     /// Run only these checks
     #[arg(long, value_enum, value_name = "CHECK,...", value_delimiter = ',', hide_possible_values = true)]
     pub only: Vec<CheckName>,
-    /// Where the nodes run [default: the experiment's]
+    /// Where the nodes run; this command refuses `sim` [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
     /// Seed for delays, keys and values [default: random]

@@ -26,10 +26,10 @@ pub struct OverrideArgs {
     /// Number of keys
     #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     pub keys: Option<KeyCount>,
-    /// Minimum replication delay, in milliseconds or with a unit, such as 0.5 or 2s
+    /// Minimum replication delay, in milliseconds or with a unit, such as 0.5 or 2s; a follower's own delay takes precedence
     #[arg(long = "min-delay-ms", value_name = "MS", value_parser = delay, help_heading = HEADING)]
     pub min_delay: Option<Duration>,
-    /// Maximum replication delay, in milliseconds or with a unit
+    /// Maximum replication delay, in milliseconds or with a unit; a follower's own delay takes precedence
     #[arg(long = "max-delay-ms", value_name = "MS", value_parser = delay, help_heading = HEADING)]
     pub max_delay: Option<Duration>,
     /// Timeout for one replication message, in seconds or with a unit, such as 4 or 500ms

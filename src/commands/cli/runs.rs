@@ -64,7 +64,7 @@ pub struct Run {
     /// Measure N values of W in parallel; `auto` measures all of them in parallel if the expected CPU load is low
     #[arg(short, long, value_name = "N|auto", default_value = "auto")]
     pub jobs: Jobs,
-    /// Print the plan without running it
+    /// Print the plan without running it, always as text
     #[arg(long)]
     pub dry_run: bool,
     /// Save the data without writing a report; `labctl report` can write the report and check the limits later
@@ -158,7 +158,7 @@ pub struct Compare {
     /// Data directory to compare with A; if several are given, print an overview of all systems
     #[arg(value_name = "B", required_unless_present = "sim")]
     pub others: Vec<PathBuf>,
-    /// Compare A with a simulation of the same experiment and seed
+    /// Compare A with a simulation of the same experiment and seed; not with B, --side-by-side or --figure
     #[arg(long, conflicts_with_all = ["others", "side_by_side", "figure"])]
     pub sim: bool,
     /// Print the overview of systems even for two directories
@@ -193,7 +193,7 @@ pub struct Up {
     /// Experiment that defines the system and network [default: the file's default]
     #[arg(short, long, value_name = "NAME")]
     pub experiment: Option<ExperimentName>,
-    /// Where the nodes run [default: the experiment's]
+    /// Where the nodes run; this command refuses `sim` [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
     /// Replace the cluster started by an earlier `labctl up` in this directory
@@ -213,7 +213,7 @@ pub struct Probe {
     /// The write quorum [default: the first in the experiment's list]
     #[arg(short, long, value_name = "W")]
     pub quorum: Option<Quorum>,
-    /// Where the nodes run [default: the experiment's]
+    /// Where the nodes run; this command refuses `sim` [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
     /// Output format
