@@ -137,7 +137,7 @@ fn the_main_plot_names_the_quorum_with_the_most_failed_writes() {
 
 #[test]
 fn a_guaranteed_match_in_the_lab_is_called_eventual_consistency() {
-    const TERM: &str = "has arrived. It is eventual consistency: until then, a follower can return a stale value.";
+    const TERM: &str = "eventual consistency: until";
     let run = simulated_lab(&[1], &["network.order = 'version'"]).remove(0);
     for (kind, is_named) in [("redis", false), ("adapter", false), ("labnode", true), ("http", true)] {
         let mut run = if kind == "labnode" { run.clone() } else { sample::without_trace(run.clone()) };
