@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use labctl::clusters::{Cluster as _, ClusterSpec, ProcessCluster};
 use labctl::config;
 use labctl::load::await_ready;
-use labctl::model::Quorum;
+use labctl::model::{NodeAction, NodeId, Quorum};
 use labctl::systems::{KINDS, system_of};
 use labctl_network::clock::Clock;
 use labctl_test_support::{program, require};
@@ -57,10 +57,10 @@ async fn every_connection_commits_without_a_quorum_and_leaves_no_row() {
 
     // This standby keeps replying without catching up, so only the time limit can end the wait. The session is new,
     // because the first one would reuse a WAL position that the standby already has.
-    query(&endpoints.followers[0], "SELECT pg_wal_replay_pause()");
+    block_in_place(|| cluster.inject(NodeId::Follower(0), &[NodeAction::Slow { added_ms: 600_000 }], &cancel)).unwrap();
     let second = system.connect(&endpoints, &experiment, impossible, clock).unwrap();
     let started = Instant::now();
-    timeout(Duration::from_mins(1), second.warm_up(2)).await.unwrap().unwrap();
+    timeout(Duration::from_secs(30), second.warm_up(2)).await.unwrap().unwrap();
     assert!(started.elapsed() >= Duration::from_secs(3), "{:?}", started.elapsed());
     assert_eq!(query(&endpoints.leader, committed), "7");
     block_in_place(|| cluster.down()).unwrap();
