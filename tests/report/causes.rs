@@ -1,7 +1,9 @@
 //! A report on a user's node names only the causes that predict its data.
 
 use labctl::config::{Experiment, Pacing};
-use labctl::data::{IntegrationTest, IntegrationTests, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
+use labctl::data::{
+    BackendFacts, IntegrationTest, IntegrationTests, OneKey, RunData, TestOutcome, TestResult, WriteOutcome,
+};
 use labctl::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
 use labctl::report::{self, Extras, ReportedRuns};
 
@@ -57,7 +59,9 @@ const ABOUT_THE_RACE: [&str; 5] =
 #[test]
 fn the_counts_decide_whatever_the_one_key_test_found() {
     for one_key in [None, Some(OneKey::Diverged), Some(OneKey::Converged)] {
-        let text = render(&own_node(ReplicationOrder::Arrival), one_key);
+        let mut runs = own_node(ReplicationOrder::Arrival);
+        runs.iter_mut().for_each(|run| run.manifest.backend = BackendFacts::named("process"));
+        let text = render(&runs, one_key);
         assert_states(&text, &ABOUT_THE_RACE, &["simulated", "departs", "did not determine the cause"]);
         assert_states(&text, &["Followers probably diverged because writes to a key arrived out of order"], &[]);
 

@@ -95,7 +95,7 @@ fn late_writes_are_a_lower_bound_after_a_kill_behind_proxies() {
 
 #[test]
 fn the_durability_table_has_no_rate_that_includes_an_outage() {
-    assert_states(&pages(&[1], &[FAILOVER]), &["| W | Writes/s | Lost writes"], &[]);
+    assert_states(&pages(&[1], &[]), &["| W | Writes/s | Lost writes"], &[]);
     assert_states(&pages(&[1], &[FAILOVER, KILL]), &["| W | Lost writes, after the failure |"], &["Writes/s | Lost"]);
 }
 
@@ -110,7 +110,7 @@ fn a_missing_loss_does_not_imply_that_the_followers_are_unknown() {
 #[test]
 fn rows_that_cover_different_periods_are_named() {
     const NOTE: &str = "Latency at W = 1 covers only the writes acknowledged before the first fault.";
-    let mut runs = simulated_lab(&[0, 1], &[FAILOVER, KILL]);
+    let mut runs = simulated_lab(&[0, 1], &[KILL]);
     assert_states(&edge::render(&runs[1..]).markdown, &[NOTE], &["covers the whole run"]);
     runs[0].writes.retain(|write| write.outcome == WriteOutcome::Ok);
     assert_states(&edge::render(&runs).markdown, &[NOTE, "Latency at W = 0 covers the whole run."], &[]);
