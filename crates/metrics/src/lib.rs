@@ -82,6 +82,8 @@ pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,
 };
 pub use loss::failover::{FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, keeps_order};
+#[doc(hidden)]
+pub use loss::measured::{LossEvidence, MeasuredLoss};
 pub use loss::survival::{GoneWrite, NodeSurvival, Survival};
 pub use prediction::expected::{Expectation, Expected, SteadyLoad};
 pub use prediction::theory::{

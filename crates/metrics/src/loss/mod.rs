@@ -2,4 +2,5 @@
 
 pub(crate) mod durability;
 pub(crate) mod failover;
+pub(crate) mod measured;
 pub(crate) mod survival;

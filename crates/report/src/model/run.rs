@@ -8,9 +8,9 @@ use labctl_core::data::OneKey;
 use labctl_core::data::{Contradiction, FaultEvent, Manifest, RunData};
 use labctl_metrics::{
     ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, FaultPeriod, Lag, Latency, LatencySamples,
-    LeaderEvidence, Load, Need, NothingWritten, OpenLoop, Overhead, Overtaking, PollingResults, ReplicationHistory,
-    RunFigures, Sample, Staleness, Summary, Survival, Withheld, WriteTimeline, keeps_order, ok_latencies, write_lives,
-    write_overheads,
+    LeaderEvidence, Load, LossEvidence, Need, NothingWritten, OpenLoop, Overhead, Overtaking, PollingResults,
+    ReplicationHistory, RunFigures, Sample, Staleness, Summary, Survival, Withheld, WriteTimeline, keeps_order,
+    ok_latencies, write_lives, write_overheads,
 };
 
 /// Maximum number of simulations for an experiment that appears only in comparisons.
@@ -238,16 +238,17 @@ impl RunReport {
         self.faults.iter().flat_map(|faults| &faults.figures.spells)
     }
 
-    /// Returns whether the leader was killed or stopped.
-    pub(crate) fn leader_failed(&self) -> bool {
-        let mut periods = self.fault_periods();
-        self.failover.is_some() || periods.any(|period| period.node.is_leader() && period.kind.ends_the_node())
+    pub(crate) fn loss(&self) -> LossEvidence<'_> {
+        let faults = self.faults.as_ref().map(|faults| &faults.figures);
+        LossEvidence { survival: &self.survival, failover: self.failover.as_ref(), faults }
     }
 
-    /// Returns whether the final dumps prove a loss. They cannot if the leader was alive but could not be read.
+    pub(crate) fn leader_failed(&self) -> bool {
+        self.loss().leader_failed()
+    }
+
     pub(crate) fn lost_acknowledged_writes(&self) -> bool {
-        let is_conclusive = self.leader_failed() || self.survival.nodes.iter().any(|node| node.node.is_leader());
-        is_conclusive && self.survival.lost.is_some_and(|lost| lost.lower > 0)
+        self.loss().dumps_prove_loss()
     }
 
     /// Returns whether the data show that writes were lost or unprotected, in which case no guarantee may be quoted.

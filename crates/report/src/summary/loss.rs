@@ -1,6 +1,6 @@
 //! Chooses the best available evidence for the number of lost writes.
 
-use labctl_metrics::Bounds;
+use labctl_metrics::{Bounds, MeasuredLoss};
 use serde::Serialize;
 
 use super::sourced::Sourced;
@@ -19,8 +19,9 @@ pub struct LostWrites {
 }
 
 impl LostWrites {
-    fn counted(writes: Bounds<u64>, acknowledged: u64, scope: LossScope) -> Self {
-        Self { writes: writes.map(|count| count as f64), acknowledged, scope }
+    fn from_measured(loss: MeasuredLoss) -> Self {
+        let scope = if loss.is_on_all_nodes { LossScope::AllNodes } else { LossScope::Successor };
+        Self { writes: loss.writes.map(|count| count as f64), acknowledged: loss.acknowledged, scope }
     }
 
     fn plus(self, round: Self) -> Self {
@@ -44,13 +45,22 @@ pub(super) fn lost_writes(report: &Report, rounds: &[&RunReport]) -> Sourced<Los
     // If any run lost writes while its leader was alive, as in a rollback, report the measured loss for the other runs
     // too.
     let has_rollback = report.all_rounds().any(|run| run.lost_acknowledged_writes() && !run.leader_failed());
-    let total = rounds.iter().filter_map(|run| measured_loss(run, has_rollback)).reduce(LostWrites::plus);
-    let is_incomplete = rounds.iter().any(|run| run.leader_failed() && measured_loss(run, has_rollback).is_none());
-    match total {
-        Some(total) if !is_incomplete || total.writes.lower > 0.0 => Sourced::Measured(total),
-        _ if is_incomplete => Sourced::Unavailable("the leader failed and no successor could be read".to_owned()),
-        _ => hypothetical(rounds, &LOST),
+    let tested: Vec<&RunReport> = rounds.iter().copied().filter(|run| has_rollback || run.leader_failed()).collect();
+    match measured_loss(&tested) {
+        Some(total) => Sourced::Measured(total),
+        None if tested.iter().any(|run| run.leader_failed()) => {
+            Sourced::Unavailable("the leader failed and no successor could be read".to_owned())
+        }
+        None => hypothetical(rounds, &LOST),
     }
+}
+
+/// Adds up the losses of the rounds. A total of 0 requires that the loss of every leader failure is known.
+pub(super) fn measured_loss(rounds: &[&RunReport]) -> Option<LostWrites> {
+    let losses = rounds.iter().filter_map(|run| run.loss().measured());
+    let total = losses.map(LostWrites::from_measured).reduce(LostWrites::plus)?;
+    let is_incomplete = rounds.iter().any(|run| run.leader_failed() && run.loss().measured().is_none());
+    if is_incomplete && total.writes.lower == 0.0 { None } else { Some(total) }
 }
 
 /// Returns the loss with a random successor. If the leader failed, this is the mean over the survivors of that failure,
@@ -75,27 +85,6 @@ fn mean_over_survivors(run: &RunReport) -> Option<Bounds<f64>> {
     }
     let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
     if loss.survivors.is_empty() { None } else { Some(loss.random) }
-}
-
-fn measured_loss(run: &RunReport, has_rollback: bool) -> Option<LostWrites> {
-    let on_no_node =
-        run.survival.lost.map(|lost| LostWrites::counted(lost, run.survival.acknowledged, LossScope::AllNodes));
-    let certain_loss = if run.lost_acknowledged_writes() { on_no_node } else { None };
-    let at_failure = match (&run.failover, run.faults.as_ref().and_then(|faults| faults.figures.leader_loss.as_ref())) {
-        (Some(failover), _) => {
-            let scope = if failover.missed.is_some() { LossScope::AllNodes } else { LossScope::Successor };
-            failover.lost.map(|lost| LostWrites::counted(lost, failover.acknowledged, scope))
-        }
-        (None, Some(loss)) if loss.survivors.is_empty() => None,
-        (None, Some(loss)) => Some(LostWrites {
-            writes: loss.most_advanced,
-            acknowledged: loss.acknowledged,
-            scope: LossScope::Successor,
-        }),
-        (None, None) => on_no_node.filter(|lost| run.leader_failed() || (has_rollback && lost.writes.lower == 0.0)),
-    };
-    // A later fault can destroy writes that survived the leader failure itself.
-    certain_loss.filter(|later| at_failure.is_none_or(|first| later.writes.lower > first.writes.lower)).or(at_failure)
 }
 
 /// Returns the mean loss if the leader had failed at a random instant. `metric` selects the follower that is promoted.

@@ -6,7 +6,7 @@ use super::throughput::{MIN_WRITES, SystemUnderTest, Throughput};
 use crate::consistency::Verdict;
 use crate::evidence::Need;
 use crate::latency::distribution::Latency;
-use crate::loss::failover::FailoverFigures;
+use crate::loss::measured::LossEvidence;
 use crate::prediction::theory::{PredictedFigures, PredictionMethod};
 use crate::run_figures::{ArrivalFigures, RunFigures};
 use crate::statistics::bounds::Bounds;
@@ -107,7 +107,7 @@ pub struct SystemLatency {
     pub p99: Quantile,
 }
 
-/// The writes lost in a failover to the most up-to-date follower.
+/// The writes lost in a leader failure, as the report counts them.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct LossAtLeaderDeath {
@@ -131,8 +131,6 @@ impl SystemRun {
             "measuring throughput requires a run of this system at this W with no injected delay and at least \
              {MIN_WRITES} writes"
         );
-        let dead_leader = "measuring this loss requires a run of this system with the same W and delays, in which the \
-            leader fails permanently";
         Self {
             quorum: figures.quorum(),
             followers: figures.manifest.config.followers.get(),
@@ -156,7 +154,7 @@ impl SystemRun {
             would_be_lost: from_arrivals(&[Need::Received, Need::Arrivals], |arrivals| {
                 Some(arrivals.durability.as_ref()?.loss.most_advanced.max_writes)
             }),
-            lost_with_leader: Known::or(lost_with_leader(figures, all), dead_leader),
+            lost_with_leader: lost_with_leader(figures, all),
         }
     }
 }
@@ -179,18 +177,32 @@ fn fastest(run: &RunFigures, throughput: &[Throughput]) -> Option<f64> {
     own.max_by_key(|result| result.concurrency).map(|result| result.median_per_s)
 }
 
-/// The loss in the first failover run with the same system, quorum and delays.
-fn lost_with_leader(run: &RunFigures, all: &[&RunFigures]) -> Option<LossAtLeaderDeath> {
+/// The run's own loss if its leader failed, or else that of the first failover run with the same system, quorum and delays.
+fn lost_with_leader(run: &RunFigures, all: &[&RunFigures]) -> Known<LossAtLeaderDeath> {
+    if loss_evidence(run).leader_failed() {
+        return Known::or(own_loss(run), "the leader failed and no successor could be read");
+    }
     let links = |run: &RunFigures| run.manifest.config.network.links(run.manifest.config.followers.get());
     let is_match = |other: &&&RunFigures| {
         let is_same_system = other.manifest.quorum == run.manifest.quorum
             && SystemUnderTest::from_run(other) == SystemUnderTest::from_run(run);
-        is_same_system && links(other) == links(run)
+        other.failover.is_some() && is_same_system && links(other) == links(run)
     };
-    std::iter::once(&run).chain(all).filter(is_match).find_map(|other| {
-        let FailoverFigures { lost, acknowledged, .. } = *other.failover.as_ref()?;
-        Some(LossAtLeaderDeath { experiment: other.manifest.experiment.clone(), lost: lost?, acknowledged })
-    })
+    Known::or(
+        all.iter().filter(is_match).find_map(|other| own_loss(other)),
+        "measuring this loss requires a run of this system with the same W and delays, in which the leader fails \
+         permanently",
+    )
+}
+
+fn own_loss(run: &RunFigures) -> Option<LossAtLeaderDeath> {
+    let loss = loss_evidence(run).measured()?;
+    let experiment = run.manifest.experiment.clone();
+    Some(LossAtLeaderDeath { experiment, lost: loss.writes, acknowledged: loss.acknowledged })
+}
+
+fn loss_evidence(run: &RunFigures) -> LossEvidence<'_> {
+    LossEvidence { survival: &run.survival, failover: run.failover.as_ref(), faults: run.faults.as_ref() }
 }
 
 /// The latency that a system adds to the network delay through processing and queueing.
