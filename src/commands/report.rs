@@ -17,7 +17,7 @@ use crate::config::ExperimentName;
 use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA};
 use crate::metrics::{ExperimentFigures, QuorumChoice, RunFigures};
 use crate::report::{self, AnalysedRun, Answer, Extras, Presentation, Rendered, ReportedRuns, Templates};
-use crate::systems::system_of;
+use crate::systems::documented_guarantee;
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
 const LOCK: &str = ".report.lock";
@@ -160,7 +160,7 @@ pub(super) fn write(
         .chain(old_schema_warning(&runs))
         .collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
-    let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
+    let promise = config.and_then(documented_guarantee);
     let current = lab.experiment(name);
     let extras = Extras { notes: &notes, none_lost_from: promise, today: current.as_ref() };
     let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };

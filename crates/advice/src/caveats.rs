@@ -1,11 +1,13 @@
 //! The conditions and assumptions that accompany a recommendation.
 
 use labctl_core::config::{Successor, Survive};
+use labctl_core::model::LinkOrder;
 use labctl_core::model::store::Rules;
 use labctl_metrics::in_three_digits;
 use labctl_report::number::{count, listed};
 
 use crate::evaluate::{QuorumRow, median};
+use crate::guarantee;
 use crate::latency::Pairing;
 use crate::leader_move;
 use crate::question::{Basis, Question};
@@ -80,7 +82,12 @@ fn small_sample(question: &Question) -> Option<String> {
 pub(crate) fn assumptions(question: &Question, pairing: Pairing) -> Vec<String> {
     let mut lines = vec![method(question, pairing)];
     if question.reorders {
-        lines.push("Writes can reach a follower out of order, so no W guarantees durability.".to_owned());
+        let reason = match &question.basis {
+            Basis::Model(experiment) => guarantee::missing_before_run(experiment),
+            Basis::Runs(runs) => runs.first().and_then(|run| guarantee::missing(&run.results.manifest.config)),
+            Basis::RoundTrips => None,
+        };
+        lines.push(reason.unwrap_or(guarantee::OUT_OF_ORDER).to_owned());
     }
     if question.leader_zone.is_some() && question.limits.survive != Some(Survive::Zone) {
         lines.push("Zones affect the choice of W only with --survive zone.".to_owned());
@@ -108,7 +115,7 @@ fn method(question: &Question, pairing: Pairing) -> String {
             "Latencies are predicted for {} links at a concurrency of {}{}.",
             experiment.link_order().name(),
             experiment.workload.concurrency,
-            if question.reorders { "" } else { "; a slow write delays those behind it" }
+            if experiment.link_order() == LinkOrder::Ordered { "; a slow write delays those behind it" } else { "" }
         ),
         (_, Pairing::All) => "Latencies are estimated round by round, so they include delays that the followers share.".to_owned(),
         (_, Pairing::Some) => "Some rounds are incomplete. Each latency is the slower of two estimates: round by round, and assuming independent delays.".to_owned(),

@@ -82,20 +82,18 @@ impl<'a> Evaluator<'a> {
     pub(crate) fn row(&self, quorum: u32) -> QuorumRow {
         let (limits, rules) = (&self.question.limits, self.question.rules());
         let latency = self.allow_for_polling(self.latency(&self.all, quorum), quorum);
-        let rounds = self.question.rounds(quorum);
         let zones = self.question.zones(&self.all.replicas);
 
-        let mut facts = runs::limit_facts(&rounds).unwrap_or_else(|| LimitFacts {
-            median: latency.median.deciding_bound(0.5, limits.median_ms),
-            p99: latency.p99.deciding_bound(0.99, limits.p99_ms),
-            ..LimitFacts::unknown(quorum, self.all.replicas.len() as u32)
-        });
-        facts.none_lost_from = self.min_durable_quorum();
+        let (mut facts, measured_loss) = match runs::measured_facts(self.question.runs(), quorum) {
+            Some(measured) => (measured.facts, measured.loss),
+            None => (self.estimated_facts(&latency, quorum), None),
+        };
+        // The question can restrict the guarantee, but cannot restore a guarantee that the runs contradict.
+        let min_durable = facts.none_lost_from.and(self.min_durable_quorum());
+        facts.none_lost_from = facts.none_lost_from.zip(min_durable).map(|(a, b)| a.max(b));
         facts.beside_leader = zones.followers_beside_leader();
 
-        let measured_loss = rounds.iter().filter_map(|run| run.lost).reduce(u64::saturating_add);
-        let guarantee =
-            facts.none_lost_from.is_some_and(|min| quorum == 0 || quorum >= min) && measured_loss.unwrap_or(0) == 0;
+        let guarantee = min_durable.is_some_and(|min| quorum == 0 || quorum >= min) && measured_loss.unwrap_or(0) == 0;
         let tolerated = rules.follower_failures_tolerated(quorum, facts.followers);
         QuorumRow {
             quorum,
@@ -107,6 +105,16 @@ impl<'a> Evaluator<'a> {
             follower_failures_tolerated: tolerated,
             measured_loss,
             limits: self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss }),
+        }
+    }
+
+    fn estimated_facts(&self, latency: &WriteLatency, quorum: u32) -> LimitFacts {
+        let limits = &self.question.limits;
+        LimitFacts {
+            median: latency.median.deciding_bound(0.5, limits.median_ms),
+            p99: latency.p99.deciding_bound(0.99, limits.p99_ms),
+            none_lost_from: Some(1),
+            ..LimitFacts::unknown(quorum, self.all.replicas.len() as u32)
         }
     }
 

@@ -10,6 +10,7 @@
 mod caveats;
 mod evaluate;
 mod experiment;
+mod guarantee;
 mod latency;
 mod leader_move;
 mod output;

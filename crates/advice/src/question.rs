@@ -35,7 +35,7 @@ pub struct Question {
     pub limits: Expect,
     pub store: Option<&'static StoreModel>,
     pub basis: Basis,
-    /// Whether writes can reach a follower out of order, in which case no W guarantees durability.
+    /// Whether no W guarantees durability, for example because writes can reach a follower out of order.
     pub reorders: bool,
     /// The labels of stalled followers. They are not among the `replicas`, but a failover could still promote one.
     pub stalled: Vec<String>,
@@ -257,10 +257,13 @@ impl Question {
         Followers::try_from(voters.len() as i64).and_then(|followers| Zones::new(zones, followers)).unwrap_or_default()
     }
 
+    pub(crate) fn runs(&self) -> &[MeasuredRun] {
+        if let Basis::Runs(runs) = &self.basis { runs } else { &[] }
+    }
+
     /// The saved runs at one W.
     pub(crate) fn rounds(&self, quorum: u32) -> Vec<&MeasuredRun> {
-        let Basis::Runs(runs) = &self.basis else { return Vec::new() };
-        runs.iter().filter(|run| run.quorum == quorum).collect()
+        self.runs().iter().filter(|run| run.results.quorum == quorum).collect()
     }
 }
 

@@ -85,7 +85,7 @@ pub fn advise(question: &Question) -> Result<Advice, AdviceError> {
     Ok(Advice {
         quorum: chosen.map(|row| row.quorum),
         is_measured: matches!(question.basis, Basis::Runs(_)),
-        is_simulated: matches!(&question.basis, Basis::Runs(runs) if runs.iter().any(|run| run.is_simulated)),
+        is_simulated: question.runs().iter().any(|run| run.is_simulated()),
         followers: question.replicas.iter().map(|replica| follower_row(replica, &voters)).collect(),
         store: question.store,
         instructions,
@@ -106,7 +106,7 @@ pub(crate) fn is_recommendable(store: Option<&StoreModel>, row: &QuorumRow) -> b
 fn candidates(question: &Question, voters: u32) -> impl Iterator<Item = u32> {
     (1..=voters).filter(move |quorum| {
         let followers = match question.basis {
-            Basis::Runs(_) => question.rounds(*quorum).first().map(|run| run.followers),
+            Basis::Runs(_) => question.rounds(*quorum).first().map(|run| run.results.followers()),
             _ => Some(voters),
         };
         followers.is_some_and(|followers| {

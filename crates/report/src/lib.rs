@@ -35,18 +35,20 @@ pub use exports::files;
 pub use exports::summary_json::SCHEMA;
 pub use layout::templates::Templates;
 pub use layout::{document, figures, number, page};
-#[doc(hidden)]
-pub use model::Origin;
 pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, DistributionCurves, DistributionPoint,
     FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport, WriteSeries,
 };
+#[doc(hidden)]
+pub use model::{Origin, guaranteed_from};
 #[doc(hidden)]
 pub use notes::{Notes, NotesError};
 pub use options::Presentation;
 pub use prose::labels;
 pub use prose::warnings::warnings;
 pub use rendered::{Extras, Rendered, ReportFiles, render, render_analysed, render_with, write};
+#[doc(hidden)]
+pub use summary::MeasuredFacts;
 pub use summary::answer::Answer;
 pub use summary::{Divergence, LatencySummary, LossScope, LostWrites, Sourced, SummaryRow};
 pub use topics::side_by_side;

@@ -129,7 +129,7 @@ pub fn render_with(
     let mut report = report.with_guarantee(extras.none_lost_from);
     let summary = summarize(&report, &details);
     if let Some(current) = extras.today {
-        report.limits = check_limits(&report, &summary, current);
+        report.limits = check_limits(&report, current);
     }
     let first_round = FirstRound::new(&report, presentation);
     let run_warnings = warnings(&report);

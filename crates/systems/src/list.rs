@@ -75,6 +75,13 @@ pub fn system_of(experiment: &Experiment) -> Result<Arc<dyn System>, SystemError
     system_among(KINDS, experiment)
 }
 
+/// The smallest W at which an experiment's system, with its settings, is documented to lose no acknowledged write.
+#[doc(hidden)]
+#[must_use]
+pub fn documented_guarantee(experiment: &Experiment) -> Option<u32> {
+    system_of(experiment).ok()?.failover()?.none_lost_from
+}
+
 /// Checks that the programs needed to run an experiment's nodes as local processes are installed.
 #[must_use]
 pub fn presence_of(experiment: &Experiment) -> Presence {

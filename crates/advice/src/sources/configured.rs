@@ -5,6 +5,7 @@ use labctl_core::input::excerpt;
 use labctl_core::model::store::StoreModel;
 use labctl_core::model::{Distribution, Followers, LinkDelays, LinkOrder, NodeId};
 
+use crate::guarantee;
 use crate::question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
 use crate::replica::{Delay, Replica, Summary};
 use crate::round_trips::region_round_trips;
@@ -77,7 +78,7 @@ pub fn from_experiment(experiment: &Experiment) -> Question {
         limits: Expect { leader_checks: None, ..experiment.expect.clone() },
         store: StoreModel::named(experiment.system.kind.as_str()),
         basis: Basis::Model(Box::new(experiment.clone())),
-        reorders: experiment.link_order() != LinkOrder::Ordered,
+        reorders: guarantee::missing_before_run(experiment).is_some(),
         notes,
         ..Question::default()
     }
@@ -85,5 +86,6 @@ pub fn from_experiment(experiment: &Experiment) -> Question {
 
 /// The measured latencies and losses of an experiment's saved runs.
 pub fn from_runs(experiment: &Experiment, runs: Vec<MeasuredRun>) -> Question {
-    Question { basis: Basis::Runs(runs), includes_disk: true, ..from_experiment(experiment) }
+    let reorders = guarantee::missing(experiment).is_some();
+    Question { basis: Basis::Runs(runs), includes_disk: true, reorders, ..from_experiment(experiment) }
 }

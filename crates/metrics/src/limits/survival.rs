@@ -25,9 +25,9 @@ pub(super) fn check(
         return LimitVerdict::NotJudged("`network.zones` does not specify which nodes fail together".to_owned());
     };
     let Some(min_quorum) = facts.none_lost_from else {
-        let reason = match facts.lost {
-            Some(_) => "no loss was observed, but this configuration does not guarantee durability",
-            None => "this configuration does not guarantee durability, and the loss was not measured",
+        let reason = match (facts.lost, context.measured_loss) {
+            (None, None) => "this configuration does not guarantee durability, and the loss was not measured",
+            _ => "no loss was observed, but this configuration does not guarantee durability",
         };
         return LimitVerdict::NotJudged(reason.to_owned());
     };

@@ -5,7 +5,7 @@ use serde::Serialize;
 use labctl_core::config::{ExperimentName, Pacing};
 use labctl_core::data::OneKey;
 use labctl_core::data::RunData;
-use labctl_core::model::{LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
+use labctl_core::model::{LinkOrder, ReplicationOrder, as_uniform_ms};
 use labctl_metrics::{
     AllRounds, CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, Expected, ExperimentFigures,
     JudgedQuorums, LatencyTrend, Mechanism, Need, Paired, PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict,
@@ -14,6 +14,7 @@ use labctl_metrics::{
 mod causes;
 mod details;
 mod excerpts;
+mod guarantee;
 mod listings;
 pub(crate) mod metrics;
 mod ordering;
@@ -26,6 +27,7 @@ mod verdicts;
 pub(crate) use causes::Causes;
 pub(crate) use details::{FinalValues, RunDetails};
 pub use excerpts::{ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries};
+pub use guarantee::guaranteed_from;
 pub(crate) use ordering::FollowerOrder;
 pub use origin::Origin;
 pub(crate) use race::{Race, RacingWrite};
@@ -326,23 +328,11 @@ impl Report {
         self.runs.iter().map(|first| self.rounds_at(first.quorum).count()).max().unwrap_or(0)
     }
 
-    /// Returns the smallest W at which failover is guaranteed to lose nothing. The guarantee requires ordered
-    /// replication, so that the follower with the newest write also has all earlier ones.
-    pub(crate) fn none_lost_from(&self, run: &RunReport) -> Option<u32> {
-        if run.manifest.system_name() != SystemName::LABNODE {
-            return self.none_lost_from;
-        }
-        if run.keeps_order { Some(1) } else { None }
-    }
-
-    /// Records the system's durability guarantee, and applies it to each fault-free run that does not contradict it.
+    /// Records the system's durability guarantee, and applies it to each run.
     pub(crate) fn with_guarantee(mut self, none_lost_from: Option<u32>) -> Self {
         self.none_lost_from = none_lost_from;
-        let from: Vec<Option<u32>> = self.runs.iter().chain(&self.rounds).map(|run| self.none_lost_from(run)).collect();
-        for (run, from) in self.runs.iter_mut().chain(&mut self.rounds).zip(from) {
-            let is_guaranteed = from.is_some_and(|minimum| run.quorum >= minimum);
-            run.loses_nothing =
-                is_guaranteed && run.faults.is_none() && run.latency.n > 0 && !run.has_evidence_of_loss();
+        for run in self.runs.iter_mut().chain(&mut self.rounds) {
+            run.apply_guarantee(none_lost_from);
         }
         self
     }

@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::details::RunDetails;
 use super::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteSeries, downsample};
+use super::guarantee::guaranteed_from;
 use labctl_core::data::OneKey;
 use labctl_core::data::{Contradiction, FaultEvent, Manifest, RunData};
 use labctl_metrics::{
@@ -181,6 +182,33 @@ impl RunReport {
             nothing_written: NothingWritten::of(run),
             contradictions: run.contradictions.clone(),
         }
+    }
+
+    /// Analyses a run for its limits, which need no prediction of divergence. See [`guaranteed_from`] for `documented`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_limits(run: &RunData, documented: Option<u32>) -> Self {
+        let account = ReplicationHistory::of(run);
+        let mut report = Self::from_run(run, &account, &RunFigures::by(&account, None));
+        report.apply_guarantee(documented);
+        report
+    }
+
+    pub(crate) fn none_lost_from(&self, documented: Option<u32>) -> Option<u32> {
+        guaranteed_from(self.manifest.system_name(), &self.manifest.config, documented)
+    }
+
+    /// Returns whether the system is documented to lose no acknowledged write at this W, whatever was measured.
+    pub(crate) fn has_durability_guarantee(&self, documented: Option<u32>) -> bool {
+        self.none_lost_from(documented).is_some_and(|minimum| self.quorum >= minimum)
+            || self.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost)
+    }
+
+    /// The guarantee applies only to a fault-free run that does not contradict it.
+    pub(super) fn apply_guarantee(&mut self, documented: Option<u32>) {
+        let is_guaranteed = self.none_lost_from(documented).is_some_and(|minimum| self.quorum >= minimum);
+        self.loses_nothing =
+            is_guaranteed && self.faults.is_none() && self.latency.n > 0 && !self.has_evidence_of_loss();
     }
 
     /// Returns the replication lag, if known.

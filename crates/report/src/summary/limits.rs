@@ -4,22 +4,27 @@ use labctl_core::config::Experiment;
 use labctl_core::model::store::Rules;
 use labctl_metrics::{FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge_for};
 
-use super::row::SummaryRow;
+use super::loss::{lost_writes, measured_loss};
 use crate::model::metrics::{MEDIAN, Metric, P99};
 use crate::model::{Report, RunReport};
 
 /// Applies the limits of `current`, the experiment as it is configured now, so that changing a limit needs no new run.
-pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Experiment) -> JudgedQuorums {
+pub(crate) fn check_limits(report: &Report, current: &Experiment) -> JudgedQuorums {
     let limits = &current.expect;
     let mut rows = Vec::new();
     if limits.has_limits() {
-        for (run, row) in report.runs.iter().zip(summary) {
-            let context = FailureContext {
-                rules: Rules::of(run.manifest.config.system.kind.as_str()),
-                zones: &current.network.zones,
-                measured_loss: row.lost_writes.measured().map(|lost| lost.writes.lower as u64),
+        let all: Vec<&RunReport> = report.all_rounds().collect();
+        for run in &report.runs {
+            let Some(measured) = MeasuredFacts::at(run.quorum, &all, report.none_lost_from) else { continue };
+            let zones = &current.network.zones;
+            let facts = LimitFacts {
+                beside_leader: zones.followers_beside_leader(),
+                leader: leader_verdict(report),
+                ..measured.facts
             };
-            rows.push((run.quorum, judge_for(limits, &facts(report, run, row, current), &context)));
+            let rules = Rules::of(run.manifest.config.system.kind.as_str());
+            let context = FailureContext { rules, zones, measured_loss: measured.loss };
+            rows.push((run.quorum, judge_for(limits, &facts, &context)));
         }
     }
     JudgedQuorums {
@@ -29,36 +34,63 @@ pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Ex
     }
 }
 
-fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experiment) -> LimitFacts {
-    let lost = row.lost_writes.value().map(|lost| lost.writes);
-    let is_unverified = row.leader_failed && lost.is_none();
-    let is_contradicted = row.has_measured_loss() || report.rounds_at(run.quorum).any(RunReport::has_evidence_of_loss);
-    let guarantee_is_void = row.has_durability_guarantee && (is_contradicted || is_unverified);
-    LimitFacts {
-        quorum: run.quorum,
-        followers: run.followers(),
-        median: quantile_per_round(report, run, MEDIAN, 0.5),
-        p99: quantile_per_round(report, run, P99, 0.99),
-        // No quorum can keep writes available while the leader itself is faulty.
-        unanswered: if run.fault_periods().any(|period| period.node.is_leader()) {
-            0.0
-        } else {
-            row.failed_writes as f64 / row.writes.max(1) as f64
-        },
-        none_lost_from: if guarantee_is_void { None } else { report.none_lost_from(run) },
-        lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0).map(|lost| lost.lower),
-        beside_leader: current.network.zones.followers_beside_leader(),
-        leader: leader_verdict(report),
+/// The evidence of all rounds at one W. The report and the advice on saved runs both judge their limits from it.
+#[doc(hidden)]
+#[derive(Debug, Clone)]
+pub struct MeasuredFacts {
+    /// The facts, without the zones and the leader checks.
+    pub facts: LimitFacts,
+    /// The number of acknowledged writes that were certainly lost.
+    pub loss: Option<u64>,
+}
+
+impl MeasuredFacts {
+    /// `all` has every run of the experiment, starting with the first round. Returns `None` if none is at `quorum`.
+    pub fn at(quorum: u32, all: &[&RunReport], documented: Option<u32>) -> Option<Self> {
+        let rounds: Vec<&RunReport> = all.iter().copied().filter(|run| run.quorum == quorum).collect();
+        let (first, later) = rounds.split_first()?;
+        let loss = measured_loss(&rounds).map(|lost| lost.writes.lower as u64);
+        let lost = lost_writes(all.iter().copied(), &rounds).value().map(|lost| lost.writes);
+        let is_unverified = lost.is_none() && rounds.iter().any(|run| run.leader_failed());
+        let is_contradicted = loss.unwrap_or(0) > 0 || rounds.iter().any(|run| run.has_evidence_of_loss());
+        let guarantee_is_void = first.has_durability_guarantee(documented) && (is_contradicted || is_unverified);
+        let facts = LimitFacts {
+            median: quantile_per_round(first, later, MEDIAN, 0.5),
+            p99: quantile_per_round(first, later, P99, 0.99),
+            unanswered: unacknowledged_fraction(&rounds),
+            none_lost_from: if guarantee_is_void { None } else { first.none_lost_from(documented) },
+            lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0).map(|lost| lost.lower),
+            ..LimitFacts::unknown(quorum, first.followers())
+        };
+        Some(Self { facts, loss })
     }
 }
 
-fn quantile_per_round(report: &Report, first: &RunReport, metric: Metric, p: f64) -> Result<Vec<RoundTime>, String> {
+/// No quorum can keep writes available while the leader itself is faulty, so rounds with such a fault do not count.
+fn unacknowledged_fraction(rounds: &[&RunReport]) -> f64 {
+    let mut failed = 0;
+    let mut sent = 0;
+    for run in rounds {
+        if !run.fault_periods().any(|period| period.node.is_leader()) {
+            failed += run.latency.failed + run.latency.unknown;
+            sent += run.course.writes;
+        }
+    }
+    failed as f64 / sent.max(1) as f64
+}
+
+fn quantile_per_round(
+    first: &RunReport,
+    later: &[&RunReport],
+    metric: Metric,
+    p: f64,
+) -> Result<Vec<RoundTime>, String> {
     let mut times = vec![round_time(first, metric, p)?];
     // A round with the same seed repeats the random delays of the first round, so it is not an independent sample.
     let has_constant_delays = first.manifest.config.network.has_constant_delays(first.followers());
-    for round in report.rounds.iter().filter(|round| round.quorum == first.quorum) {
-        let is_independent = round.manifest.seed != first.manifest.seed || has_constant_delays;
-        if is_independent && let Ok(time) = round_time(round, metric, p) {
+    for round in later {
+        let time = round_time(round, metric, p)?;
+        if round.manifest.seed != first.manifest.seed || has_constant_delays {
             times.push(time);
         }
     }

@@ -4,8 +4,8 @@ use labctl_metrics::{Bounds, MeasuredLoss};
 use serde::Serialize;
 
 use super::sourced::Sourced;
+use crate::model::RunReport;
 use crate::model::metrics::{LOST, LOST_RANDOM, Metric};
-use crate::model::{Report, RunReport};
 
 /// Acknowledged writes that were lost, or that a leader failure would have lost.
 #[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
@@ -41,10 +41,13 @@ pub enum LossScope {
 }
 
 /// Returns the loss over all rounds of one W. An estimate or a guarantee is used only if the leader never failed.
-pub(super) fn lost_writes(report: &Report, rounds: &[&RunReport]) -> Sourced<LostWrites> {
+pub(super) fn lost_writes<'a>(
+    mut all: impl Iterator<Item = &'a RunReport>,
+    rounds: &[&RunReport],
+) -> Sourced<LostWrites> {
     // If any run lost writes while its leader was alive, as in a rollback, report the measured loss for the other runs
     // too.
-    let has_rollback = report.all_rounds().any(|run| run.lost_acknowledged_writes() && !run.leader_failed());
+    let has_rollback = all.any(|run| run.lost_acknowledged_writes() && !run.leader_failed());
     let tested: Vec<&RunReport> = rounds.iter().copied().filter(|run| has_rollback || run.leader_failed()).collect();
     match measured_loss(&tested) {
         Some(total) => Sourced::Measured(total),

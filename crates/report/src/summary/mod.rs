@@ -14,6 +14,7 @@ mod table;
 mod terminal;
 
 pub(crate) use csv::answer_csv;
+pub use limits::MeasuredFacts;
 pub(crate) use limits::check_limits;
 pub use loss::{LossScope, LostWrites};
 pub(crate) use match_cause::MatchCause;

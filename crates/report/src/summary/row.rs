@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::Rules;
 use labctl_metrics::{
-    Bounds, CauseCounts, Convergence, FailoverFigures, Mechanism, Need, PooledLatency, Spacing, WriteFailures,
-    can_be_replaced, quantile_ranks,
+    Bounds, CauseCounts, Convergence, Mechanism, Need, PooledLatency, Spacing, WriteFailures, can_be_replaced,
+    quantile_ranks,
 };
 use serde::Serialize;
 
@@ -130,7 +130,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         report.all_rounds().zip(details).filter(|(run, _)| run.quorum == first.quorum).unzip();
     let failures = WriteFailures::total(details.iter().map(|run| &run.failures));
     let spacing = Spacing::total(details.iter().map(|run| run.spacing));
-    let lost_writes = lost_writes(report, &rounds);
+    let lost_writes = lost_writes(report.all_rounds(), &rounds);
     SummaryRow {
         quorum: first.quorum,
         rounds: rounds.len(),
@@ -149,8 +149,7 @@ fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Con
         leader_failed: rounds.iter().any(|run| run.leader_failed()),
         lost_with_random_successor: lost_with_random_successor(&rounds, &lost_writes),
         lost_writes,
-        has_durability_guarantee: report.none_lost_from(first).is_some_and(|minimum| first.quorum >= minimum)
-            || first.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost),
+        has_durability_guarantee: first.has_durability_guarantee(report.none_lost_from),
         stale_reads: stale_reads(&rounds),
         stale_ignores_overwrites: rounds.iter().copied().any(stale_ignores_overwrites),
         consistency: finding.clone(),

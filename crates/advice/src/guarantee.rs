@@ -1,0 +1,42 @@
+//! Why an experiment's configuration guarantees no durability.
+
+use labctl_core::config::{Experiment, Fault};
+use labctl_core::model::{LinkOrder, SystemName};
+use labctl_report::guaranteed_from;
+use labctl_systems::documented_guarantee;
+
+pub(crate) const OUT_OF_ORDER: &str = "Writes can reach a follower out of order, so no W guarantees durability.";
+
+/// Why the system and its network guarantee durability at no W, if that is so.
+pub(crate) fn missing(experiment: &Experiment) -> Option<&'static str> {
+    let system = experiment.system.kind.as_str();
+    if guaranteed_from(system, experiment, documented_guarantee(experiment)).is_some() {
+        None
+    } else if experiment.link_order() != LinkOrder::Ordered {
+        Some(OUT_OF_ORDER)
+    } else if system == SystemName::LABNODE {
+        Some("A delay can exceed replication_timeout_s, so a follower can miss a write and no W guarantees durability.")
+    } else {
+        Some("No W is known to guarantee durability for this system with these settings.")
+    }
+}
+
+/// Like [`missing`], for an experiment that has not run, so that the effect of its faults is unknown.
+pub(crate) fn missing_before_run(experiment: &Experiment) -> Option<&'static str> {
+    match missing(experiment) {
+        None if experiment.faults.iter().any(|fault| can_remove_copies(experiment, fault)) => {
+            Some("The experiment's faults can leave followers without acknowledged writes; run it to measure the loss.")
+        }
+        reason => reason,
+    }
+}
+
+/// A follower that exits takes its copies with it. In labnode, a write also skips a follower that it cannot reach in time.
+fn can_remove_copies(experiment: &Experiment, fault: &Fault) -> bool {
+    let is_labnode = experiment.system.kind.as_str() == SystemName::LABNODE;
+    if fault.beginning().event.ends_the_node() {
+        !fault.node.is_leader() || (is_labnode && fault.until.is_some())
+    } else {
+        is_labnode
+    }
+}
