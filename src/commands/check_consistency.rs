@@ -13,7 +13,7 @@ use crate::commands::cli::{CheckConsistency, Exit, Format};
 use crate::config::ExperimentName;
 use crate::data::{Contradiction, Manifest, ReplicationOutcome, RunData};
 use crate::lab::Planned;
-use crate::metrics::{Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
+use crate::metrics::{Bounds, Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
 use crate::report::number::{bounds, count, listed};
 use crate::report::{DivergentKeys, labels};
 
@@ -39,6 +39,12 @@ struct CheckedRun {
     rounds: usize,
     #[serde(skip)]
     timed_out_messages: u64,
+    /// The writes that no node holds, over all rounds in which a node could be read.
+    #[serde(skip)]
+    lost: Bounds<u64>,
+    /// The acknowledged writes of those rounds.
+    #[serde(skip)]
+    acknowledged: u64,
     #[serde(skip)]
     keys: DivergentKeys,
 }
@@ -52,6 +58,7 @@ impl CheckedRun {
             None => config.expect.clone(),
         };
         let consistency = RunConsistency::of(run);
+        let survival = Survival::of(run);
         let expected = expect.consistent_at.contains(quorum);
         Self {
             experiment: experiment.clone(),
@@ -63,7 +70,9 @@ impl CheckedRun {
             timed_out_messages: timed_out_messages(run),
             keys: DivergentKeys::of(run, &consistency),
             consistency,
-            survival: Survival::of(run),
+            lost: survival.lost.unwrap_or_default(),
+            acknowledged: if survival.lost.is_some() { survival.acknowledged } else { 0 },
+            survival,
             contradictions: run.contradictions.clone(),
         }
     }
@@ -75,6 +84,9 @@ impl CheckedRun {
             self.keys.extend(&round.keys);
             self.expectation_held &= round.expectation_held;
             self.timed_out_messages += round.timed_out_messages;
+            self.lost.lower += round.lost.lower;
+            self.lost.upper += round.lost.upper;
+            self.acknowledged += round.acknowledged;
             if self.unmet_guarantees.is_empty() {
                 self.unmet_guarantees.clone_from(&round.unmet_guarantees);
             }
@@ -208,9 +220,9 @@ fn sentence(run: &CheckedRun) -> String {
         }
         _ => "the state at the last acknowledgement is unknown".to_owned(),
     }];
-    if let Some(lost) = run.survival.lost.filter(|lost| lost.upper > 0) {
-        let acknowledged = run.survival.acknowledged;
-        clauses.push(format!("{} of {acknowledged} acknowledged writes were lost", bounds(lost, |n| n.to_string())));
+    if run.lost.upper > 0 {
+        let lost = bounds(run.lost, |n| n.to_string());
+        clauses.push(format!("{lost} of {} acknowledged writes were lost on every readable node", run.acknowledged));
     }
     if run.expected_consistent {
         clauses.push(if run.expectation_held { "as expected" } else { "expected consistent" }.to_owned());

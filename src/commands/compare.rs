@@ -135,8 +135,9 @@ fn render(layout: &Layout, [left, right]: [&str; 2], comparison: &Comparison) ->
     text += &layout.table(columns, comparison.runs.iter().map(|run| pairs(run.quorum, &run.pairs)));
     let is_lost = |run: &RunComparison| [run.left_lost, run.right_lost].iter().flatten().any(|lost| lost.upper > 0);
     if comparison.runs.iter().any(is_lost) {
-        text += &format!("\n{heading}Lost acknowledged writes\n\n");
+        text += &format!("\n{heading}Acknowledged writes lost on every readable node\n\n");
         text += &layout.table(["W", "A", "B"], comparison.runs.iter().map(lost));
+        text += "\nThe successor of a failed leader can lack more writes; the report counts those.\n";
     }
     text
 }

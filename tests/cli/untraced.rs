@@ -75,7 +75,7 @@ fn lost_writes_are_reported_despite_a_consistent_verdict() {
     let text = lab.ok(&["check-consistency", "--data", "emptied"]);
     assert!(text.contains("acknowledged writes were lost"), "{text}");
     let text = lab.ok(&["compare", "data", "emptied"]);
-    assert!(text.contains("Lost acknowledged writes"), "{text}");
+    assert!(text.contains("Acknowledged writes lost on every readable node"), "{text}");
 }
 
 #[test]
