@@ -37,6 +37,9 @@ struct CheckedRun {
     finding: Convergence,
     #[serde(skip)]
     rounds: usize,
+    /// A round whose files contradict each other.
+    #[serde(skip)]
+    contradicted_round: Option<u32>,
     #[serde(skip)]
     timed_out_messages: u64,
     /// The writes that no node holds, over all rounds in which a node could be read.
@@ -67,6 +70,7 @@ impl CheckedRun {
             unmet_guarantees: UnmetGuarantee::among(run, &expect.guarantees),
             finding: Convergence::of_run(run, &consistency),
             rounds: 1,
+            contradicted_round: if run.contradictions.is_empty() { None } else { Some(run.round) },
             timed_out_messages: timed_out_messages(run),
             keys: DivergentKeys::of(run, &consistency),
             consistency,
@@ -81,6 +85,7 @@ impl CheckedRun {
         let mut findings = vec![self.finding.clone()];
         for round in later.iter().filter(|round| round.finding.quorum == self.finding.quorum) {
             findings.push(round.finding.clone());
+            self.contradicted_round = self.contradicted_round.or(round.contradicted_round);
             self.keys.extend(&round.keys);
             self.expectation_held &= round.expectation_held;
             self.timed_out_messages += round.timed_out_messages;
@@ -128,9 +133,12 @@ pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
     let mut all = saved::load(&lab.paths, args.experiment.as_ref(), |run| CheckedRun::from_run(lab, &run))?;
     let mut checked = Vec::new();
     for saved in &mut all {
-        let later = saved::rounds(saved, |run| CheckedRun::from_run(lab, run))?;
-        let unsound = saved.unsound.iter().map(|run| CheckedRun::from_run(lab, run));
-        let mut runs: Vec<_> = saved.runs.drain(..).chain(unsound).collect();
+        let mut later = saved::rounds(saved, |run| CheckedRun::from_run(lab, run))?;
+        let mut runs: Vec<_> = saved.runs.drain(..).collect();
+        for run in &saved.unsound {
+            let round = if run.round == saved.folder.round_number() { &mut runs } else { &mut later };
+            round.push(CheckedRun::from_run(lab, run));
+        }
         runs.sort_by_key(|run| run.consistency.quorum);
         for run in &mut runs {
             run.add_rounds(&later);
@@ -200,8 +208,9 @@ fn label_of(finding: &Convergence) -> &'static str {
 fn sentence(run: &CheckedRun) -> String {
     let finding = &run.finding;
     let Convergence { quorum, divergent, compared, .. } = finding;
-    if !run.contradictions.is_empty() {
-        return format!("W={quorum}  unknown: the files of this run contradict each other");
+    if let Some(round) = run.contradicted_round {
+        let subject = if run.rounds > 1 { format!("round {round}") } else { "this run".to_owned() };
+        return format!("W={quorum}  unknown: the files of {subject} contradict each other");
     }
     let mut counts = match finding.missing {
         Some(missing) => missing.reason().to_owned(),

@@ -37,11 +37,11 @@ pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
             if let Some(figure) = &args.figure {
                 check_output(figure, run_directories(&paths)?).context("--figure")?;
             }
-            let all = paths
+            let mut all = paths
                 .iter()
                 .map(|path| load(path, |run| RunFigures::with_arrivals(&run, None)))
                 .collect::<Result<Vec<_>, _>>()?;
-            systems(args, &paths, &all)
+            systems(args, &paths, &mut all)
         }
     }
 }
@@ -229,8 +229,8 @@ struct PrintedSystems<'a> {
 
 /// Prints an overview of several systems. It compares the experiments that have delays and no faults, or all
 /// experiments if none qualifies. The remaining experiments supply each system's baseline and failover results.
-fn systems(args: &Compare, paths: &[&Path], all: &[SavedRuns<RunFigures>]) -> anyhow::Result<Exit> {
-    let rounds = all.iter().map(|saved| saved::rounds(saved, |run| RunFigures::of(run, None)));
+fn systems(args: &Compare, paths: &[&Path], all: &mut [SavedRuns<RunFigures>]) -> anyhow::Result<Exit> {
+    let rounds = all.iter_mut().map(|saved| saved::rounds(saved, |run| RunFigures::of(run, None)));
     let rounds = rounds.collect::<Result<Vec<_>, DataError>>()?.concat();
     let figures: Vec<Option<ExperimentFigures>> =
         all.iter().map(|saved| ExperimentFigures::from_runs(saved.runs.clone())).collect();

@@ -234,7 +234,8 @@ fn reachable<R>(runs: Vec<R>, figures: fn(&R) -> &RunFigures) -> (Vec<R>, Vec<St
 fn contradiction_warnings(runs: &[RunData]) -> impl Iterator<Item = String> {
     runs.iter().map(|run| {
         let first = run.contradictions.first().map(ToString::to_string).unwrap_or_default();
-        format!("W = {} is excluded: its files contradict each other: {first}", run.manifest.quorum)
+        let round = if run.round > 1 { format!(" of round {}", run.round) } else { String::new() };
+        format!("W = {}{round} is excluded: its files contradict each other: {first}", run.manifest.quorum)
     })
 }
 
@@ -250,7 +251,7 @@ fn add_others(all: &mut ReportedRuns, root: &Path, name: &ExperimentName) -> Res
         others => others?,
     };
     for other in others.into_iter().filter(|saved| !saved.runs.is_empty()) {
-        all.rounds_of_others.extend(saved::rounds(&other, |run| own.beside(run))?);
+        all.rounds_of_others.extend(saved::usable_rounds(&other, |run| own.beside(run))?);
         all.others.extend(ExperimentFigures::from_runs(reachable(other.runs, |run| run).0));
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! Loads and validates the saved runs that `-e` selects.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use labctl_core::suggestion::Suggestion;
 
@@ -24,7 +25,9 @@ pub(super) struct SavedRuns<R = RunData> {
     pub(super) runs: Vec<R>,
     /// The manifest and contradictions of every run, including unusable runs.
     pub(super) checked: Vec<CheckedFiles>,
-    /// Runs that yield no metrics because their writes or manifest are contradicted.
+    /// Like `checked`, for the later rounds that [`rounds`] has read.
+    checked_later: Vec<CheckedFiles>,
+    /// Runs that yield no metrics because their writes or manifest are contradicted. [`rounds`] adds those of later rounds.
     pub(super) unsound: Vec<RunData>,
     /// Messages about runs that were excluded because their conditions differ.
     pub(super) left_out: Vec<String>,
@@ -35,6 +38,7 @@ pub(super) struct SavedRuns<R = RunData> {
 /// The result of cross-checking one run's files.
 pub(super) struct CheckedFiles {
     pub(super) manifest: Manifest,
+    path: PathBuf,
     contradictions: Vec<Contradiction>,
 }
 
@@ -51,7 +55,7 @@ impl<R> SavedRuns<R> {
     pub(super) fn warn_about_excluded(&self) {
         self.left_out.iter().for_each(|sentence| note!("In {} {sentence}", self.folder.path().display()));
         for run in &self.checked {
-            let path = self.folder.run(run.manifest.quorum);
+            let path = &run.path;
             for contradiction in run.contradictions.iter().take(MAX_PRINTED) {
                 note!("{}/{contradiction}", path.display());
             }
@@ -61,11 +65,19 @@ impl<R> SavedRuns<R> {
         }
     }
 
+    /// Whether a run of a later round has the conditions of these runs, apart from the seed.
+    fn is_repeated_by(&self, later: &Manifest) -> bool {
+        self.checked
+            .first()
+            .is_some_and(|run| Conditions::of(&run.manifest).are_of_one_experiment(&Conditions::of(later)))
+    }
+
     /// Fails if any run's files contradict each other. Such data counts as damaged rather than incomplete.
     pub(super) fn check_sound(&self) -> Result<(), DataError> {
-        let first = self.checked.iter().find_map(|run| Some((run, run.contradictions.first()?)));
+        let first =
+            self.checked.iter().chain(&self.checked_later).find_map(|run| Some((run, run.contradictions.first()?)));
         first.map_or(Ok(()), |(run, first)| {
-            let path = self.folder.run(run.manifest.quorum);
+            let path = run.path.clone();
             Err(DataError::Contradicted { path, first: Box::new(first.clone()), more: run.contradictions.len() - 1 })
         })
     }
@@ -145,7 +157,7 @@ pub(super) fn read<R>(
             return Err(DataError::Invalid { path: path.join("manifest.json"), line: 1, message });
         }
         let run = run.without_contradicted();
-        let files = CheckedFiles { manifest: run.manifest.clone(), contradictions: run.contradictions.clone() };
+        let files = CheckedFiles { manifest: run.manifest.clone(), path, contradictions: run.contradictions.clone() };
         runs.push((files, if run.has_sound_writes() { Ok(keep(run)) } else { Err(run) }));
     }
     let (all, left_out) = same_conditions(runs);
@@ -158,7 +170,16 @@ pub(super) fn read<R>(
         }
     }
     let tests = tests.filter(|tests| checked.iter().any(|run| tests.apply_to_run(&run.manifest)));
-    Ok(SavedRuns { name, folder, runs, checked, unsound, left_out, one_key: tests.and_then(|tests| tests.one_key) })
+    Ok(SavedRuns {
+        name,
+        folder,
+        runs,
+        checked,
+        checked_later: Vec::new(),
+        unsound,
+        left_out,
+        one_key: tests.and_then(|tests| tests.one_key),
+    })
 }
 
 /// A checked run. `Err` holds a run whose writes or manifest are contradicted.
@@ -189,15 +210,36 @@ fn same_conditions<R>(runs: Vec<Checked<R>>) -> (Vec<Checked<R>>, Vec<String>) {
     (chosen, left_out)
 }
 
-/// Reads the runs of later rounds whose conditions match the first round.
-pub(super) fn rounds<F, R>(first: &SavedRuns<F>, keep: impl Fn(&RunData) -> R) -> Result<Vec<R>, DataError> {
-    let Some(conditions) = first.checked.first().map(|run| Conditions::of(&run.manifest)) else {
-        return Ok(Vec::new());
-    };
-    let keep = |run: RunData| conditions.are_of_one_experiment(&Conditions::of(&run.manifest)).then(|| keep(&run));
+/// Reads the runs of later rounds whose conditions match the first round. Warns about excluded runs and contradictions,
+/// which `first` then includes in [`SavedRuns::check_sound`].
+pub(super) fn rounds<F, R>(first: &mut SavedRuns<F>, keep: impl Fn(&RunData) -> R) -> Result<Vec<R>, DataError> {
+    let mut runs = Vec::new();
+    for round in read_rounds(first, keep)? {
+        if !round.checked.iter().all(|run| first.is_repeated_by(&run.manifest)) {
+            note!("{} is excluded: its conditions differ from those of the first round", round.folder.path().display());
+            continue;
+        }
+        round.warn_about_excluded();
+        runs.extend(round.runs.into_iter().flatten());
+        first.checked_later.extend(round.checked);
+        first.unsound.extend(round.unsound);
+    }
+    Ok(runs)
+}
+
+/// Like [`rounds`], for an experiment that the user did not select, and whose damage is therefore not reported.
+pub(super) fn usable_rounds<F, R>(first: &SavedRuns<F>, keep: impl Fn(&RunData) -> R) -> Result<Vec<R>, DataError> {
+    Ok(read_rounds(first, keep)?.into_iter().flat_map(|round| round.runs).flatten().collect())
+}
+
+/// Reads every later round. A run is `None` if its conditions differ from those of the first round.
+fn read_rounds<F, R>(
+    first: &SavedRuns<F>,
+    keep: impl Fn(&RunData) -> R,
+) -> Result<Vec<SavedRuns<Option<R>>>, DataError> {
     let mut rounds = Vec::new();
     for folder in first.folder.rounds()? {
-        rounds.extend(read(first.name.clone(), folder, keep)?.runs.into_iter().flatten());
+        rounds.push(read(first.name.clone(), folder, |run| first.is_repeated_by(&run.manifest).then(|| keep(&run)))?);
     }
     Ok(rounds)
 }

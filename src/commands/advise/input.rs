@@ -80,14 +80,15 @@ fn is_connection_string(argument: &str) -> bool {
 /// Saved runs do not record limits or zones, so those come from the current configuration.
 fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
     let paths = &Paths { data: directory.to_owned(), ..paths.clone() };
-    let saved = saved::load(paths, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
+    let mut saved =
+        saved::load(paths, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
+    let later_rounds = saved::rounds(&mut saved, MeasuredRun::new)?;
     saved.check_sound()?;
     // A majority-based system runs a larger cluster for each W, so the last run has the most followers.
     let mut experiment = saved.checked.last().context("no saved runs were found")?.manifest.config.clone();
     if let Some(current) = lab::with(paths, |lab| Ok(lab.experiment(&saved.name)))? {
         (experiment.expect, experiment.network.zones) = (current.expect, current.network.zones);
     }
-    let later_rounds = saved::rounds(&saved, MeasuredRun::new)?;
     Ok(sources::from_runs(&experiment, saved.runs.into_iter().chain(later_rounds).collect()))
 }
 
