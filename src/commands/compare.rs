@@ -6,9 +6,9 @@ use anyhow::{Context, bail};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{Layout, check_output, paths_as_text, write_figure};
+use super::output::{Layout, check_output, note, paths_as_text, say, write_figure};
 use super::saved::{self, SavedRuns};
-use crate::commands::cli::{Compare, Exit};
+use crate::commands::cli::{Compare, CompareFormat, Exit};
 use crate::data::{DataError, DataFolder, Manifest, RunData};
 use crate::metrics::{
     Bounds, Comparison, ExperimentFigures, PairAgreement, RunComparison, RunFigures, Shift, SideBySide, compare,
@@ -24,11 +24,15 @@ pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
     match args.others.as_slice() {
         [] => {
             let left = load(&args.left, |run| run)?;
-            pair(args, &left, "the simulation of the same seed", &simulated(args, &left)?)
+            pair(args, &left, "the simulation of the same seed", &simulated(args, &left)?)?;
+            left.check_sound()?;
+            Ok(Exit::Success)
         }
         [right] if !args.side_by_side && args.figure.is_none() => {
             let (left, right_runs) = (load(&args.left, |run| run)?, load(right, |run| run)?);
             pair(args, &left, &right.display().to_string(), &right_runs.runs)?;
+            say_notice(args, right_runs.first_round_notice());
+            left.check_sound()?;
             right_runs.check_sound()?;
             Ok(Exit::Success)
         }
@@ -76,15 +80,24 @@ fn simulated(args: &Compare, saved: &SavedRuns) -> anyhow::Result<Vec<RunData>> 
 }
 
 /// Compares two sets of runs at each W.
-fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -> anyhow::Result<Exit> {
+fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -> anyhow::Result<()> {
     let comparison = compare(&left.runs, right).context("there is nothing to compare")?;
     if comparison.runs.is_empty() {
         bail!("the two folders have no write quorum in common. {}", one_sided(&comparison).join(" "));
     }
     let names = [&args.left.display().to_string(), right_name];
     Layout::say(args.format, &comparison, |layout| render(layout, names, &comparison))?;
-    left.check_sound()?;
-    Ok(Exit::Success)
+    say_notice(args, left.first_round_notice());
+    Ok(())
+}
+
+/// Prints a sentence below the comparison, or beside its JSON on standard error.
+fn say_notice(args: &Compare, notice: Option<String>) {
+    match (notice, args.format) {
+        (Some(notice), CompareFormat::Json) => note!("{notice}."),
+        (Some(notice), _) => say!("\n{notice}."),
+        (None, _) => {}
+    }
 }
 
 /// Reads the runs stored directly in `folder`. Fails if every run has contradictory files.
@@ -256,6 +269,13 @@ fn systems(args: &Compare, paths: &[&Path], all: &mut [SavedRuns<RunFigures>]) -
         paths.iter().copied().filter(|path| !folders.iter().any(|folder| folder == *path)).collect();
     let printed = PrintedSystems { folders: &folders, side_by_side: &side_by_side };
     Layout::say(args.format, &printed, |layout| render_systems(layout, &named, &printed, &others))?;
+    for (path, saved) in paths.iter().zip(&*all) {
+        // A baseline supplies only the throughput, which covers all rounds.
+        if !others.contains(path) || saved.runs.iter().any(|run| run.failover.is_some()) {
+            let exception = if side_by_side.throughput.is_empty() { "" } else { ", except for throughput" };
+            say_notice(args, saved.first_round_notice().map(|notice| notice + exception));
+        }
+    }
     if let Some(file) = &args.figure {
         let title = "Write latency of the systems against the write quorum";
         let plotted = measured.iter().flat_map(|figures| &figures.runs);

@@ -72,6 +72,16 @@ impl<R> SavedRuns<R> {
             .is_some_and(|run| Conditions::of(&run.manifest).are_of_one_experiment(&Conditions::of(later)))
     }
 
+    /// The notice of a command that ignores the later rounds, without a full stop. `None` if there are none.
+    pub(super) fn first_round_notice(&self) -> Option<String> {
+        let folders = self.folder.rounds().unwrap_or_default();
+        let later = folders.iter().filter(|round| round.manifests().iter().any(|run| self.is_repeated_by(run))).count();
+        if later == 0 {
+            return None;
+        }
+        Some(format!("These results cover only the first of {} rounds in {}", later + 1, self.folder.path().display()))
+    }
+
     /// Fails if any run's files contradict each other. Such data counts as damaged rather than incomplete.
     pub(super) fn check_sound(&self) -> Result<(), DataError> {
         let first =

@@ -5,7 +5,7 @@ use comfy_table::Table;
 use serde::Serialize;
 
 use super::lab::{self, Lab};
-use super::output::{say, say_json, table_of_figures};
+use super::output::{note, say, say_json, table_of_figures};
 use super::saved::{self, SavedRuns};
 use crate::commands::cli::{Exit, Format, StalenessArgs};
 use crate::config::{ExperimentName, Reads};
@@ -67,6 +67,11 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
                     has_table = true;
                 }
             }
+        }
+        match (saved.first_round_notice(), args.format) {
+            (Some(notice), Format::Text) => say!("{notice}."),
+            (Some(notice), Format::Json) => note!("{notice}."),
+            (None, _) => {}
         }
         printed.extend(
             figures.into_iter().map(|staleness| PrintedStaleness { experiment: saved.name.clone(), staleness }),
