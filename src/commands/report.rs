@@ -38,7 +38,8 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     for saved in &mut all {
         let is_default = saved.folder.path() == paths.data;
         let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
-        reports.push(write(saved, lab, &folder, presentation.clone(), false)?);
+        let rounds = saved::rounds(saved, AnalysedRun::of)?;
+        reports.push(write(saved, rounds, lab, &folder, presentation.clone(), false)?);
     }
     let files = reports.iter().flat_map(|report| &report.files);
     match args.format {
@@ -129,6 +130,7 @@ fn limits_exit(answer: &Answer) -> Option<Exit> {
 /// of `saved`. If the command `has_archived` the earlier runs, the notice about them also covers their report.
 pub(super) fn write(
     saved: &mut SavedRuns<AnalysedRun>,
+    rounds: Vec<AnalysedRun>,
     lab: &Lab,
     folder: &Path,
     mut presentation: Presentation,
@@ -145,7 +147,6 @@ pub(super) fn write(
     if is_default {
         presentation.notes = own_text::read(paths, &presentation)?;
     }
-    let rounds = saved::rounds(saved, AnalysedRun::of)?;
     let (mut runs, impossible) = reachable(mem::take(&mut saved.runs), |run| &run.figures);
     let SavedRuns { name, unsound: contradicted, left_out, one_key, .. } = &*saved;
     for run in &mut runs {

@@ -2,6 +2,7 @@
 
 mod discovered;
 mod drawn_seed;
+mod expectations;
 mod list;
 mod plan;
 mod progress;
@@ -23,8 +24,9 @@ use self::terminal::{Archived, Outcome, RoundResult, Terminal};
 use super::cover::ChosenCover;
 use super::lab::{self, Lab};
 use super::output::{self, note, say, say_json};
+use super::saved::{self, SavedRuns};
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat, own_text, report, saved};
+use super::{experiments, heartbeat, own_text, report};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::config::{Config, ExperimentName};
@@ -137,7 +139,7 @@ fn conclude(rounds: &[RoundResult], plans: &[Plan], args: &Run, cancel: &Cancell
     if rounds.iter().any(RoundResult::has_missed_expectations) {
         return Ok(Exit::Expectation);
     }
-    Ok(rounds.iter().filter_map(|round| round.limits).min().unwrap_or(Exit::Success))
+    Ok(rounds.iter().filter_map(|round| round.report_exit).min().unwrap_or(Exit::Success))
 }
 
 /// The output of `--dry-run`.
@@ -196,15 +198,18 @@ async fn write_reports(
         let has_archived = outcome.archives.iter().any(|archive| archive.name == name);
         let lab = Arc::clone(lab);
         let presentation = presentation.clone();
+        let plan = round.plan.clone();
         // Rendering has its own thread, so that signals are still handled.
         let rendering = spawn_blocking(move || {
             let mut saved = saved::read(name, data, |run| AnalysedRun::of(&run))?;
             saved.warn_about_excluded();
-            anyhow::Ok((report::write(&mut saved, &lab, &folder, presentation, has_archived)?, saved.check_sound()))
+            let (rounds, violation) = later_rounds(&mut saved, &plan, &lab)?;
+            let written = report::write(&mut saved, rounds, &lab, &folder, presentation, has_archived)?;
+            anyhow::Ok((written, violation, saved.check_sound()))
         });
-        let reported = rendering.await.context("rendering the report")?.and_then(|(written, integrity)| {
+        let reported = rendering.await.context("rendering the report")?.and_then(|(written, violation, integrity)| {
             done.written.extend(written.files);
-            done.limits = written.limits;
+            done.report_exit = violation.or(written.limits);
             if args.format == Format::Text {
                 say!("\n{}", written.summary);
             }
@@ -213,4 +218,26 @@ async fn write_reports(
         result = result.and(reported.with_context(|| format!("experiment {}", round.plan.name)));
     }
     result
+}
+
+/// Analyses the later rounds for the report. Also returns an exit code if an earlier command's round missed an expectation.
+fn later_rounds(
+    saved: &mut SavedRuns<AnalysedRun>,
+    plan: &Plan,
+    lab: &Lab,
+) -> anyhow::Result<(Vec<AnalysedRun>, Option<Exit>)> {
+    let checked = saved::rounds(saved, |run| {
+        let analysed = AnalysedRun::of(run);
+        (expectations::saved_violations(run, &analysed.figures.consistency, plan), analysed)
+    })?;
+    let mut rounds = Vec::new();
+    let mut exit = None;
+    for (violations, run) in checked {
+        rounds.push(run);
+        for violation in violations {
+            lab.remark(violation);
+            exit = Some(Exit::Expectation);
+        }
+    }
+    Ok((rounds, exit))
 }

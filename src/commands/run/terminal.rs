@@ -9,20 +9,15 @@ use labctl_run::machine;
 use serde::Serialize;
 
 use super::progress::{Bar, result_line};
-use super::{plan, quick_build};
+use super::{expectations, plan, quick_build};
 use crate::clusters::Backend;
-use crate::commands::check_consistency::{missed_expectation, timed_out_messages};
-use crate::commands::check_history::describe_unmet;
 use crate::commands::cli::{Exit, Format, Run};
 use crate::commands::lab::Lab;
 use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
 use crate::config::ExperimentName;
 use crate::data::{BuildProfile, IntegrationTests, LEADER, Manifest, RunData, TestOutcome};
-use crate::metrics::{
-    Convergence, MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict, WriteFailures,
-    faults_left_out,
-};
+use crate::metrics::{MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, WriteFailures, faults_left_out};
 use crate::model::{NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
 use crate::report::number::listed;
 
@@ -45,9 +40,9 @@ pub(super) struct RoundResult {
     /// The results of the integration tests, if they were run.
     #[serde(skip_serializing_if = "Option::is_none")]
     integration_tests: Option<IntegrationTests>,
-    /// The exit code to use if no W is known to meet the limits.
+    /// The exit code to use if the report includes a violation from an earlier command, or no W is known to meet the limits.
     #[serde(skip)]
-    pub(super) limits: Option<Exit>,
+    pub(super) report_exit: Option<Exit>,
     #[serde(skip)]
     has_warned_about_load: bool,
     #[serde(skip)]
@@ -142,7 +137,7 @@ impl Observer for Terminal<'_> {
             expectations_missed: Vec::new(),
             nothing_written: Vec::new(),
             integration_tests: None,
-            limits: None,
+            report_exit: None,
             has_warned_about_load: false,
             has_named_log: false,
         });
@@ -185,9 +180,11 @@ impl Observer for Terminal<'_> {
         if NothingWritten::of(&data).is_some() {
             result.nothing_written.push(quorum.get());
         }
-        if !check_expectations(self.lab, &data, &consistency) {
+        let violations = expectations::violations(&data, &consistency, &data.manifest.config.expect);
+        if !violations.is_empty() {
             result.expectations_missed.push(quorum.get());
         }
+        violations.into_iter().for_each(|violation| self.lab.remark(violation));
         if let Some(path) = run.path {
             explain_impossible_quorum(&data.manifest, &summary, &path);
             if !result.has_named_log {
@@ -211,22 +208,6 @@ impl Observer for Terminal<'_> {
         result.integration_tests = tests;
         self.outcome.rounds.push(result);
     }
-}
-
-/// Reports each expectation that the run missed, and returns whether it met all of them.
-fn check_expectations(lab: &Lab, run: &RunData, consistency: &RunConsistency) -> bool {
-    let quorum = run.manifest.quorum;
-    let has_diverged =
-        run.manifest.config.expect.consistent_at.contains(&quorum) && consistency.verdict != Verdict::Consistent;
-    if has_diverged {
-        let outcome = missed_expectation(&Convergence::of_run(run, consistency), timed_out_messages(run));
-        lab.remark(format!("the followers were expected to match the leader at W = {quorum}, but {outcome}"));
-    }
-    let unmet = UnmetGuarantee::find(run);
-    for guarantee in &unmet {
-        lab.remark(describe_unmet(guarantee));
-    }
-    !has_diverged && unmet.is_empty()
 }
 
 /// Explains the writes of a run whose W is above the number of followers.
