@@ -34,7 +34,7 @@ jobs:
       - name: Run the lab
         run: |
           # The report must not include runs that a student has committed.
-          rm -rf data/W* data/integration-tests.json report/report.* report/details.*
+          rm -rf data/W* data/rounds data/integration-tests.json report/report.* report/details.*
           cargo run -- run all
       - name: Check consistency
         shell: bash
