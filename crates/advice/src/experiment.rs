@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::config::{Expect, Successor, Timeout};
+use labctl_core::config::{Expect, Network, Successor, Timeout};
 use labctl_core::input::excerpt;
 use labctl_core::model::store::Rules;
+use labctl_metrics::delivers_within;
 use serde::Serialize;
 use serde_json::json;
 
@@ -29,6 +30,56 @@ pub fn experiment_toml(question: &Question, advice: &Advice) -> Result<String, A
         .and_then(|()| write_network(&mut text, question))
         .map_err(|error| AdviceError(format!("cannot write the experiment: {error}")))?;
     Ok(text)
+}
+
+/// Sentences on how the experiment differs from the question, to print beside the command that runs it.
+#[doc(hidden)]
+pub fn experiment_caveats(question: &Question) -> Vec<String> {
+    let mut lines = Vec::new();
+    lines.extend(
+        why_survive_is_omitted(question).map(|reason| format!("The experiment omits survive, because {reason}.")),
+    );
+    let voters = question.voters();
+    let may_share_stalls = voters.iter().filter(|voter| matches!(voter.delay, Delay::Probes(_))).count() > 1;
+    if may_share_stalls || voters.iter().any(|voter| voter.delay.lost().unwrap_or(0) > 0) {
+        lines.push(
+            "The experiment does not reproduce shared stalls or lost probes, so it can pass a limit that your network fails."
+                .to_owned(),
+        );
+    }
+    lines
+}
+
+/// Why the experiment cannot check the question's `survive` limit, if there is one.
+fn why_survive_is_omitted(question: &Question) -> Option<&'static str> {
+    question.limits.survive?;
+    if !uses_labnode(question) {
+        return None;
+    }
+    match question.rules() {
+        Rules::Promotion if lossless_timeout_s(question).is_some() => None,
+        Rules::Promotion => Some("these delays can exceed labnode's longest replication timeout"),
+        Rules::InSyncSet => Some("labnode has no in-sync set"),
+        _ => Some("labnode does not follow the store's rules for failover"),
+    }
+}
+
+fn uses_labnode(question: &Question) -> bool {
+    question.store.is_none_or(|store| store.system.is_none())
+}
+
+/// The shortest replication timeout, in whole seconds, with which labnode guarantees durability.
+fn lossless_timeout_s(question: &Question) -> Option<f64> {
+    let mut longest_s = 0.0;
+    for voter in question.voters() {
+        let max_ms = Curve::new(&voter.delay).max_ms();
+        let timeout_s = (1..=Timeout::MAX.secs() as u32).map(f64::from).find(|timeout_s| match &voter.delay {
+            Delay::Link(link) => delivers_within(link, timeout_s * 1000.0),
+            _ => max_ms < timeout_s * 1000.0,
+        })?;
+        longest_s = timeout_s.max(longest_s);
+    }
+    Some(longest_s)
 }
 
 fn write_cluster(out: &mut String, question: &Question, advice: &Advice) -> WriteResult {
@@ -61,15 +112,11 @@ fn write_limits(out: &mut String, question: &Question) -> WriteResult {
             writeln!(out, "{key} = {limit}")?;
         }
     }
-    match survive {
-        None => {}
-        Some(_) if question.rules() == Rules::InSyncSet => {
-            writeln!(out, "# survive is omitted, because labnode has no in-sync set.")?
-        }
-        Some(survive) => {
-            let successor = if successor == Successor::Any { "any" } else { "best" };
-            writeln!(out, "survive = {survive}\nwrites_may_pause = {writes_may_pause}\nsuccessor = \"{successor}\"")?;
-        }
+    if let Some(reason) = why_survive_is_omitted(question) {
+        writeln!(out, "# survive is omitted, because {reason}.")?;
+    } else if let Some(survive) = survive {
+        let successor = if successor == Successor::Any { "any" } else { "best" };
+        writeln!(out, "survive = {survive}\nwrites_may_pause = {writes_may_pause}\nsuccessor = \"{successor}\"")?;
     }
     Ok(())
 }
@@ -77,12 +124,7 @@ fn write_limits(out: &mut String, question: &Question) -> WriteResult {
 fn write_network(out: &mut String, question: &Question) -> WriteResult {
     let voters = question.voters();
     writeln!(out, "\n[experiment.advised.network]\nlink = \"ordered\"")?;
-
-    let slowest_s = voters.iter().map(|voter| Curve::new(&voter.delay).max_ms() / 1000.0).fold(0.0, f64::max);
-    if slowest_s > 1.0 {
-        let timeout_s = (5.0 * slowest_s).ceil().min(Timeout::MAX.secs());
-        writeln!(out, "replication_timeout_s = {timeout_s}\nglobal_request_timeout_s = {timeout_s}")?;
-    }
+    write_timeouts(out, question)?;
     let zones = question.zones(&voters);
     let members: BTreeMap<_, _> = zones.names().into_iter().map(|zone| (zone, zones.nodes(zone))).collect_btree();
     if !members.is_empty() {
@@ -95,6 +137,25 @@ fn write_network(out: &mut String, question: &Question) -> WriteResult {
     for (number, voter) in (1..).zip(voters) {
         writeln!(out, "[experiment.advised.network.follower.f{number}] # {}", excerpt(&voter.label))?;
         write_delay(out, voter)?;
+    }
+    Ok(())
+}
+
+fn write_timeouts(out: &mut String, question: &Question) -> WriteResult {
+    let slowest_s =
+        question.voters().iter().map(|voter| Curve::new(&voter.delay).max_ms() / 1000.0).fold(0.0, f64::max);
+    let mut timeout_s = if slowest_s > 1.0 { (5.0 * slowest_s).ceil().min(Timeout::MAX.secs()) } else { 0.0 };
+    if uses_labnode(question) && question.limits.survive.is_some() && why_survive_is_omitted(question).is_none() {
+        timeout_s = timeout_s.max(lossless_timeout_s(question).unwrap_or(0.0));
+    }
+    let defaults = Network::default();
+    for (key, default) in [
+        ("replication_timeout_s", defaults.replication_timeout_s),
+        ("global_request_timeout_s", defaults.global_request_timeout_s),
+    ] {
+        if timeout_s > default.secs() {
+            writeln!(out, "{key} = {timeout_s}")?;
+        }
     }
     Ok(())
 }

@@ -25,7 +25,7 @@ mod tests;
 
 pub use caveats::conditions;
 pub use evaluate::{QuorumRow, evaluate};
-pub use experiment::experiment_toml;
+pub use experiment::{experiment_caveats, experiment_toml};
 pub use latency::{Estimate, WriteLatency};
 pub use question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
 pub use recommend::{Advice, FollowerRow, advise};

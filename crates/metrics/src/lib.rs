@@ -81,7 +81,9 @@ pub use limits::{
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,
 };
-pub use loss::failover::{FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, keeps_order};
+pub use loss::failover::{
+    FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, delivers_within, keeps_order,
+};
 #[doc(hidden)]
 pub use loss::measured::{LossEvidence, MeasuredLoss};
 pub use loss::survival::{GoneWrite, NodeSurvival, Survival};

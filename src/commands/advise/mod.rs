@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, bail};
-use labctl_advice::{Advice, Question, advise, experiment_toml};
+use labctl_advice::{Advice, Question, advise, experiment_caveats, experiment_toml};
 use labctl_measure::Assessment;
 
 use super::output::{check_output, note, say_advice, say_json, write_figure, write_file};
@@ -49,9 +49,14 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     match (args.format, command) {
         (Format::Text, None) => say_advice(advice.to_text()),
         (Format::Text, Some(command)) => {
-            say_advice(format_args!("{}\n\nTo measure this on a local cluster, run:\n  {command}", advice.to_text()))
+            let mut lines = experiment_caveats(&question);
+            lines.push(format!("To measure this on a local cluster, run:\n  {command}"));
+            say_advice(format_args!("{}\n\n{}", advice.to_text(), lines.join("\n")));
         }
         (Format::Json, command) => {
+            if command.is_some() {
+                advice.notes.extend(experiment_caveats(&question));
+            }
             let mut json = advice.to_json();
             json["command"] = command.into();
             say_json(&json)?;

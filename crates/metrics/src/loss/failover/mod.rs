@@ -173,12 +173,18 @@ fn is_read_in_order(run: &RunData, kind: FailoverKind) -> bool {
 /// Whether links are ordered and lossless, so that a labnode follower with one write also has all earlier writes.
 pub fn keeps_order(config: &Experiment) -> bool {
     let limit_ms = config.network.replication_timeout_s.secs() * 1000.0;
-    let is_in_time = |link: &LinkDelays| match link.write.upper_bound_ms() {
+    config.link_order() == LinkOrder::Ordered
+        && config.network.links(config.followers.get()).iter().all(|link| delivers_within(link, limit_ms))
+}
+
+/// Whether every write crosses the link before a timeout of `limit_ms`.
+#[doc(hidden)]
+pub fn delivers_within(link: &LinkDelays, limit_ms: f64) -> bool {
+    match link.write.upper_bound_ms() {
         Some(max_ms) => max_ms < limit_ms,
         // A timeout with this probability is too rare to be expected in a cluster's lifetime.
         None => link.write.survival(limit_ms) < 1e-15,
-    };
-    config.link_order() == LinkOrder::Ordered && config.network.links(config.followers.get()).iter().all(is_in_time)
+    }
 }
 
 /// The acknowledged writes lost in a leader failure. They are counted after all sent messages have arrived and before
