@@ -99,6 +99,38 @@ fn the_written_experiment_runs_and_its_measurements_replace_the_estimate() {
 }
 
 #[test]
+fn the_written_experiment_keeps_survive_only_if_it_can_check_it() {
+    for (network, omission) in [
+        ("constant(5)", None),
+        ("exponential(100)", None),
+        ("constant(5) --store etcd --successor any", Some("labnode does not follow the store's rules")),
+        ("pareto(5,1.2)", Some("these delays can exceed labnode's longest replication timeout")),
+    ] {
+        let lab = Lab::new("");
+        let output =
+            lab.ok(&words(&format!("advise --delay {network} --followers 2 --survive 1 --write-experiment a.toml")));
+        assert_eq!(lab.read("a.toml").contains("survive = 1"), omission.is_none(), "{network}");
+        assert!(!output.contains("does not reproduce"), "{output}");
+        if let Some(reason) = omission {
+            assert!(output.contains(&format!("The experiment omits survive, because {reason}")), "{output}");
+        } else {
+            lab.ok(&words("run all --config a.toml --backend sim --no-report"));
+            assert_eq!(json(&lab, "advise data --config a.toml")["quorum"], 1, "{network}");
+        }
+    }
+}
+
+#[test]
+fn the_command_for_probes_comes_with_the_limits_of_its_experiment() {
+    let lab = Lab::new("");
+    write(&lab, "pings.txt", &pings());
+    let command = "advise --ping pings.txt --write-experiment a.toml";
+    let caveat = "does not reproduce shared stalls or lost probes";
+    assert!(lab.ok(&words(command)).rsplit("\n\n").next().unwrap().contains(caveat));
+    assert!(json(&lab, command)["assumed"].to_string().contains(caveat));
+}
+
+#[test]
 fn impossible_limits_and_inapplicable_options_are_refused() {
     let lab = Lab::new("");
     for (arguments, expected) in [

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advising;
+mod agreement;
 mod aside;
 mod catalog;
 mod checking;
@@ -34,6 +35,7 @@ mod proxies;
 mod released;
 mod reporting;
 mod resource_limits;
+mod rounds;
 mod running;
 mod second_day;
 mod sequences;

@@ -86,3 +86,12 @@ fn the_lab_workflow_fails_only_if_an_integration_test_failed() {
         assert_eq!(ended.stdout.contains("tests: followers_apply, followers_match."), code == 1, "{ended:?}");
     }
 }
+
+#[test]
+fn the_lab_workflow_removes_committed_rounds() {
+    let workflow = fs::read_to_string(format!("{ROOT}/.github/workflows/lab.yml")).unwrap();
+    let removal = workflow.lines().find(|line| line.trim_start().starts_with("rm ")).unwrap();
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "1", "--backend", "sim", "--rounds", "2", "--no-report"]);
+    assert_eq!(lab.shell(&format!("{removal}\nfind data -name manifest.json")).stdout, "");
+}
