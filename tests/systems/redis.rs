@@ -80,6 +80,33 @@ fn latency_is_at_least_the_delay_of_the_awaited_replica() {
 }
 
 #[test]
+#[ignore = "needs redis"]
+fn idle_connections_to_a_killed_leader_fail_no_write() {
+    require::redis();
+    // An open loop opens many connections in advance.
+    let lab = Lab::new(
+        r#"
+default = "restart"
+[experiment.restart]
+system = "redis"
+backend = "process"
+followers = 1
+quorums = [0]
+network = { delay = { kind = "constant", ms = 1 }, global_request_timeout_s = 30 }
+workload = { writes = 20, keys = 10, pacing = "open", rate_per_s = 10, arrivals = "constant" }
+fault = [{ at = "150ms", until = "500ms", node = "leader", kind = "kill" }]
+"#,
+    );
+    lab.ok(&["run", "all", "--no-report"]);
+    let rows = lab.read("data/W0/writes.csv");
+    // A write that is in flight during the kill may have any outcome.
+    let restarted_us: u64 = column(&lab.read("data/W0/faults.csv"), "ended_us").last().unwrap().parse().unwrap();
+    for (start_us, outcome) in column(&rows, "start_us").iter().zip(column(&rows, "outcome")) {
+        assert!(outcome == "ok" || start_us.parse::<u64>().unwrap() < restarted_us, "{rows}");
+    }
+}
+
+#[test]
 fn independent_links_and_version_order_are_rejected() {
     let network = "[experiment.redis.network]\nlink = \"independent\"\norder = \"version\"\n";
     let lab = Lab::new(

@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::{FutureExt, TryFutureExt};
-use redis::aio::MultiplexedConnection;
 use redis::{FromRedisValue, RedisError, cmd, pipe};
 use tokio::time::timeout;
 
-use super::connections::{RESPONSE_MARGIN, is_lasting, is_server_error, text};
+use super::connections::{RESPONSE_MARGIN, RedisConnection, is_lasting, is_server_error, text};
 use super::info::{Info, LeaderLogs};
 use crate::connections::ConnectionPool;
 use crate::delays::longest_delay;
@@ -38,7 +37,7 @@ return {cursor, keys, #keys > 0 and redis.call('MGET', unpack(keys)) or {}}";
 /// A session with a leader and its replicas.
 #[derive(Debug)]
 pub(super) struct RedisSession {
-    connections: ConnectionPool<MultiplexedConnection>,
+    connections: ConnectionPool<RedisConnection>,
     followers: Followers,
     quorum: Quorum,
     /// How long `WAIT` waits for the quorum.
@@ -81,7 +80,7 @@ impl RedisSession {
         let mut pipeline = pipe();
         pipeline.cmd("SET").arg(write.key.as_str()).arg(&write.value).ignore();
         pipeline.cmd("WAIT").arg(self.quorum.get()).arg(wait_ms);
-        match pipeline.query_async::<(u32,)>(&mut connection).await {
+        match pipeline.query_async::<(u32,)>(&mut connection.client).await {
             Ok((acks,)) => {
                 self.connections.keep(connection);
                 self.write_result(acks)
@@ -113,7 +112,7 @@ impl RedisSession {
             if is_lasting(error) { refusal.lasting() } else { refusal }
         };
         let mut connection = self.connections.to(node).await.map_err(|error| fail(&error))?;
-        let answer = command.query_async(&mut connection).await;
+        let answer = command.query_async(&mut connection.client).await;
         answer.map_err(|error: RedisError| {
             if !is_server_error(&error) {
                 self.connections.close(node);
@@ -213,7 +212,7 @@ impl RedisSession {
             let mut wait = cmd("WAIT");
             wait.arg(self.followers.get()).arg(ACKNOWLEDGEMENT_PROBE_MS);
             // If this fails, the `INFO` below reports the cause.
-            let _: Result<u32, _> = wait.query_async(&mut writer).await;
+            let _: Result<u32, _> = wait.query_async(&mut writer.client).await;
         }
         let info = self.leader().await?;
         let end = log_end(&info)?;
