@@ -24,7 +24,7 @@ impl Advisor for Description {
             (_, None) => {}
             (None, Some(allowed)) => audit.doubts.push(format!(
                 "min-replicas-to-write is set and must be at most {allowed}, but labctl cannot read it; pass its \
-                 value as --min-replicas-to-write, or measure as a user that may run CONFIG GET"
+                 value to `labctl measure` as --min-replicas-to-write, or measure as a user that may run CONFIG GET"
             )),
             (Some(minimum), Some(allowed)) if minimum > allowed => audit.faults.push(format!(
                 "with min-replicas-to-write {minimum}, the primary refuses writes once only {} left",
@@ -68,6 +68,11 @@ impl Advisor for Description {
             let caveat = "A timeout is not an error. Treat a write as unconfirmed if WAIT returns less than";
             plan.instructions.conditions = vec![format!("{caveat} {}.", row.quorum)];
             plan.instructions.conditions.extend(conditions(question, &question.voters(), row));
+            if self.wait > 0 {
+                // The application's timeout is unknown, so there is no complete command.
+                let text = format!("Send WAIT {} after each write again, with your earlier timeout.", self.wait);
+                plan.instructions.undo = vec![Step { text, on: Target::Leader, commands: Vec::new() }];
+            }
         }
         if plan.quorum < self.min_wait(question) {
             allow_failover(&mut plan.instructions, self.unpromotable());
@@ -156,7 +161,7 @@ impl Description {
             }
             Some(false) => audit.doubts.push(
                 "without an append-only file, a restarted primary loses writes and the replicas discard them too; if a \
-                 failed primary is never restarted automatically, pass --manual-restart"
+                 failed primary is never restarted automatically, pass --manual-restart to `labctl measure`"
                     .to_owned(),
             ),
             None => audit.doubts.push("this measurement does not record appendonly; measure again".to_owned()),
@@ -197,7 +202,7 @@ fn enable_append_only(instructions: &mut Instructions) {
     instructions.verify.push(step("aof_enabled must be 1, and aof_rewrite_in_progress 0:", ["INFO persistence"]));
     instructions.undo.insert(0, step(text, ["CONFIG SET appendonly no"]));
     let caveat = "Enable appendonly on each replica too. If failed primaries are never restarted automatically, pass \
-                  --manual-restart instead.";
+                  --manual-restart to `labctl measure` instead.";
     instructions.conditions.push(caveat.to_owned());
     instructions.setting.get_or_insert("appendonly yes".to_owned());
 }

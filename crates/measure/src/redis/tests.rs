@@ -5,6 +5,7 @@ use labctl_metrics::LimitVerdict;
 
 use super::description::Description;
 use super::info::{Info, cluster};
+use crate::configuration::{Configuration, Store};
 use crate::{Assessment, Measurement, Round};
 
 /// Replicas r:1, r:2 and so on. `None` stands for a file that does not record which of them can be promoted.
@@ -71,4 +72,29 @@ fn a_shard_whose_flags_were_not_recorded_is_inconclusive() {
     let measurement = shard(2, None, 1);
     let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[]).unwrap();
     assert!(matches!(assessment.current.verdict(), Some(LimitVerdict::NotJudged(_))));
+}
+
+#[test]
+fn undo_restores_the_earlier_wait() {
+    for (replicas, wait, failed, undo) in
+        [(2, 2, 1, "Undo. Send WAIT 2 "), (4, 1, 2, "Undo. Send WAIT 1 "), (2, 0, 1, "Undo. Stop sending WAIT.")]
+    {
+        let measurement = shard(replicas, Some(0), wait);
+        let text = Assessment::new(&measurement, &surviving(Survive::Nodes(failed), false), &[]).unwrap().summary();
+        assert!(text.contains(&format!("WAIT {failed} 1000")) && text.contains(undo), "{text}");
+        assert_eq!(text.contains("Stop sending"), wait == 0, "{text}");
+    }
+}
+
+#[test]
+fn advice_names_the_command_that_accepts_a_flag() {
+    let mut measurement = shard(2, Some(0), 1);
+    if let Some(Configuration(Store::Redis(description))) = &mut measurement.cluster.configuration {
+        description.append_only = Some(false);
+        description.min_replicas = None;
+    }
+    measurement.afterwards = Some(measurement.cluster.clone());
+    let text = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[]).unwrap().to_text();
+    assert_eq!(text.matches("pass --manual-restart to `labctl measure`").count(), 2, "{text}");
+    assert!(text.contains("`labctl measure` as --min-replicas-to-write"), "{text}");
 }
