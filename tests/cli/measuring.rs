@@ -2,6 +2,7 @@
 
 use std::process::Stdio;
 
+use labctl_measure::{Cluster, Measurement, Round, Standby};
 use labctl_test_support::lab::{Ended, Lab, files};
 use labctl_test_support::servers::{PASSWORD, Redis, Site, free_port};
 use labctl_test_support::wait::wait_until;
@@ -34,6 +35,29 @@ fn errors_and_dry_runs_do_not_print_the_password() {
         assert!(format!("{ended:?}").contains(expected), "{ended:?}");
     }
     assert!(!lab.path("data").exists());
+}
+
+#[test]
+fn advise_passes_no_measurement_without_a_working_replica() {
+    let lab = Lab::new("");
+    let standbys = ["a", "b"].map(|name| Standby { id: name.into(), label: name.into(), name: None });
+    let cluster = Cluster { store: "redis".to_owned(), standbys: standbys.into(), ..Cluster::default() };
+    for (down, limit, code) in
+        [(&["a", "b"][..], "--median=50ms", 3), (&["a", "b"], "--survive=1", 1), (&["a"], "--median=50ms", 0)]
+    {
+        let measurement = Measurement {
+            started: "2026-01-02T03:04:05Z".to_owned(),
+            cluster: cluster.clone(),
+            afterwards: Some(cluster.clone()),
+            rounds: vec![Round { local_ms: 1.0, acknowledged_ms: vec![None, Some(2.0)], resolution_ms: 0.5 }; 20],
+            down: down.iter().map(ToString::to_string).collect(),
+            ..Measurement::default()
+        };
+        let directory = measurement.save(&lab.path("data")).unwrap();
+        let ended = lab.run(&["advise", directory.to_str().unwrap(), limit]);
+        assert_eq!(ended.code, Some(code), "{ended:?}");
+        assert_eq!(ended.stdout.is_empty(), code == 3, "{ended:?}");
+    }
 }
 
 #[test]
@@ -80,8 +104,9 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     assert_eq!(ended.code, Some(130), "{ended:?}");
 
     let measured: Value = serde_json::from_str(&ended.stdout).unwrap();
-    let advised = lab.ok(&["advise", measured["data"].as_str().unwrap(), "--survive=1", "--format=json"]);
-    let advised: Value = serde_json::from_str(&advised).unwrap();
+    let advised = lab.run(&["advise", measured["data"].as_str().unwrap(), "--survive=1", "--format=json"]);
+    assert_eq!(advised.code, Some(4), "{advised:?}");
+    let advised: Value = serde_json::from_str(&advised.stdout).unwrap();
     assert_eq!((&advised["quorums"], &advised["setting"]), (&measured["quorums"], &measured["setting"]));
     let page = lab.read(measured["report"].as_str().unwrap());
     assert!(page.contains("stopped early: interrupted"));

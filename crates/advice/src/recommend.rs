@@ -1,7 +1,7 @@
 //! Evaluates every W and chooses one.
 
 use labctl_core::model::store::{Instructions, Rules, SettingRequest, StoreModel};
-use labctl_metrics::{JudgedQuorums, QuorumChoice};
+use labctl_metrics::{JudgedQuorums, LimitVerdict, QuorumChoice};
 use labctl_report::number::capitalized;
 
 use crate::caveats;
@@ -54,6 +54,19 @@ impl Advice {
     /// The store's setting, if a safe one can be given.
     pub fn setting(&self) -> Option<&str> {
         self.instructions.as_ref()?.setting.as_deref()
+    }
+
+    /// Makes the limit at `index` inconclusive for every W that passes it. The recommendation is left to the caller.
+    #[doc(hidden)]
+    pub fn withdraw_passes(&mut self, index: usize, reason: &str) {
+        let rows = self.rows.iter_mut().map(|row| &mut row.limits);
+        for limits in rows.chain(self.verdicts.rows.iter_mut().map(|(_, limits)| limits)) {
+            if let Some(limit) = limits.get_mut(index)
+                && limit.verdict == LimitVerdict::Passes
+            {
+                limit.verdict = LimitVerdict::NotJudged(reason.to_owned());
+            }
+        }
     }
 }
 

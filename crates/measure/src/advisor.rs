@@ -7,6 +7,8 @@ use crate::current::{Audit, working_replicas};
 use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
+pub(crate) const UNTIMED_REPLAY: &str = "remote_apply also waits for WAL replay, which was not timed";
+
 /// A recommended setting. Its instructions have no steps if labctl cannot know the right commands.
 pub(crate) struct Plan {
     pub(crate) quorum: u32,
@@ -23,6 +25,11 @@ pub(crate) trait Advisor {
     /// The fallback that a recommended setting would have.
     fn fallback(&self, _measurement: &Measurement, _question: &Question) -> Fallback {
         Fallback::None
+    }
+
+    /// Why a write that waits for any replica may be slower than the samples, whatever the current quorum is.
+    fn untimed_wait(&self, _measurement: &Measurement) -> Option<String> {
+        None
     }
 
     /// The smallest change that meets the limits, or `None` if no change helps. `advice` ignores the current setting.
@@ -51,6 +58,11 @@ impl Advisor for Undescribed {
     fn audit(&self, measurement: &Measurement, _question: &Question) -> Audit {
         let doubt = "this measurement does not record the cluster's configuration; measure again";
         Audit { policy: measurement.cluster.policy.clone(), doubts: vec![doubt.to_owned()], ..Audit::default() }
+    }
+
+    fn untimed_wait(&self, measurement: &Measurement) -> Option<String> {
+        // Only `remote_apply` sets this caveat.
+        measurement.cluster.policy.latency_caveat.as_ref().map(|_| UNTIMED_REPLAY.to_owned())
     }
 
     fn plan(&self, _measurement: &Measurement, _question: &Question, advice: &Advice) -> Option<Plan> {

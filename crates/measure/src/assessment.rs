@@ -9,6 +9,7 @@ use labctl_report::number::{capitalized, count};
 use crate::advisor::{Advisor, Plan, Undescribed};
 use crate::configuration::{Configuration, Store};
 use crate::current::{Audit, Current};
+use crate::evidence::EvidenceGaps;
 use crate::fallback::Fallback;
 use crate::latency::describe;
 use crate::measurement::{Cluster, Measurement, Round};
@@ -88,12 +89,18 @@ impl<'a> Assessment<'a> {
             audit.obstacle = Some(format!("{}.", capitalized(change)));
         }
         let mut assessment = Self { measurement, current, advice, audit, limits: question.limits.clone() };
-        assessment.recommend(&*advisor, &question);
+        let gaps = EvidenceGaps {
+            // `afterwards` cannot show this, because complete measurements of earlier versions lack it too.
+            stopped_early: measurement.stopped_early.is_some(),
+            change,
+            untimed_wait: advisor.untimed_wait(measurement),
+        };
+        assessment.recommend(&*advisor, &question, &gaps);
         Ok(assessment)
     }
 
     /// Replaces the advice for a new cluster with the advice for this one.
-    fn recommend(&mut self, advisor: &dyn Advisor, question: &Question) {
+    fn recommend(&mut self, advisor: &dyn Advisor, question: &Question, gaps: &EvidenceGaps) {
         let Self { measurement, current, advice, audit, .. } = self;
         let mut plan = None;
         if current.passes() {
@@ -106,6 +113,13 @@ impl<'a> Assessment<'a> {
             plan = advisor.plan(measurement, question, advice);
             if plan.is_none() && advice.quorum.is_some() && matches!(current.verdict(), Some(LimitVerdict::Fails(_))) {
                 advice.conditions.extend(advisor.objection(measurement, question));
+            }
+            if plan.is_some()
+                && let Some(obstacle) = gaps.obstacle(&question.limits)
+            {
+                plan = None;
+                advice.conditions = vec![obstacle.clone()];
+                audit.obstacle = Some(obstacle);
             }
         }
         advice.quorum = plan.as_ref().map(|plan| plan.quorum);
@@ -135,7 +149,8 @@ impl<'a> Assessment<'a> {
                 row.limits[index].verdict = LimitVerdict::NotJudged("failover may not use these replicas".to_owned());
             }
         }
-        if advice.instructions.is_none() && current.verdict().is_some() {
+        gaps.withdraw_passes(&question.limits, advice);
+        if advice.instructions.is_none() && current.verdict().is_some() && gaps.untimed_wait.is_none() {
             advice.conditions.extend(best_latency(advice, &question.limits));
         }
     }

@@ -18,6 +18,7 @@ mod configuration;
 mod conninfo;
 mod current;
 mod error;
+mod evidence;
 mod fallback;
 mod latency;
 mod measurement;

@@ -67,6 +67,11 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
 
 /// Advice on a measured cluster starts from its configuration, as in `labctl measure`.
 fn reassess(paths: &Paths, args: &Advise, mut assessment: Assessment<'_>) -> anyhow::Result<Exit> {
+    let exit = assessment_exit_code(&assessment);
+    // Without a working replica, a limit can still fail, and blocked writes still need a remedy.
+    if exit == Exit::Success {
+        assessment.measurement.require_replica().context("cannot use the saved measurement")?;
+    }
     assessment.advice.notes.extend(unused_paths(paths, args));
     if let Some(file) = &args.figure {
         write_figure(file, &assessment.advice.plot())?;
@@ -79,7 +84,7 @@ fn reassess(paths: &Paths, args: &Advise, mut assessment: Assessment<'_>) -> any
             say_json(&json)?;
         }
     }
-    Ok(assessment_exit_code(&assessment))
+    Ok(exit)
 }
 
 pub(super) fn assessment_exit_code(assessment: &Assessment<'_>) -> Exit {

@@ -7,6 +7,8 @@ mod audit;
 mod connect;
 pub(crate) mod description;
 mod discovery;
+#[cfg(test)]
+mod evidence_tests;
 mod manager;
 mod names;
 mod patroni;

@@ -8,6 +8,7 @@ use labctl_core::model::store::Instructions;
 use super::audit::Scope;
 use super::description::{Description, Sender, ServerSettings, is_asynchronous};
 use super::names::{WILDCARD, any_of};
+use super::policy::untimed_replay;
 use super::{patroni, steps};
 use crate::advisor::{Advisor, Plan};
 use crate::current::{Audit, Current, failures, working_replicas};
@@ -21,6 +22,10 @@ impl Advisor for Scope {
 
     fn audit(&self, measurement: &Measurement, question: &Question) -> Audit {
         self.check(measurement, question)
+    }
+
+    fn untimed_wait(&self, _measurement: &Measurement) -> Option<String> {
+        untimed_replay(&self.description.settings)
     }
 
     fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {

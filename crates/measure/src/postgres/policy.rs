@@ -5,6 +5,7 @@ use labctl_report::number::listed;
 
 use super::description::{Description, ServerSettings, is_asynchronous};
 use super::manager::{CLOUDNATIVEPG, Manager};
+use crate::advisor::UNTIMED_REPLAY;
 use crate::measurement::Policy;
 
 /// The policy of a session without an override. If the server's level is hidden, it is assumed to be `on`.
@@ -15,9 +16,10 @@ pub(super) fn policy(description: &Description) -> Policy {
     let mut policy = Policy { setting: settings.names_setting() + &commit, ..Policy::default() };
     add_commit_levels(&mut policy, settings);
     if level.is_some_and(is_asynchronous) || list.quorum == 0 {
-        return Policy { unmeasured: None, ..policy };
+        return policy;
     }
 
+    policy.unmeasured = untimed_replay(settings);
     (policy.quorum, policy.by_priority) = (list.quorum, list.by_priority);
     for (place, sender) in (0..).zip(description.eligible()) {
         let label = &sender.label;
@@ -48,21 +50,26 @@ pub(super) fn policy(description: &Description) -> Policy {
     policy
 }
 
+/// Why a commit that waits for a standby may take longer than the standby's flush.
+pub(super) fn untimed_replay(settings: &ServerSettings) -> Option<String> {
+    if settings.uses_level("remote_apply") {
+        Some(UNTIMED_REPLAY.to_owned())
+    } else if settings.default_level().is_none() {
+        Some("the server's synchronous_commit is hidden and may be remote_apply".to_owned())
+    } else {
+        None
+    }
+}
+
 fn add_commit_levels(policy: &mut Policy, settings: &ServerSettings) {
-    match settings.default_level() {
-        Some(level) if is_asynchronous(level) => {
-            policy
-                .warnings
-                .push(format!("With synchronous_commit = {level}, commits ignore synchronous_standby_names."));
-            let exceptions = listed(settings.overrides.iter().filter(|entry| !is_asynchronous(&entry.level)));
-            policy.warnings.extend(
-                (!exceptions.is_empty()).then(|| format!("Only the commits of {exceptions} can wait for standbys.")),
-            );
-        }
-        None => {
-            policy.unmeasured = Some("the server's synchronous_commit is hidden and may be remote_apply".to_owned())
-        }
-        Some(_) => {}
+    if let Some(level) = settings.default_level()
+        && is_asynchronous(level)
+    {
+        policy.warnings.push(format!("With synchronous_commit = {level}, commits ignore synchronous_standby_names."));
+        let exceptions = listed(settings.overrides.iter().filter(|entry| !is_asynchronous(&entry.level)));
+        policy.warnings.extend(
+            (!exceptions.is_empty()).then(|| format!("Only the commits of {exceptions} can wait for standbys.")),
+        );
     }
     if settings.uses_level("remote_write") {
         policy.warnings.push(
@@ -72,7 +79,6 @@ fn add_commit_levels(policy: &mut Policy, settings: &ServerSettings) {
         );
     }
     if settings.uses_level("remote_apply") {
-        policy.unmeasured = Some("remote_apply also waits for WAL replay, which was not timed".to_owned());
         policy.latency_caveat =
             Some("The estimates assume synchronous_commit = on; remote_apply can be much slower.".to_owned());
     }

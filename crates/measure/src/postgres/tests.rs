@@ -277,7 +277,7 @@ fn an_answer_without_a_plan_has_the_best_latency_and_the_reason_for_each_quorum(
 fn a_finding_is_neither_repeated_nor_a_false_alarm() {
     let replaying = measurement("ANY 1 (a, b)", |settings| settings.commit.value = "remote_apply".to_owned());
     for limits in [p99(20.0), survive_one()] {
-        assert_eq!(assess(&replaying, &limits).summary().matches("WAL replay").count(), 1);
+        assert_eq!(assess(&replaying, &limits).findings().concat().matches("WAL replay").count(), 1);
     }
     for (sign, names, warnings) in [("cnpg", "app1", 0), ("cnpg", "app1, app4", 2), ("stolon_1f", "app1", 1)] {
         let managed = measurement(&format!("ANY 1 (a, b, {names})"), |all| all.manager = Manager::detect(&[sign]));
