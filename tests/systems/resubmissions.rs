@@ -52,6 +52,28 @@ fn a_total_never_combines_two_versions() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_regrading_prints_the_total_of_all_checks() {
+    let lab = course();
+    let first = conformance(&lab, &format!("--class subs --jobs 1 {CHECKS} {OUTPUTS}"));
+    assert!(!first.stderr.contains("total:"), "{first:?}");
+    let class = conformance(&lab, &format!("--class subs --jobs 1 --only replication {OUTPUTS}"));
+    assert!(class.stderr.contains("; total: fails, 0 of 26 points\n"), "{class:?}");
+
+    let regrading = format!("--in subs/anna --only replication {OUTPUTS}");
+    let single = conformance(&lab, &regrading);
+    assert!(single.stdout.ends_with("0 of 20 points\n"), "{single:?}");
+    assert!(single.stderr.contains("anna in the class; saved total: fails, 0 of 26 points\n"), "{single:?}");
+
+    let late = conformance(&lab, &format!("{regrading} --deadline 0s"));
+    assert!(late.code == Some(4) && late.stderr.contains("0 of 26 points (earlier result kept)"), "{late:?}");
+
+    fs::write(lab.path("subs/anna/node.py"), "second\n").unwrap();
+    let resubmitted = conformance(&lab, &regrading);
+    assert!(resubmitted.stderr.contains("saved total: none"), "{resubmitted:?}");
+}
+
+#[test]
 #[ignore = "needs git"]
 fn a_grade_names_the_commit_of_a_repository() {
     require::command("git", "--version");

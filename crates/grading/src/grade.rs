@@ -19,6 +19,7 @@ use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 use crate::version::{Checkout, Difference, Version};
 
 pub(crate) const PENDING: &str = "not graded yet";
+pub(crate) const KEPT: &str = "earlier result kept";
 const NOT_REPEATED: &str = "not yet checked on the new version";
 
 /// A report, and the facts that a teacher needs to interpret it. In JSON, it extends the report's object.
@@ -137,7 +138,7 @@ impl Grade {
         if let Some(why) = self.outdated.values().next() {
             let (kept, total) = (self.outdated.len(), self.report.checks.len());
             let why = why.lines().next().unwrap_or_default();
-            remarks.push(format!("earlier result kept for {kept} of {total} checks ({why})"));
+            remarks.push(format!("{KEPT} for {kept} of {total} checks ({why})"));
         }
         remarks
     }
@@ -147,6 +148,15 @@ impl Grade {
     pub fn summary(&self, marking: &Marking) -> String {
         let causes = Some(self.report.summary(marking)).filter(|causes| !causes.is_empty());
         causes.into_iter().chain(self.remarks()).collect::<Vec<_>>().join("; ")
+    }
+
+    /// The verdict and the points, as in the grade book.
+    pub(crate) fn total(&self, marking: &Marking) -> String {
+        if !self.report.is_complete(marking) {
+            return "none, because some checks are not judged".to_owned();
+        }
+        let total = format!("{}, {}", self.report.verdict().word(), self.report.score(marking));
+        if self.is_final(marking) { total } else { format!("{total} ({KEPT})") }
     }
 
     pub(crate) fn has_verdicts(&self) -> bool {

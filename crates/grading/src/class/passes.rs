@@ -87,9 +87,15 @@ impl Passes<'_> {
             let repeat = overlap.has_occurred().then(|| self.withhold_doubtful(task.index, &mut results));
             let repeat = repeat.filter(|repeat| !repeat.checks.is_empty());
             let outcome = if repeat.is_some() { "to be confirmed" } else { results.report.verdict().word() };
-            let student = &book.record(task.index, results).report.node;
+            let subtotal = results.total(self.marking);
+            let merged = book.record(task.index, results);
+            let merged_total = merged.total(self.marking);
             let (done, seconds) = (total - scheduler.unfinished(), start.elapsed().as_secs());
-            (self.notify)(&format!("[{done}/{total}] {student}: {outcome} ({seconds} s)"));
+            let mut progress = format!("[{done}/{total}] {}: {outcome} ({seconds} s)", merged.report.node);
+            if repeat.is_none() && merged_total != subtotal {
+                progress += &format!("; total: {merged_total}");
+            }
+            (self.notify)(&progress);
             repeats.extend(repeat);
         }
     }

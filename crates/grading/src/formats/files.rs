@@ -170,12 +170,13 @@ impl<'a> GradeFiles<'a> {
         self.save(&grades)?;
         for grade in self.checked.iter().flatten().map(|position| &grades[*position]) {
             let name = &grade.report.node;
-            (self.notify)(&match grade.is_listed() {
+            let update = match grade.is_listed() {
                 true => format!("updated the grade of {name} in the class"),
                 false => {
                     format!("{name} is not in the class; the JSON file keeps the result, but the grade book omits it")
                 }
-            });
+            };
+            (self.notify)(&format!("{update}; saved total: {}", grade.total(self.marking)));
         }
         self.close(&grades)
     }
