@@ -109,7 +109,20 @@ impl<'a> GradeFiles<'a> {
             let unsigned = output.render_grades(&earlier, marking);
             files.replaceable.extend(unsigned.into_iter().filter(|(path, text)| contains(path, text.as_bytes())));
         }
+        files.recognize_unmarked_files(&earlier);
         Ok((files, earlier))
+    }
+
+    /// Up to labctl 0.5.10, the formats without remarks did not mark kept results.
+    fn recognize_unmarked_files(&mut self, earlier: &[Grade]) {
+        let unmarked: Vec<Grade> =
+            earlier.iter().map(|grade| Grade { outdated: BTreeMap::new(), ..grade.clone() }).collect();
+        let outputs = self.outputs.iter().filter(|output| !output.has_remarks());
+        for Rendered { path, text, .. } in self.render_outputs(outputs, &unmarked) {
+            if contains(&path, text.as_bytes()) {
+                self.replaceable.insert(path, text);
+            }
+        }
     }
 
     /// Updates the regular files. This can be called any number of times.
@@ -196,10 +209,14 @@ impl<'a> GradeFiles<'a> {
         earlier
     }
 
-    /// The record comes first, so that a failure to write another file loses no result.
     fn render(&self, grades: &[Grade]) -> Vec<Rendered> {
+        self.render_outputs(self.outputs.iter(), grades)
+    }
+
+    /// The record comes first, so that a failure to write another file loses no result.
+    fn render_outputs(&self, outputs: impl Iterator<Item = &'a OutputFile>, grades: &[Grade]) -> Vec<Rendered> {
         let mut files = Vec::new();
-        for output in self.outputs {
+        for output in outputs {
             let path = output.path().to_owned();
             if output.is_record() {
                 files.insert(0, Rendered { path, text: record::text(grades), is_pending: false });

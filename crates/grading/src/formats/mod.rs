@@ -23,7 +23,8 @@ use serde_json::json;
 pub use self::files::GradeFiles;
 pub use self::marked::MarkedNodes;
 pub(crate) use self::record::read_grades;
-use crate::grade::Grade;
+use crate::grade::{Grade, KEPT};
+use crate::verdict::NodeReport;
 
 /// In a file name, this placeholder requests one file per node.
 const NODE_PLACEHOLDER: &str = "{node}";
@@ -39,7 +40,7 @@ pub struct OutputFormat {
 /// All output formats.
 pub const OUTPUTS: &[OutputFormat] = &[
     OutputFormat { name: "json", write: |marked| platforms::pretty(&json!(marked.nodes)) },
-    OutputFormat { name: "csv", write: spreadsheets::csv },
+    OutputFormat { name: "csv", write: |marked| spreadsheets::csv(&marked.grades(), marked.marking) },
     OutputFormat { name: "markdown", write: |marked| markdown::markdown(&marked.grades(), marked.marking) },
     OutputFormat { name: "junit", write: junit::junit },
     OutputFormat { name: "gradescope", write: platforms::gradescope },
@@ -49,18 +50,29 @@ pub const OUTPUTS: &[OutputFormat] = &[
 ];
 
 impl OutputFormat {
-    /// Like [`Self::write`], but includes the grades' remarks if the format has a place for them.
+    /// Like [`Self::write`], but includes the grades' remarks if the format has a place for them, and otherwise marks
+    /// each kept result.
     fn write_grades(&self, grades: &[Grade], marking: &Marking) -> String {
         match self.name {
             "json" => platforms::pretty(&json!(grades)),
             "markdown" => markdown::markdown(grades, marking),
             "gradebook" => spreadsheets::gradebook(grades, marking),
+            "csv" => spreadsheets::csv(grades, marking),
             _ => {
-                let nodes: Vec<_> = grades.iter().map(|grade| grade.report.clone()).collect();
+                let nodes: Vec<_> = grades.iter().map(with_kept_results_marked).collect();
                 (self.write)(MarkedNodes { nodes: &nodes, marking })
             }
         }
     }
+}
+
+/// The mark is in the title, because a platform may hide the output of a test that passed.
+fn with_kept_results_marked(grade: &Grade) -> NodeReport {
+    let mut report = grade.report.clone();
+    for check in report.checks.iter_mut().filter(|check| grade.outdated.contains_key(&check.check)) {
+        check.title = format!("{} ({KEPT})", check.title);
+    }
+    report
 }
 
 /// A request of the form `FORMAT=FILE`.
@@ -95,6 +107,10 @@ impl OutputFile {
 
     fn is_record(&self) -> bool {
         self.resumable_path().is_some_and(|path| !is_stream(path))
+    }
+
+    fn has_remarks(&self) -> bool {
+        matches!(self.format.name, "json" | "markdown" | "gradebook")
     }
 
     fn is_spreadsheet(&self) -> bool {

@@ -1,29 +1,37 @@
 //! CSV files for the teacher. They include the reasons that are hidden from students.
 
 use std::fmt::Write as _;
+use std::slice;
 
 use labctl_core::config::Marking;
 
 use super::marked::{MarkedNodes, scaled};
-use crate::grade::Grade;
+use crate::grade::{Grade, KEPT};
 
 /// One row per node and check.
-pub(super) fn csv(marked: MarkedNodes<'_>) -> String {
+pub(super) fn csv(grades: &[Grade], marking: &Marking) -> String {
     let mut text = "node,check,required,verdict,failed,tried,seconds,points,most_points,reason\n".to_owned();
-    for (node, check, max) in marked.checks() {
-        let _ = writeln!(
-            text,
-            "{},{},{},{},{},{},{:.1},{},{max},{}",
-            text_cell(&node.node),
-            check.check,
-            check.is_required,
-            check.verdict.word(),
-            check.failed_seeds.len(),
-            check.seeds.len(),
-            check.seconds,
-            if check.passes() { max } else { 0 },
-            text_cell(&check.lines(&node.repeat).join("; "))
-        );
+    for grade in grades {
+        let marked = MarkedNodes { nodes: slice::from_ref(&grade.report), marking };
+        for (node, check, max) in marked.checks() {
+            let mut reason = check.lines(&node.repeat);
+            if grade.outdated.contains_key(&check.check) {
+                reason.insert(0, KEPT.to_owned());
+            }
+            let _ = writeln!(
+                text,
+                "{},{},{},{},{},{},{:.1},{},{max},{}",
+                text_cell(&node.node),
+                check.check,
+                check.is_required,
+                check.verdict.word(),
+                check.failed_seeds.len(),
+                check.seeds.len(),
+                check.seconds,
+                if check.passes() { max } else { 0 },
+                text_cell(&reason.join("; "))
+            );
+        }
     }
     text
 }

@@ -165,3 +165,43 @@ fn without_a_json_file_a_new_grading_loses_no_grade() {
     assert!(fs::read_to_string(folder.join("grades.csv.1")).unwrap().contains("passes,100"));
     assert!(fs::read_to_string(folder.join("ada.md")).unwrap().contains("100 of 100"));
 }
+
+/// A grade in which one pass and one failure await new verdicts.
+fn partly_kept() -> Grade {
+    let outdated = [CheckName::Replication, CheckName::NotEarly].map(|check| (check, PENDING.to_owned()));
+    Grade { outdated: outdated.into(), ..node("ada", &[CheckName::NotEarly]).into() }
+}
+
+#[test]
+fn every_format_marks_kept_results() {
+    let marking = Marking::default();
+    for format in OUTPUTS {
+        let (mark, count) = match format.name {
+            "json" => ("outdated", 1),
+            "markdown" | "gradebook" => ("earlier result kept for 2 of", 1),
+            _ => ("earlier result kept", 2),
+        };
+        let kept = format.write_grades(&[partly_kept()], &marking);
+        let current = format.write_grades(&[partly_kept().report.into()], &marking);
+        assert_eq!([&kept, &current].map(|text| text.matches(mark).count()), [count, 0], "{}", format.name);
+        if ["junit", "gradescope", "vpl"].contains(&format.name) {
+            assert_eq!(kept.replace(" (earlier result kept)", ""), current);
+        }
+    }
+}
+
+#[test]
+fn files_of_a_release_that_did_not_mark_kept_results_are_not_archived() {
+    for format in ["csv", "junit", "gradescope", "vpl"] {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        save(folder, &["json=class.json"], &[partly_kept()]);
+        for name in ["all", "ada"] {
+            fs::write(folder.join(name), render(format, &[partly_kept().report])).unwrap();
+        }
+        let requests = ["json=class.json", &format!("{format}=all"), &format!("{format}={{node}}")];
+        save(folder, &requests, &[partly_kept()]);
+        save(folder, &requests, &[node("ada", &[]).into()]);
+        assert_eq!(Vec::from_iter(file_names(folder)), ["ada", "all", "class.json"], "{format}");
+    }
+}
