@@ -108,7 +108,7 @@ async fn check_each(
 ) -> anyhow::Result<Vec<Grade>> {
     let folder = if lab.is_some() { Some(Path::new(".")) } else { args.folder.as_deref() };
     let names: Vec<&str> = assignments.iter().map(|assignment| assignment.label).collect();
-    GradeFiles::check_paths(outputs, marking, &names, folder)?;
+    GradeFiles::check_outputs(outputs, marking, &names, folder, grader.notify)?;
     let mut grades = Vec::new();
     for assignment in assignments {
         let code = folder.or_else(|| own_code(assignment));
@@ -155,6 +155,9 @@ async fn grade_class(
     outputs: &[OutputFile],
 ) -> anyhow::Result<Vec<Grade>> {
     let roster = Roster::read(list).with_context(|| format!("--class {}", list.display()))?;
+    for output in outputs {
+        output.warn_about_sum(roster.student_count(), grader.notify);
+    }
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
     let (mut files, earlier) = GradeFiles::open_when_free(outputs, marking, args.resume, grader).await?;
     let options = ClassOptions { resume: args.resume, jobs: jobs(args) };

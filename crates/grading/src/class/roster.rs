@@ -75,6 +75,12 @@ impl Roster {
         Ok(roster)
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn student_count(&self) -> usize {
+        self.submissions.len()
+    }
+
     pub(super) fn has_mappings(&self) -> bool {
         self.submissions.iter().any(|submission| submission.mapping.is_some())
     }

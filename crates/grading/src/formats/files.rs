@@ -159,6 +159,18 @@ impl<'a> GradeFiles<'a> {
         names: &[&str],
         folder: Option<&Path>,
     ) -> anyhow::Result<()> {
+        Self::check_outputs(outputs, marking, names, folder, |_| ())
+    }
+
+    /// Like [`Self::check_paths`], but also warns about each file that will add up the students of a class.
+    #[doc(hidden)]
+    pub fn check_outputs(
+        outputs: &'a [OutputFile],
+        marking: &'a Marking,
+        names: &[&str],
+        folder: Option<&Path>,
+        notify: fn(&str),
+    ) -> anyhow::Result<()> {
         locks::targets(outputs)?;
         let (mut files, earlier) = Self::read(outputs, marking, false, |_| (), Vec::new())?;
         let nodes: Vec<Grade> =
@@ -166,6 +178,12 @@ impl<'a> GradeFiles<'a> {
         let grades = files.merge(earlier, &nodes, folder);
         for Rendered { path, .. } in files.render(&grades) {
             check_path(&path, !is_stream(&path) && files.needs_copy(&path, &saved_content(&path)?))?;
+        }
+        if files.checked.is_some() {
+            for output in outputs {
+                let students = files.rows(output, &grades).iter().filter(|grade| grade.is_listed()).count();
+                output.warn_about_sum(students, notify);
+            }
         }
         Ok(())
     }

@@ -117,6 +117,19 @@ impl OutputFile {
         matches!(self.format.name, "csv" | "gradebook")
     }
 
+    /// Warns if this is one file with a single score, and it will contain several students.
+    #[doc(hidden)]
+    pub fn warn_about_sum(&self, students: usize, notify: fn(&str)) {
+        let format = self.format.name;
+        if students > 1 && !self.is_per_node() && matches!(format, "gradescope" | "classroom50" | "vpl") {
+            notify(&format!(
+                "warning: --write {format}={} adds up the points of {students} students; put {NODE_PLACEHOLDER} in \
+                 the file name to get one file per student",
+                self.path
+            ));
+        }
+    }
+
     /// The path, if this is a single JSON file from which grading can resume.
     #[must_use]
     pub fn resumable_path(&self) -> Option<&Path> {
