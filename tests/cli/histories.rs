@@ -240,3 +240,26 @@ fn the_report_compares_documented_and_observed_guarantees() {
         assert!(report.contains(figure) && lab.path("report").join(figure).is_file(), "{figure}");
     }
 }
+
+#[test]
+fn two_spellings_of_a_number_are_named_on_a_violated_key() {
+    for (rows, code, is_named) in [
+        ("1,write,x,30,0,1,ok, 1,cas,x,4,2,3,ok,30.0", 1, true),
+        ("1,write,x,-2.00,0,1,ok, 1,read,x,-2,2,3,ok,", 1, true),
+        ("1,write,x,10000000000000000,0,1,ok, 1,read,x,1e+16,2,3,ok,", 1, true),
+        // One counterexample covers several guarantees.
+        ("1,write,x,3.0,0,1,ok, 1,write,x,3,2,3,ok, 1,read,x,3.0,4,5,ok,", 1, true),
+        // The counterexample is on another key.
+        ("2,read,a,b,0,1,ok, 1,write,x,3,0,1,ok, 1,read,x,3.0,2,3,ok,", 1, true),
+        ("2,read,a,b,0,1,ok, 1,write,x,3,0,1,ok, 1,write,x,3.0,2,3,ok,", 1, false),
+        ("1,write,x,3,0,1,ok, 1,write,x,3.0,2,3,ok,", 0, false),
+        ("1,write,y,3,0,1,ok, 1,read,x,3.0,2,3,ok,", 1, false),
+        ("1,write,x,3,0,1,ok, 1,read,x,30,2,3,ok,", 1, false),
+        ("1,write,x,1.2,0,1,ok, 1,read,x,1.2.0,2,3,ok,", 1, false),
+    ] {
+        let lab = lab_with(&format!("{},expected\n{}\n", HEADER.trim_end(), rows.replace(' ', "\n")));
+        let ended = lab.run(&["check-history", "history"]);
+        let hints = ended.stdout.lines().filter(|line| line.contains("Key x") && line.contains("compared as text"));
+        assert_eq!((ended.code, hints.count()), (Some(code), usize::from(is_named)), "{rows}: {ended:?}");
+    }
+}

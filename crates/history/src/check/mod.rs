@@ -7,6 +7,7 @@ mod linearizability;
 mod results;
 mod search;
 mod sessions;
+mod spellings;
 mod staleness;
 #[cfg(test)]
 mod tests;
@@ -89,7 +90,7 @@ pub fn check_with(history: &History, options: Options) -> Analysis {
             (Kind::Write, outcome) => unknown_writes += usize::from(outcome == Outcome::Unknown),
         }
     }
-    Analysis {
+    let mut analysis = Analysis {
         operations: history.entries.len(),
         sessions: has_operations.into_iter().filter(|has| *has).count(),
         reads,
@@ -98,7 +99,9 @@ pub fn check_with(history: &History, options: Options) -> Analysis {
         guarantees: Guarantee::ALL.map(|guarantee| checker.result(guarantee, &keys)),
         keys,
         suggested_initial: checker.apparent_initial(),
-    }
+    };
+    spellings::explain(&mut analysis, history);
+    analysis
 }
 
 /// The entries of each key that has any, sorted by key.
