@@ -14,7 +14,7 @@ use labctl_run::sim::Follower;
 /// The number of arrivals read from a trace in one chunk.
 const ARRIVALS_AT_A_TIME: usize = 4_096;
 
-/// Metrics computed from the followers' traces.
+/// Metrics computed from the followers' traces. Only a write's first arrival at each follower counts as an arrival.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct ReplayMetrics {
     /// For each write that reached all followers, the time from its acknowledgement to its last arrival.
@@ -63,6 +63,7 @@ struct Tracked {
     is_acknowledged: bool,
     /// The number of followers that have this write or a newer write to the same key.
     copies: u32,
+    /// The number of followers that have received this write.
     arrivals: u32,
     last_arrival_us: Micros,
 }
@@ -75,6 +76,8 @@ struct Replayer {
     by_key: Vec<Vec<u32>>,
     /// Indexed by follower and key: the number of the key's writes that are no newer than the follower's value.
     stored: Vec<Vec<u32>>,
+    /// Indexed by follower and write: whether the write has arrived.
+    received: Vec<Vec<bool>>,
     /// Acknowledged writes that no follower holds now.
     lost: u64,
     /// The current number of (acknowledged write, follower that lacks it) pairs.
@@ -156,6 +159,7 @@ impl Replayer {
             followers: to_u32(load.followers.len()),
             writes,
             stored: vec![vec![0; keys]; load.followers.len()],
+            received: vec![vec![false; load.rows.len()]; load.followers.len()],
             by_key,
             lost: 0,
             lacking: 0,
@@ -181,11 +185,15 @@ impl Replayer {
     /// Records that a follower received a write. `applied` is false if the follower discarded it.
     fn arrive(&mut self, follower: usize, version: Version, applied: bool, at_us: Micros) {
         let Some(write) = self.writes.get_mut(index_of(version)) else { return };
-        write.arrivals += 1;
-        if let Some(acknowledged_us) = write.acknowledged_us.filter(|_| write.is_acknowledged) {
-            self.replay.gaps_us.push(to_u32(at_us.since(acknowledged_us).get()));
+        // Read repair can deliver a write to the same follower again.
+        let is_duplicate = std::mem::replace(&mut self.received[follower][index_of(version)], true);
+        if !is_duplicate {
+            write.arrivals += 1;
+            if let Some(acknowledged_us) = write.acknowledged_us.filter(|_| write.is_acknowledged) {
+                self.replay.gaps_us.push(to_u32(at_us.since(acknowledged_us).get()));
+            }
+            write.last_arrival_us = at_us;
         }
-        write.last_arrival_us = at_us;
         let (key, holds) = (write.key as usize, write.position + 1);
         if !applied {
             return;

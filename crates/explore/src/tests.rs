@@ -3,12 +3,12 @@ use std::fs;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use labctl_core::config::{Experiment, Pacing, Timeout};
+use labctl_core::config::{Experiment, Pacing, Reads, Timeout};
 use labctl_core::data::DataError;
 use labctl_core::model::{LinkOrder, NodeId, ReplicationOrder, uniform_ms};
 use labctl_metrics::{Durability, Lag, RunConsistency, Staleness, ok_latencies};
-use labctl_run::sim::SimError;
-use labctl_run::sim::simulate;
+use labctl_run::catalog;
+use labctl_run::sim::{SimError, can_simulate, simulate};
 
 /// The default experiment at every quorum, with one run each.
 fn lab() -> Grid {
@@ -99,6 +99,35 @@ fn replay_agrees_with_the_full_analysis() {
             assert!((0.0..=1.0).contains(&outcome.losing));
         }
     }
+}
+
+#[test]
+fn built_in_experiments_agree_with_staleness() {
+    let mut has_read_repair = false;
+    for (name, experiment) in &catalog::config().unwrap().experiments {
+        if !can_simulate(experiment) || !experiment.faults.is_empty() {
+            continue;
+        }
+        has_read_repair |= name.as_str() == "read-repair";
+        // Unlike `staleness`, `explore` assumes that a read reaches one follower at once.
+        let mut experiment = Experiment { reads: Reads::default(), ..experiment.clone() };
+        experiment.workload.writes = 150.try_into().unwrap();
+        let point = Point { name: name.clone(), experiment, quorum: 2.try_into().unwrap(), seeds: 1 };
+        let cancel = CancellationToken::new();
+        let outcome = RunOutcome::simulate(&point, 0, &cancel).unwrap();
+        let explored = PointMetrics::from_runs(&[outcome], Predicted::default());
+
+        let run = simulate(name, &point.run(0), point.quorum, &cancel).unwrap();
+        let traced = Staleness::of(&run).reads.remove(0).from_trace.unwrap();
+        for (figure, expected) in [
+            (explored.stale_at_ack, traced.stale_at_ack.value),
+            (explored.t99_ms, traced.p99.unwrap().ms.unwrap()),
+            (explored.lag_mean_ms, Lag::of(&run).figures.mean.unwrap().value_ms),
+        ] {
+            assert!((figure.unwrap() - expected).abs() < 1e-6, "{name}: {figure:?}, not {expected}");
+        }
+    }
+    assert!(has_read_repair);
 }
 
 #[test]
