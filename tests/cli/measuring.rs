@@ -108,6 +108,8 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     assert_eq!(advised.code, Some(4), "{advised:?}");
     let advised: Value = serde_json::from_str(&advised.stdout).unwrap();
     assert_eq!((&advised["quorums"], &advised["setting"]), (&measured["quorums"], &measured["setting"]));
+    let other = lab.run(&["advise", measured["data"].as_str().unwrap(), "--survive=1", "--store=valkey"]);
+    assert!(other.code == Some(4) && !other.stdout.contains("passes"), "{other:?}");
     let page = lab.read(measured["report"].as_str().unwrap());
     assert!(page.contains("stopped early: interrupted"));
     assert!(files(&lab.path("")).iter().all(|(_, content)| !String::from_utf8_lossy(content).contains(PASSWORD)));

@@ -4,6 +4,9 @@ use labctl_advice::Advice;
 use labctl_core::config::Expect;
 use labctl_metrics::LimitKind;
 
+#[doc(hidden)]
+pub const STOPPED_EARLY: &str = "the measurement stopped early; let a new one finish";
+
 pub(crate) struct EvidenceGaps {
     pub(crate) stopped_early: bool,
     /// How the cluster's settings changed during the run.
@@ -16,7 +19,7 @@ impl EvidenceGaps {
     /// Why no W can pass a limit.
     fn reason(&self, kind: LimitKind) -> Option<&str> {
         match kind {
-            _ if self.stopped_early => Some("the measurement stopped early; let a new one finish"),
+            _ if self.stopped_early => Some(STOPPED_EARLY),
             LimitKind::Survive(_) => self.change.as_deref(),
             _ => self.change.as_deref().or(self.untimed_wait.as_deref()),
         }

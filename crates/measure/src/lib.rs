@@ -41,6 +41,7 @@ pub use client::{Client, Database, Positions, Write};
 pub use configuration::Configuration;
 pub use current::Current;
 pub use error::Error;
+pub use evidence::STOPPED_EARLY;
 pub use measurement::{Cluster, Measurement, Policy, Round, Standby};
 pub use sampler::{MAX_DURATION, MAX_RATE, Sampler, Schedule};
 pub use saved::MEASUREMENT_FILE;

@@ -13,19 +13,19 @@ use crate::commands::{experiments, lab, saved};
 use crate::config::{Expect, ExperimentName};
 use crate::model::Store;
 
-/// The question, and the saved measurement of a running cluster if the question is about that cluster.
+/// The question, and the saved measurement that supplied its round trips, if any.
 pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<(Question, Option<Measurement>)> {
     let (mut question, measurement) = match args.experiment.as_deref().and_then(Measurement::find) {
         Some(directory) => {
             let measurement = Measurement::load(&directory)?;
             let mut question = measurement.question();
             question.notes.insert(0, format!("Read {} ({}).", directory.display(), measurement.headline()));
-            let is_same_store = args.store.is_none_or(|Store(store)| store.name == measurement.cluster.store);
-            (question, is_same_store.then_some(measurement))
+            (question, Some(measurement))
         }
         None => (network(paths, args)?, None),
     };
-    if args.experiment.is_some() && measurement.is_none() && !args.exclude.is_empty() {
+    let is_about_cluster = measurement.as_ref().is_some_and(|measurement| is_same_store(measurement, args));
+    if args.experiment.is_some() && !is_about_cluster && !args.exclude.is_empty() {
         bail!("--exclude applies only to a --ping file, or to a saved measurement without another --store");
     }
     override_limits(&mut question.limits, args);
@@ -44,6 +44,11 @@ pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<(Question
     question.assign_zones(&args.zone)?;
     question.assign_names(&args.standby_name)?;
     Ok((question, measurement))
+}
+
+/// Whether the question is about the measured cluster, and not about another store on its network.
+pub(super) fn is_same_store(measurement: &Measurement, args: &Advise) -> bool {
+    args.store.is_none_or(|Store(store)| store.name == measurement.cluster.store)
 }
 
 fn network(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {

@@ -9,12 +9,12 @@ use std::path::Path;
 
 use anyhow::{Context, bail};
 use labctl_advice::{Advice, Question, advise, experiment_caveats, experiment_toml};
-use labctl_measure::Assessment;
+use labctl_measure::{Assessment, STOPPED_EARLY};
 
 use super::output::{check_output, note, say_advice, say_json, write_figure, write_file};
 use crate::commands::cli::{Advise, Exit, Format, Paths};
 use crate::config::Config;
-use crate::metrics::{LEAST_ROUNDS, QuorumChoice};
+use crate::metrics::{LEAST_ROUNDS, LimitKind, QuorumChoice};
 use crate::programs::shell_word;
 use crate::systems::KINDS;
 use labctl_core::suggestion::Suggestion;
@@ -29,12 +29,17 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     }
     let (question, measurement) = input::question(paths, args)?;
     // A measured cluster gets a verdict even with too few replicas, because a manager may compensate for them.
-    if let Some(measurement) = &measurement {
+    if let Some(measurement) = &measurement
+        && input::is_same_store(measurement, args)
+    {
         return reassess(paths, args, Assessment::of_question(measurement, question, &args.exclude)?);
     }
     // The notes may explain why there are fewer followers than the user expects.
     question.check_feasible().inspect_err(|_| question.notes.iter().for_each(|line| note!("{line}")))?;
     let mut advice = advise(&question)?;
+    if measurement.is_some_and(|measurement| measurement.stopped_early.is_some()) {
+        withdraw_recommendation(&mut advice, &question);
+    }
     add_hints(&mut advice, &question, args);
     advice.notes.extend(unused_paths(paths, args));
 
@@ -63,6 +68,17 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
         }
     }
     Ok(exit_code(&advice))
+}
+
+/// Interrupted samples confirm no limit, even for another store.
+fn withdraw_recommendation(advice: &mut Advice, question: &Question) {
+    for index in 0..LimitKind::all(&question.limits).count() {
+        advice.withdraw_passes(index, STOPPED_EARLY);
+    }
+    if advice.quorum.take().is_some() {
+        advice.instructions = None;
+        advice.conditions.clone_from(&question.warnings);
+    }
 }
 
 /// Advice on a measured cluster starts from its configuration, as in `labctl measure`.
