@@ -57,6 +57,8 @@ fn advise_passes_no_measurement_without_a_working_replica() {
         let ended = lab.run(&["advise", directory.to_str().unwrap(), limit]);
         assert_eq!(ended.code, Some(code), "{ended:?}");
         assert_eq!(ended.stdout.is_empty(), code == 3, "{ended:?}");
+        let json = lab.run(&["advise", directory.to_str().unwrap(), "--median=50ms", "--survive=1", "--format=json"]);
+        assert_eq!(json.stdout.contains("\"passes\""), code == 0, "{json:?}");
     }
 }
 

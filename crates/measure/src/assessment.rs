@@ -79,7 +79,8 @@ impl<'a> Assessment<'a> {
             Some(_) => change.as_deref(),
             None => Some("the settings were not read again at the end; let a new measurement finish"),
         };
-        current.require_evidence(measurement, &question, &audit, instability);
+        let no_replica = measurement.require_replica().err().map(|_| "no replica worked");
+        current.require_evidence(measurement, &question, &audit, instability.or(no_replica));
         if instability.is_none() {
             audit.verified.push("the settings were the same at the end of the run".to_owned());
         }

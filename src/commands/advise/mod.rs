@@ -85,7 +85,7 @@ fn withdraw_recommendation(advice: &mut Advice, question: &Question) {
 fn reassess(paths: &Paths, args: &Advise, mut assessment: Assessment<'_>) -> anyhow::Result<Exit> {
     let exit = assessment_exit_code(&assessment);
     // Without a working replica, a limit can still fail, and blocked writes still need a remedy.
-    if exit == Exit::Success {
+    if exit != Exit::Expectation {
         assessment.measurement.require_replica().context("cannot use the saved measurement")?;
     }
     assessment.advice.notes.extend(unused_paths(paths, args));
