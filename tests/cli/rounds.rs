@@ -54,3 +54,13 @@ fn check_consistency_counts_the_loss_of_every_round() {
     let text = lab.run(&["check-consistency", "-e", "lab-ordered-failover"]).stdout;
     assert!(text.contains("150 of 150 acknowledged writes were lost on every readable node"), "{text}");
 }
+
+#[test]
+fn advise_judges_no_quorum_that_the_first_round_lacks() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "all", "--backend", "sim", "--rounds", "2", "--no-report"]);
+    fs::remove_dir_all(lab.path("data/W1")).unwrap();
+    let ended = lab.run(&["advise", "data", "--median", "5s"]);
+    assert!(ended.stdout.starts_with("Recommended: W=3."), "{ended:?}");
+    assert!(ended.stderr.contains("W = 1 of round 2 is excluded"), "{ended:?}");
+}

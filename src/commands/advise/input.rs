@@ -9,6 +9,7 @@ use labctl_core::input::without_passwords;
 use labctl_measure::Measurement;
 
 use crate::commands::cli::{Advise, Paths};
+use crate::commands::output::note;
 use crate::commands::{experiments, lab, saved};
 use crate::config::{Expect, ExperimentName};
 use crate::model::Store;
@@ -87,14 +88,22 @@ fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
     let paths = &Paths { data: directory.to_owned(), ..paths.clone() };
     let mut saved =
         saved::load(paths, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
-    let later_rounds = saved::rounds(&mut saved, MeasuredRun::new)?;
+    let later_rounds = saved::rounds(&mut saved, |run| (run.round, run.manifest.quorum, MeasuredRun::new(run)))?;
     saved.check_sound()?;
+    // As in the report, the first round decides which W were measured.
+    for (round, quorum, run) in later_rounds {
+        if saved.checked.iter().any(|first| first.manifest.quorum == quorum) {
+            saved.runs.push(run);
+        } else {
+            note!("W = {quorum} of round {round} is excluded, because the first round lacks that W");
+        }
+    }
     // A majority-based system runs a larger cluster for each W, so the last run has the most followers.
     let mut experiment = saved.checked.last().context("no saved runs were found")?.manifest.config.clone();
     if let Some(current) = lab::with(paths, |lab| Ok(lab.experiment(&saved.name)))? {
         (experiment.expect, experiment.network.zones) = (current.expect, current.network.zones);
     }
-    Ok(sources::from_runs(&experiment, saved.runs.into_iter().chain(later_rounds).collect()))
+    Ok(sources::from_runs(&experiment, saved.runs))
 }
 
 fn override_limits(limits: &mut Expect, args: &Advise) {
