@@ -113,6 +113,11 @@ fn a_configuration_passes_survive_only_with_a_guarantee() {
         (format!("fault = [{KILL_LEADER}]"), "passes"),
         (format!("fault = [{RESTART_FOLLOWER}]"), "not judged"),
         ("network.replication_timeout_s = 0.005".to_owned(), "not judged"),
+        (
+            "network.order = 'version'\nclients = { read_share = 0.5, read_quorums = [2], read_repair = true }"
+                .to_owned(),
+            "not judged",
+        ),
         ("system = 'postgres'".to_owned(), "passes"),
         ("system = 'postgres'\n[system.postgres]\nsynchronous_commit = 'local'".to_owned(), "not judged"),
     ] {

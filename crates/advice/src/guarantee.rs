@@ -14,18 +14,21 @@ pub(crate) fn missing(experiment: &Experiment) -> Option<&'static str> {
         None
     } else if experiment.link_order() != LinkOrder::Ordered {
         Some(OUT_OF_ORDER)
-    } else if system == SystemName::LABNODE {
+    } else if is_labnode(experiment) {
         Some("A delay can exceed replication_timeout_s, so a follower can miss a write and no W guarantees durability.")
     } else {
         Some("No W is known to guarantee durability for this system with these settings.")
     }
 }
 
-/// Like [`missing`], for an experiment that has not run, so that the effect of its faults is unknown.
+/// Like [`missing`], for an experiment that has not run, so that the effect of its faults and reads is unknown.
 pub(crate) fn missing_before_run(experiment: &Experiment) -> Option<&'static str> {
     match missing(experiment) {
         None if experiment.faults.iter().any(|fault| can_remove_copies(experiment, fault)) => {
             Some("The experiment's faults can leave followers without acknowledged writes; run it to measure the loss.")
+        }
+        None if is_labnode(experiment) && experiment.clients.read_repair => {
+            Some("Read repair can deliver writes out of order; run the experiment to estimate the loss.")
         }
         reason => reason,
     }
@@ -33,10 +36,13 @@ pub(crate) fn missing_before_run(experiment: &Experiment) -> Option<&'static str
 
 /// A follower that exits takes its copies with it. In labnode, a write also skips a follower that it cannot reach in time.
 fn can_remove_copies(experiment: &Experiment, fault: &Fault) -> bool {
-    let is_labnode = experiment.system.kind.as_str() == SystemName::LABNODE;
     if fault.beginning().event.ends_the_node() {
-        !fault.node.is_leader() || (is_labnode && fault.until.is_some())
+        !fault.node.is_leader() || (is_labnode(experiment) && fault.until.is_some())
     } else {
-        is_labnode
+        is_labnode(experiment)
     }
+}
+
+fn is_labnode(experiment: &Experiment) -> bool {
+    experiment.system.kind.as_str() == SystemName::LABNODE
 }
