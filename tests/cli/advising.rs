@@ -121,6 +121,32 @@ fn the_written_experiment_keeps_survive_only_if_it_can_check_it() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn an_experiment_is_written_for_every_store_on_a_slow_network() {
+    for (network, is_slow) in [
+        ("--ping pings.txt", false),
+        ("--ping lost.txt", false),
+        ("--ping stall.txt", true),
+        ("--delay lognormal(50,1.2) --followers 2", true),
+    ] {
+        let lab = Lab::new("");
+        write(&lab, "pings.txt", &pings());
+        write(&lab, "lost.txt", &pings().replacen("30.10", "-", 2));
+        write(&lab, "stall.txt", &pings().replacen("30.10", "1043.20", 1));
+        for (stores, has_timeout) in [("postgres redis valkey mongodb", false), ("cassandra mysql kafka etcd", true)] {
+            for store in words(stores) {
+                lab.ok(&words(&format!(
+                    "advise {network} --survive 1 --store {store} --write-experiment {store}.toml"
+                )));
+                let file = lab.read(&format!("{store}.toml"));
+                assert_eq!(file.contains("replication_timeout_s"), is_slow && has_timeout, "{file}");
+                assert_eq!(file.contains("global_request_timeout_s"), is_slow, "{file}");
+            }
+        }
+    }
+}
+
+#[test]
 fn the_command_for_probes_comes_with_the_limits_of_its_experiment() {
     let lab = Lab::new("");
     write(&lab, "pings.txt", &pings());

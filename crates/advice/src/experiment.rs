@@ -6,8 +6,10 @@ use std::fmt::Write as _;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Expect, Network, Successor, Timeout};
 use labctl_core::input::excerpt;
+use labctl_core::model::SystemName;
 use labctl_core::model::store::Rules;
 use labctl_metrics::delivers_within;
+use labctl_systems::default_capabilities;
 use serde::Serialize;
 use serde_json::json;
 
@@ -64,8 +66,12 @@ fn why_survive_is_omitted(question: &Question) -> Option<&'static str> {
     }
 }
 
+fn system_kind(question: &Question) -> &'static str {
+    question.store.and_then(|store| store.system).unwrap_or(SystemName::LABNODE)
+}
+
 fn uses_labnode(question: &Question) -> bool {
-    question.store.is_none_or(|store| store.system.is_none())
+    system_kind(question) == SystemName::LABNODE
 }
 
 /// The shortest replication timeout, in whole seconds, with which labnode guarantees durability.
@@ -89,7 +95,7 @@ fn write_cluster(out: &mut String, question: &Question, advice: &Advice) -> Writ
         Some(quorum) => vec![quorum],
         None => advice.rows.iter().map(|row| row.quorum).collect(),
     };
-    let system = question.store.and_then(|store| store.system).unwrap_or("labnode");
+    let system = system_kind(question);
     writeln!(out, "# Written by `labctl advise`. Runs a local cluster with the delays of your network.")?;
     writeln!(out, "default = \"advised\"")?;
     if let Some(option) = question.store.and_then(|store| store.majority_option)
@@ -149,13 +155,13 @@ fn write_timeouts(out: &mut String, question: &Question) -> WriteResult {
         timeout_s = timeout_s.max(lossless_timeout_s(question).unwrap_or(0.0));
     }
     let defaults = Network::default();
-    for (key, default) in [
-        ("replication_timeout_s", defaults.replication_timeout_s),
-        ("global_request_timeout_s", defaults.global_request_timeout_s),
-    ] {
-        if timeout_s > default.secs() {
-            writeln!(out, "{key} = {timeout_s}")?;
-        }
+    // A system with an ordered log never abandons replication, and rejects a timeout for it.
+    let has_log = default_capabilities(system_kind(question)).is_some_and(|capabilities| capabilities.ordered_log);
+    if !has_log && timeout_s > defaults.replication_timeout_s.secs() {
+        writeln!(out, "replication_timeout_s = {timeout_s}")?;
+    }
+    if timeout_s > defaults.global_request_timeout_s.secs() {
+        writeln!(out, "global_request_timeout_s = {timeout_s}")?;
     }
     Ok(())
 }

@@ -36,7 +36,7 @@ pub use self::delays::Quiet;
 pub use self::explained::{Explained, Rule};
 pub use self::http::run_worker as run_filters;
 pub use self::labnode::{Clock, limits, program};
-pub use self::list::{KINDS, SystemError, documented_guarantee, presence_of, system_of};
+pub use self::list::{KINDS, SystemError, default_capabilities, documented_guarantee, presence_of, system_of};
 pub use self::reads::{ReadLevels, ReadPath};
 pub use self::session::{
     ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, ProbeStep, ReadRepair, Session,

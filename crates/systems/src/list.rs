@@ -6,10 +6,10 @@ use super::labnode::LabNodeKind;
 use super::traits::{Presence, System, SystemKind};
 use super::{adapter, cassandra, checks, etcd, http, mongodb, postgres, redis};
 use labctl_core::config::{
-    ConfigurableKind, Experiment, Fields, Problems, SystemKinds, SystemSettings, UnsupportedSetting,
-    UnsupportedSettings,
+    ConfigurableKind, Experiment, Fields, Problems, SystemConfig, SystemKinds, SystemSettings, UnsupportedSetting,
+    UnsupportedSettings, default_settings,
 };
-use labctl_core::model::Capabilities;
+use labctl_core::model::{Capabilities, SystemName};
 
 /// All supported system kinds, starting with the default.
 pub static KINDS: &[&dyn SystemKind] = &[
@@ -82,6 +82,15 @@ pub fn documented_guarantee(experiment: &Experiment) -> Option<u32> {
     system_of(experiment).ok()?.failover()?.none_lost_from
 }
 
+/// The capabilities of a kind of system with its default settings. `None` if the kind is unknown or requires settings.
+#[doc(hidden)]
+#[must_use]
+pub fn default_capabilities(kind: &str) -> Option<Capabilities> {
+    let name = SystemName::try_from(kind.to_owned()).ok()?;
+    let system = SystemConfig { name: name.clone(), kind: name, settings: default_settings(kind, &KINDS)? };
+    find(KINDS, kind)?.validate(&Experiment { system, ..Experiment::default() }, &mut UnsupportedSettings::default())
+}
+
 /// Checks that the programs needed to run an experiment's nodes as local processes are installed.
 #[must_use]
 pub fn presence_of(experiment: &Experiment) -> Presence {
@@ -117,8 +126,8 @@ mod tests {
 
     use super::*;
     use crate::fake;
-    use labctl_core::config::{BackendChoice, SystemConfig, default_settings};
-    use labctl_core::model::{Quorum, SystemName};
+    use labctl_core::config::BackendChoice;
+    use labctl_core::model::Quorum;
 
     #[test]
     fn kind_names_are_unique_and_valid() {
