@@ -12,6 +12,7 @@ use crate::lab::Lab;
 
 const KILL_LEADER: &str = "{ at = 30, node = 'leader', kind = 'kill' }";
 const RESTART_FOLLOWER: &str = "{ at = 5, until = 15, node = 'f1', kind = 'kill' }";
+const LONG_TAIL: &str = "network = { link = 'ordered', delay = { kind = 'lognormal', median_ms = 5, sigma = 0.8 } }";
 
 fn experiment(settings: &str) -> Lab {
     Lab::new(&format!("default = 'e'\n[experiment.e]\nbackend = 'sim'\n{settings}\n"))
@@ -125,6 +126,20 @@ fn a_configuration_passes_survive_only_with_a_guarantee() {
         let lab = Lab::new(&format!("default = 'e'\n[experiment.e]\nfollowers = 2\n{network}\n{settings}\n"));
         let advice = printed_json(&lab, &["advise", "-e", "e", "--survive", "1"]);
         assert_eq!(verdict(&advice["quorums"][0]), expected, "{settings}");
+    }
+}
+
+#[test]
+fn a_certain_failure_of_survive_needs_no_guarantee() {
+    let lab = experiment(&format!("followers = 2\nquorums = [1, 2]\nexpect.survive = 1\n{LONG_TAIL}"));
+    assert_eq!(Vec::from_iter(agreed_rows(&lab, 1).iter().map(verdict)), ["not judged", "fails"]);
+    for (args, expected) in [
+        (&["advise", "-e", "e"][..], ["not judged", "fails"]),
+        (&["advise", "-e", "e", "--survive", "2", "--writes-may-pause"], ["fails", "not judged"]),
+        (&["advise", "data", "--store", "postgres"], ["not judged", "fails"]),
+    ] {
+        let rows = &printed_json(&lab, args)["quorums"];
+        assert_eq!([verdict(&rows[0]), verdict(&rows[1])], expected, "{args:?}");
     }
 }
 

@@ -24,19 +24,23 @@ pub(super) fn check(
     let Some(failed) = context.failed_nodes(survive, facts) else {
         return LimitVerdict::NotJudged("`network.zones` does not specify which nodes fail together".to_owned());
     };
-    let Some(min_quorum) = facts.none_lost_from else {
+    if let Some(reason) = possible_loss(failed, expect.successor, facts, context.rules) {
+        return LimitVerdict::Fails(reason.to_owned());
+    }
+    if !expect.writes_may_pause
+        && let Some(reason) = outage(failed, facts, context.rules)
+    {
+        return LimitVerdict::Fails(reason);
+    }
+    // The failures above follow from the number of nodes. Only a pass needs a guarantee.
+    if facts.none_lost_from.is_none() {
         let reason = match (facts.lost, context.measured_loss) {
             (None, None) => "this configuration does not guarantee durability, and the loss was not measured",
             _ => "no loss was observed, but this configuration does not guarantee durability",
         };
         return LimitVerdict::NotJudged(reason.to_owned());
-    };
-    if let Some(reason) = possible_loss(failed, min_quorum, expect.successor, facts, context.rules) {
-        return LimitVerdict::Fails(reason.to_owned());
     }
-    outage(failed, facts, context.rules)
-        .filter(|_| !expect.writes_may_pause)
-        .map_or(LimitVerdict::Passes, LimitVerdict::Fails)
+    LimitVerdict::Passes
 }
 
 fn observed_violation(expect: &Expect, facts: &LimitFacts, context: &FailureContext<'_>) -> Option<LimitVerdict> {
@@ -53,16 +57,11 @@ fn observed_violation(expect: &Expect, facts: &LimitFacts, context: &FailureCont
     })
 }
 
-fn possible_loss(
-    failed: u32,
-    min_quorum: u32,
-    successor: Successor,
-    facts: &LimitFacts,
-    rules: Rules,
-) -> Option<&'static str> {
+fn possible_loss(failed: u32, successor: Successor, facts: &LimitFacts, rules: Rules) -> Option<&'static str> {
     let promotes_any = successor == Successor::Any;
     let tolerated = rules.failures_without_loss(facts.quorum, facts.followers, promotes_any);
-    (failed > tolerated || facts.quorum < min_quorum).then_some(match rules {
+    let is_below_guarantee = facts.none_lost_from.is_some_and(|minimum| facts.quorum < minimum);
+    (failed > tolerated || is_below_guarantee).then_some(match rules {
         Rules::Election if tolerated == 0 => "a write that has not reached a majority may be rolled back",
         _ if failed > facts.quorum => {
             "an acknowledged write would be lost if the nodes that fail are the only ones that store it"

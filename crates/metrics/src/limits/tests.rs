@@ -57,6 +57,24 @@ fn unordered_links_guarantee_nothing() {
 }
 
 #[test]
+fn a_missing_guarantee_removes_every_pass_and_no_failure() {
+    for rules in [Rules::Promotion, Rules::Election, Rules::InSyncSet, Rules::Leaderless] {
+        let context = FailureContext { rules, zones: &Zones::default(), measured_loss: None };
+        for (failed, writes_may_pause) in [(1, false), (1, true), (2, false), (2, true)] {
+            let expect = Expect { survive: Some(Survive::Nodes(failed)), writes_may_pause, ..Expect::default() };
+            for quorum in 0..=3 {
+                let unguaranteed = LimitFacts { none_lost_from: None, ..facts(quorum) };
+                let verdict = judge_for(&expect, &unguaranteed, &context).remove(0).verdict;
+                match judge_for(&expect, &facts(quorum), &context).remove(0).verdict {
+                    LimitVerdict::Passes => assert!(matches!(verdict, LimitVerdict::NotJudged(_)), "{verdict:?}"),
+                    failure => assert_eq!(verdict, failure),
+                }
+            }
+        }
+    }
+}
+
+#[test]
 fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
     let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
     let verdict = |rounds: &[RoundTime]| {
