@@ -144,6 +144,26 @@ fn a_certain_failure_of_survive_needs_no_guarantee() {
 }
 
 #[test]
+fn another_store_is_not_judged_by_the_rules_of_labnode() {
+    let ordered = "network = { link = 'ordered', delay = { kind = 'constant', ms = 10 }, order = 'version' }";
+    let asynchronous = "system = 'postgres'\n[system.postgres]\nsynchronous_commit = 'local'";
+    for (settings, reason) in [
+        (LONG_TAIL.to_owned(), None),
+        (format!("{ordered}\nclients = {{ read_share = 0.5, read_quorums = [2], read_repair = true }}"), None),
+        (format!("{ordered}\nfault = [{{ at = 5, until = 15, node = 'f1', kind = 'partition' }}]"), None),
+        (format!("{LONG_TAIL}\nfault = [{RESTART_FOLLOWER}]"), Some("faults can leave followers without")),
+        ("network.link = 'independent'".to_owned(), Some("Writes can reach a follower out of order")),
+        (asynchronous.to_owned(), Some("for this system with these settings")),
+    ] {
+        let lab = Lab::new(&format!("default = 'e'\n[experiment.e]\nfollowers = 2\n{settings}\n"));
+        let ended = lab.run(&["advise", "-e", "e", "--survive", "1", "--store", "postgres"]);
+        assert_eq!(ended.code, Some(if reason.is_some() { 4 } else { 0 }), "{settings}: {ended:?}");
+        assert!(ended.stdout.contains(reason.unwrap_or("Recommended: W=1.")), "{ended:?}");
+        assert!(!ended.stdout.contains("replication_timeout_s"), "{ended:?}");
+    }
+}
+
+#[test]
 fn a_run_whose_leader_died_shows_its_own_loss() {
     let lab = experiment("");
     lab.ok(&["run", "1", "-e", "e,leader-crash,failover", "--backend", "sim", "--no-report"]);

@@ -86,7 +86,7 @@ pub(crate) fn assumptions(question: &Question, pairing: Pairing) -> Vec<String> 
     }
     if question.reorders {
         let reason = match &question.basis {
-            Basis::Model(experiment) => guarantee::missing_before_run(experiment),
+            Basis::Model(experiment) => guarantee::missing_before_run(experiment, question.store),
             Basis::Runs(runs) => runs.first().and_then(|run| guarantee::missing(&run.results.manifest.config)),
             Basis::RoundTrips => None,
         };

@@ -1,6 +1,7 @@
 //! Why an experiment's configuration guarantees no durability.
 
 use labctl_core::config::{Experiment, Fault};
+use labctl_core::model::store::StoreModel;
 use labctl_core::model::{LinkOrder, SystemName};
 use labctl_report::guaranteed_from;
 use labctl_systems::documented_guarantee;
@@ -22,12 +23,18 @@ pub(crate) fn missing(experiment: &Experiment) -> Option<&'static str> {
 }
 
 /// Like [`missing`], for an experiment that has not run, so that the effect of its faults and reads is unknown.
-pub(crate) fn missing_before_run(experiment: &Experiment) -> Option<&'static str> {
-    match missing(experiment) {
-        None if experiment.faults.iter().any(|fault| can_remove_copies(experiment, fault)) => {
+/// If a `store` replaces labnode, only independent links and a follower that exits remove the guarantee.
+pub(crate) fn missing_before_run(experiment: &Experiment, store: Option<&StoreModel>) -> Option<&'static str> {
+    let has_labnode_rules = is_labnode(experiment) && store.is_none();
+    let reason = match store {
+        Some(_) if is_labnode(experiment) && experiment.link_order() == LinkOrder::Ordered => None,
+        _ => missing(experiment),
+    };
+    match reason {
+        None if experiment.faults.iter().any(|fault| can_remove_copies(fault, has_labnode_rules)) => {
             Some("The experiment's faults can leave followers without acknowledged writes; run it to measure the loss.")
         }
-        None if is_labnode(experiment) && experiment.clients.read_repair => {
+        None if has_labnode_rules && experiment.clients.read_repair => {
             Some("Read repair can deliver writes out of order; run the experiment to estimate the loss.")
         }
         reason => reason,
@@ -35,11 +42,11 @@ pub(crate) fn missing_before_run(experiment: &Experiment) -> Option<&'static str
 }
 
 /// A follower that exits takes its copies with it. In labnode, a write also skips a follower that it cannot reach in time.
-fn can_remove_copies(experiment: &Experiment, fault: &Fault) -> bool {
+fn can_remove_copies(fault: &Fault, has_labnode_rules: bool) -> bool {
     if fault.beginning().event.ends_the_node() {
-        !fault.node.is_leader() || (is_labnode(experiment) && fault.until.is_some())
+        !fault.node.is_leader() || (has_labnode_rules && fault.until.is_some())
     } else {
-        is_labnode(experiment)
+        has_labnode_rules
     }
 }
 

@@ -9,6 +9,7 @@ use labctl_core::model::{Followers, Millis, NodeId, Zones};
 use labctl_core::programs::shell_word;
 use labctl_report::number::count;
 
+use crate::guarantee;
 use crate::replica::Replica;
 use crate::runs::MeasuredRun;
 
@@ -64,6 +65,15 @@ pub enum Basis {
 }
 
 impl Question {
+    /// Asks about `store` on the same network. Saved runs keep the guarantee of the system that they measured.
+    #[doc(hidden)]
+    pub fn set_store(&mut self, store: &'static StoreModel) {
+        self.store = Some(store);
+        if let Basis::Model(experiment) = &self.basis {
+            self.reorders = guarantee::missing_before_run(experiment, self.store).is_some();
+        }
+    }
+
     /// Adds disk and processing time to every round trip.
     ///
     /// # Errors

@@ -31,7 +31,8 @@ pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<(Question
     }
     override_limits(&mut question.limits, args);
     if let Some(Store(store)) = args.store {
-        let is_same = question.store.replace(store).is_some_and(|measured| measured.name == store.name);
+        let is_same = question.store.is_some_and(|measured| measured.name == store.name);
+        question.set_store(store);
         if matches!(question.basis, Basis::Runs(_)) && !is_same {
             question.warnings.push(format!(
                 "Check that the saved runs measured {}; other systems have other latencies.",

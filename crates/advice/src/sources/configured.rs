@@ -78,7 +78,7 @@ pub fn from_experiment(experiment: &Experiment) -> Question {
         limits: Expect { leader_checks: None, ..experiment.expect.clone() },
         store: StoreModel::named(experiment.system.kind.as_str()),
         basis: Basis::Model(Box::new(experiment.clone())),
-        reorders: guarantee::missing_before_run(experiment).is_some(),
+        reorders: guarantee::missing_before_run(experiment, None).is_some(),
         notes,
         ..Question::default()
     }
