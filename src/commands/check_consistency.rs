@@ -14,7 +14,7 @@ use crate::config::ExperimentName;
 use crate::data::{Contradiction, Manifest, ReplicationOutcome, RunData};
 use crate::lab::Planned;
 use crate::metrics::{Bounds, Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
-use crate::report::number::{bounds, count, listed};
+use crate::report::number::{beside_total, bounds, count, listed};
 use crate::report::{DivergentKeys, labels};
 
 /// One quorum as `--format json` prints it. `consistency` and `survival` describe the first round.
@@ -225,6 +225,7 @@ fn sentence(run: &CheckedRun) -> String {
     }
     let mut clauses = vec![match finding.behind_at_last_ack {
         Some(behind) if run.consistency.at_last_ack.total.pairs() > 0 => {
+            let behind = beside_total(behind, finding.compared_at_last_ack, *compared, |n| n.to_string());
             format!("{behind} differed at the last acknowledgement")
         }
         _ => "the state at the last acknowledgement is unknown".to_owned(),

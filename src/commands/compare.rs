@@ -11,7 +11,8 @@ use super::saved::{self, SavedRuns};
 use crate::commands::cli::{Compare, CompareFormat, Exit};
 use crate::data::{DataError, DataFolder, Manifest, RunData};
 use crate::metrics::{
-    Bounds, Comparison, ExperimentFigures, PairAgreement, RunComparison, RunFigures, Shift, SideBySide, compare,
+    Bounds, Comparison, ExperimentFigures, LastAckTotals, PairAgreement, RunComparison, RunFigures, Shift, SideBySide,
+    compare,
 };
 use crate::model::SystemName;
 use crate::report::number::bounds;
@@ -263,7 +264,8 @@ fn systems(args: &Compare, paths: &[&Path], all: &mut [SavedRuns<RunFigures>]) -
     let runs: Vec<&RunFigures> = all.iter().flat_map(|saved| &saved.runs).chain(&rounds).collect();
     let side_by_side = SideBySide::of(&measured, &runs);
     let letters = ('A'..).zip(&compared).map(|(letter, (_, figures))| format!("{letter} {}", figures.system_name()));
-    let named = NamedSystems::new(&side_by_side, letters.collect());
+    let totals = LastAckTotals::of(&measured);
+    let named = NamedSystems::new(&side_by_side, letters.collect()).with_totals(&totals);
     let folders: Vec<PathBuf> = compared.iter().map(|(path, ..)| path.to_path_buf()).collect();
     let others: Vec<&Path> =
         paths.iter().copied().filter(|path| !folders.iter().any(|folder| folder == *path)).collect();

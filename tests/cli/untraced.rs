@@ -87,3 +87,37 @@ fn unexpected_trace_is_rejected() {
     let expected = "labctl: store/W1/arrivals.csv:1: unexpected trace: according to manifest.json, the system `store` keeps no trace";
     assert!(ended.stderr.starts_with(expected), "{}", ended.stderr);
 }
+
+#[test]
+#[ignore = "slow"]
+fn the_count_at_the_last_acknowledgement_has_its_own_total() {
+    // Two of the three followers lack all four keys at the last acknowledgement.
+    let lab = Lab::new(
+        "default = 'e'\n[experiment.e]\nbackend = 'sim'\nfollowers = 3\nquorums = [1]\n\
+         workload = { writes = 4, keys = 4 }\nnetwork.delay = { kind = 'constant', ms = 500 }\n\
+         network.follower.f1.delay = { kind = 'constant', ms = 5 }",
+    );
+    lab.ok(&["run", "all", "--no-report"]);
+    for (final_keys, behind) in [(4, "8"), (3, "8"), (1, "8 of 12")] {
+        // A leader that restarts empty removes keys from every node.
+        change(&lab, "store", |mut run| {
+            for dump in run.settled.values_mut() {
+                dump.store = dump.store.clone().into_iter().take(final_keys).collect();
+            }
+            without_trace(run)
+        });
+        let compared = lab.ok(&["compare", "data", "store", "--side-by-side", "--format", "markdown"]);
+        assert_eq!(compared.matches("8 of 12").count(), 2, "{compared}");
+        let checked = lab.ok(&["check-consistency", "--data", "store"]);
+        let clause = format!("{behind} differed at the last acknowledgement");
+        assert!(checked.split(';').any(|printed| printed.trim() == clause), "{checked}");
+
+        lab.ok(&["report", "--data", "store"]);
+        for page in ["report/report.md", "report/details.md"].map(|name| lab.read(name)) {
+            assert!(page.contains(&format!("| {} | {behind} |", 3 * final_keys)), "{page}");
+        }
+        let metrics = lab.read("report/metrics.csv");
+        let row = metrics.lines().find(|row| row.contains("behind_at_last_ack")).unwrap();
+        assert!(row.ends_with(",12,"), "{row}");
+    }
+}

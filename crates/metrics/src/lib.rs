@@ -47,8 +47,8 @@ pub use comparison::conditions::{Concern, ConditionDifference, DifferingConditio
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};
 pub use comparison::systems::{
-    ComparedSystem, Known, LossAtLeaderDeath, MIN_WRITES, OverheadBasis, SideBySide, SystemLatency, SystemOverhead,
-    SystemRun, Throughput,
+    ComparedSystem, Known, LastAckTotals, LossAtLeaderDeath, MIN_WRITES, OverheadBasis, SideBySide, SystemLatency,
+    SystemOverhead, SystemRun, Throughput,
 };
 pub use consistency::{
     Cause, CauseCounts, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, Overtaking,

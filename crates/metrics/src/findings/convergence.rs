@@ -64,6 +64,10 @@ pub struct Convergence {
     pub causes: CauseCounts,
     /// The follower values that differed when the last write completed. `None` unless every round has a count.
     pub behind_at_last_ack: Option<u64>,
+    /// The follower values that were compared when the last write completed.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub compared_at_last_ack: u64,
     /// The followers that could not be read in some round. The counts do not include them.
     pub absent: Vec<NodeId>,
     /// The mechanism that should guarantee convergence in every round, whatever was measured.
@@ -121,6 +125,7 @@ impl Convergence {
             compared: settled.total.pairs(),
             causes: CauseCounts::of(settled.differing()),
             behind_at_last_ack: if at_last_ack.has_leader() { Some(at_last_ack.total.differing()) } else { None },
+            compared_at_last_ack: at_last_ack.total.pairs(),
             absent: settled.absent.iter().copied().filter(|node| !node.is_leader()).collect(),
             mechanism,
             overwritten,
@@ -154,6 +159,7 @@ impl Convergence {
             compared: counted.iter().map(|round| round.compared).sum(),
             causes: counted.iter().map(|round| round.causes).sum(),
             behind_at_last_ack: counted.iter().map(|round| round.behind_at_last_ack).sum(),
+            compared_at_last_ack: counted.iter().map(|round| round.compared_at_last_ack).sum(),
             absent,
             mechanism,
             overwritten: counted.iter().map(|round| round.overwritten).sum(),

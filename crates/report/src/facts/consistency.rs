@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use super::matches::{Match, matches, outlook};
 use super::race::RaceFacts;
-use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, per_second, percent};
+use crate::layout::number::{beside_total, compact_ms, fixed, grouped, listed, maybe, per_second, percent};
 use crate::model::{FollowerOrder, Outlook, Report, decline};
 use crate::summary::SummaryRow;
 
@@ -273,11 +273,14 @@ impl ConsistencyRow {
         let values = row.divergence.value()?;
         let unexplained = report.unexplained_values(|quorum| quorum == row.quorum);
         let predicted = report.causes.last_writes(|quorum| quorum == row.quorum).predicted;
+        let earlier_total = row.consistency.compared_at_last_ack;
         Some(Self {
             quorum: row.quorum,
             rate: maybe(report.send_rate(row.quorum), per_second),
             compared: grouped(values.compared),
-            behind: maybe(row.behind_at_last_ack, grouped),
+            behind: maybe(row.behind_at_last_ack, |behind| {
+                beside_total(behind, earlier_total, values.compared, grouped)
+            }),
             divergent: grouped(values.divergent),
             predicted: maybe(predicted, |values| fixed(values, 1)),
             causes: describe_causes(&ranked_causes(report, row.causes, unexplained)),

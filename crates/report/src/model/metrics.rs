@@ -124,7 +124,8 @@ pub(crate) const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| 
 pub(crate) const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99));
 pub(crate) const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
     let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
-    follower_values(run, run.summary.behind_at_last_ack, expected)
+    let samples = Some(run.consistency.at_last_ack.total.pairs());
+    MetricValue { samples, ..follower_values(run, run.summary.behind_at_last_ack, expected) }
 });
 /// The duration of the run, including cluster startup.
 pub(crate) const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));

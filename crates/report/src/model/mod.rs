@@ -8,7 +8,8 @@ use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, ReplicationOrder, as_uniform_ms};
 use labctl_metrics::{
     AllRounds, CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, Expected, ExperimentFigures,
-    JudgedQuorums, LatencyTrend, Mechanism, Need, Paired, PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict,
+    JudgedQuorums, LastAckTotals, LatencyTrend, Mechanism, Need, Paired, PooledLatency, RunFigures, SideBySide,
+    SteadyLoad, Verdict,
 };
 
 mod causes;
@@ -85,6 +86,8 @@ pub struct Report {
     /// A comparison with other systems measured under the same conditions, if any.
     #[serde(flatten)]
     pub side_by_side: SideBySide,
+    #[serde(skip)]
+    pub(crate) last_ack_totals: LastAckTotals,
     /// The smallest W at which the system guarantees that promoting the most up-to-date follower loses no acknowledged
     /// write. `None` if no guarantee is known.
     #[serde(skip)]
@@ -196,10 +199,10 @@ impl Report {
         let all_rounds = AllRounds::new(&figures, &later_figures, &samples);
         let others: Vec<_> =
             other_figures.iter().map(|other| AllRounds::without_samples(other, &all.rounds_of_others)).collect();
+        let comparable: Vec<_> = other_figures.iter().filter(|other| figures.is_comparable(other)).collect();
+        let systems =
+            if comparable.is_empty() { Vec::new() } else { std::iter::once(&figures).chain(comparable).collect() };
         let side_by_side = {
-            let beside: Vec<_> = other_figures.iter().filter(|other| figures.is_comparable(other)).collect();
-            let systems =
-                if beside.is_empty() { Vec::new() } else { std::iter::once(&figures).chain(beside).collect() };
             let first = figures.runs.iter().chain(other_figures.iter().flat_map(|other| &other.runs));
             let later = later_figures.iter().chain(&all.rounds_of_others);
             SideBySide::of(&systems, &first.chain(later).collect::<Vec<_>>())
@@ -231,6 +234,7 @@ impl Report {
             runs,
             cost_per_ack: figures.cost_per_ack,
             side_by_side,
+            last_ack_totals: LastAckTotals::of(&systems),
             none_lost_from: None,
             limits: JudgedQuorums::default(),
         };

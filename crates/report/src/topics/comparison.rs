@@ -39,7 +39,7 @@ const ROW_LOCKS: &str = "PostgreSQL holds a row lock until the quorum responds. 
 
 fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let systems = &report.side_by_side.systems;
-    let named = NamedSystems::by_version(&report.side_by_side);
+    let named = NamedSystems::by_version(&report.side_by_side).with_totals(&report.last_ack_totals);
     let is_predicted = systems.iter().flat_map(|system| &system.runs).any(|run| run.predicted.is_some());
     let dashed =
         if is_predicted { " Dashed lines of the same colour are predicted from the network delays." } else { "" };

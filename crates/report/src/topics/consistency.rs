@@ -3,7 +3,7 @@
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
 use crate::layout::document::{Block, Maps, Table};
-use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, percent};
+use crate::layout::number::{beside_total, bounds, count, fixed, grouped, listed, maybe, percent};
 use crate::model::{MomentReport, Report, RunReport};
 use crate::prose::labels;
 use crate::prose::several_runs::evenly;
@@ -104,10 +104,12 @@ fn totals(runs: &[RunReport]) -> Table {
 
 fn totals_row(run: &RunReport) -> Vec<String> {
     let expected = run.expected.as_ref();
+    let earlier_total = run.consistency.at_last_ack.total.pairs();
+    let final_total = run.consistency.settled.total.pairs();
     vec![
         run.quorum.to_string(),
-        grouped(run.consistency.settled.total.pairs()),
-        maybe(run.summary.behind_at_last_ack, grouped),
+        grouped(final_total),
+        maybe(run.summary.behind_at_last_ack, |behind| beside_total(behind, earlier_total, final_total, grouped)),
         maybe(expected, |e| fixed(e.behind_at_last_ack.mean, 1)),
         maybe(run.summary.diverged, grouped),
         maybe(expected, |e| format!("{} ({} to {})", fixed(e.diverged.mean, 1), e.diverged.low, e.diverged.high)),

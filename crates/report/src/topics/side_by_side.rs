@@ -13,8 +13,8 @@ use crate::prose::labels;
 use crate::topics::throughput_table::{rate, throughput};
 use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::{
-    Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, PredictedFigures, SideBySide, SystemLatency,
-    SystemRun,
+    Bounds, ComparedSystem, Concern, Interval, Known, LastAckTotals, OverheadBasis, PredictedFigures, SideBySide,
+    SystemLatency, SystemRun,
 };
 
 /// One colour per system, starting with the baseline.
@@ -34,12 +34,20 @@ const NOT_COMPARABLE: &str = " [*]";
 pub struct NamedSystems<'a> {
     comparison: &'a SideBySide,
     names: Vec<String>,
+    totals: Option<&'a LastAckTotals>,
 }
 
 impl<'a> NamedSystems<'a> {
     /// `names` must contain one name per system.
     pub const fn new(comparison: &'a SideBySide, names: Vec<String>) -> Self {
-        Self { comparison, names }
+        Self { comparison, names, totals: None }
+    }
+
+    /// Supplies the totals at the last acknowledgement. Without them, the overview assumes the final totals.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_totals(self, totals: &'a LastAckTotals) -> Self {
+        Self { totals: Some(totals), ..self }
     }
 
     /// Labels each system with its name and version.
@@ -59,15 +67,15 @@ impl<'a> NamedSystems<'a> {
         self.comparison.systems.iter().zip(self.names.iter().map(String::as_str))
     }
 
-    /// Builds one row per W and system.
-    fn rows(&self, mut row: impl FnMut(&ComparedSystem, &SystemRun) -> Vec<String>) -> Vec<Vec<String>> {
+    /// Builds one row per W and system. `row` also receives the system's index.
+    fn rows(&self, mut row: impl FnMut(usize, &ComparedSystem, &SystemRun) -> Vec<String>) -> Vec<Vec<String>> {
         let mut rows = Vec::new();
         let quorums: BTreeSet<u32> =
             self.comparison.systems.iter().flat_map(|system| &system.runs).map(|run| run.quorum).collect_btree();
         for quorum in quorums {
-            for (system, name) in self.each() {
+            for (index, (system, name)) in self.each().enumerate() {
                 let Some(run) = system.at(quorum) else { continue };
-                rows.push([quorum.to_string(), name.to_owned()].into_iter().chain(row(system, run)).collect());
+                rows.push([quorum.to_string(), name.to_owned()].into_iter().chain(row(index, system, run)).collect());
             }
         }
         rows
@@ -111,9 +119,10 @@ impl<'a> NamedSystems<'a> {
     pub fn overview(&self) -> Noted {
         let mut reasons = Reasons::default();
         let mut bases = BTreeSet::new();
-        let rows = self.rows(|system, run| {
+        let rows = self.rows(|index, system, run| {
             bases.extend(run.own_cost.value().map(|cost| cost.basis));
-            overview_cells(system, run, &mut reasons)
+            let earlier_total = self.totals.and_then(|totals| totals.get(index, run.quorum)).unwrap_or(run.pairs);
+            overview_cells(system, run, earlier_total, &mut reasons)
         });
         let added: Vec<&str> = bases.into_iter().map(describe_basis).collect();
         let added = if added.is_empty() { String::new() } else { format!(" Overhead: {}.", added.join("; ")) };
@@ -146,7 +155,7 @@ impl<'a> NamedSystems<'a> {
     /// Tabulates latency with confidence intervals.
     pub fn latency(&self) -> Noted {
         let mut reasons = Reasons::default();
-        let rows = self.rows(|system, run| latency_cells(system, run, &mut reasons));
+        let rows = self.rows(|_, system, run| latency_cells(system, run, &mut reasons));
         let table = Table::new(
             "Write latency in ms with 95% confidence intervals, and the mean predicted from each system's network \
              delays. The intervals cover sampling error within a run, not variation between runs.",
@@ -202,7 +211,7 @@ impl<'a> NamedSystems<'a> {
     }
 }
 
-fn overview_cells(system: &ComparedSystem, run: &SystemRun, reasons: &mut Reasons) -> Vec<String> {
+fn overview_cells(system: &ComparedSystem, run: &SystemRun, earlier_total: u64, reasons: &mut Reasons) -> Vec<String> {
     let unsettled = "replication had not finished, or the leader could not be read";
     let cells = [
         (reasons.cell(&run.latency, |entry| ms(entry.median.value_ms)), LATENCY),
@@ -210,7 +219,7 @@ fn overview_cells(system: &ComparedSystem, run: &SystemRun, reasons: &mut Reason
         (reasons.cell(&run.own_cost, |cost| bounds(cost.ms, short_ms)), OVERHEAD),
         (reasons.cell(&run.throughput_per_s, |per_s| rate(*per_s)), &[Concern::Machine][..]),
         (reasons.cell(&run.stale_at_ack, |chance| bounds(*chance, share)), LATENCY),
-        (reasons.cell(&run.behind_at_last_ack, |count| out_of(Bounds::exactly(*count), run.pairs)), LATENCY),
+        (reasons.cell(&run.behind_at_last_ack, |count| out_of(Bounds::exactly(*count), earlier_total)), LATENCY),
         (reasons.optional(run.diverged, |count| out_of(Bounds::exactly(count), run.pairs), unsettled), OUTCOME),
         (reasons.optional(run.lost, |lost| bounds(lost, grouped), "no node could be read at the end"), OUTCOME),
         (reasons.cell(&run.would_be_lost, |most| bounds(*most, |writes| fixed(writes, 0))), LATENCY),
