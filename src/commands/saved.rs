@@ -46,7 +46,13 @@ impl<R> SavedRuns<R> {
     /// Prints every warning about the saved runs. A report has its own warning about changed code.
     pub(super) fn warn(&self) {
         self.warn_about_excluded();
-        if let Some(outdated) = OutdatedRuns::among(self.checked.iter().map(|run| &run.manifest)) {
+        self.warn_about_changed_code();
+    }
+
+    /// Warns if the runs measured different code. This covers the later rounds if [`rounds`] has read them.
+    pub(super) fn warn_about_changed_code(&self) {
+        let manifests = self.checked.iter().chain(&self.checked_later).map(|run| &run.manifest);
+        if let Some(outdated) = OutdatedRuns::among(manifests) {
             note!("warning: {}: {outdated}", self.folder.path().display());
         }
     }

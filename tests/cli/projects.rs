@@ -65,6 +65,24 @@ fn runs_of_different_code_are_never_combined_silently() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn rounds_of_different_code_cause_one_warning() {
+    let lab = project();
+    for (script, warnings) in [
+        ("labctl run 1,2 --rounds 2 --no-report", 0),
+        ("echo '# fixed' >>node.sh && labctl run 1 --no-report", 1),
+        // Now only the second round is outdated.
+        ("labctl run 2 --no-report", 1),
+    ] {
+        output(&lab, script, 0);
+        for command in ["labctl check-consistency", "labctl advise data"] {
+            let text = output(&lab, command, 0);
+            assert_eq!(text.matches("not made with the same code").count(), warnings, "{script}: {text}");
+        }
+    }
+}
+
+#[test]
 fn a_source_file_that_changes_during_the_runs_is_named_once() {
     const WARNING: &str = "changed while the nodes ran";
     let lab = project();

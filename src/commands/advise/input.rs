@@ -91,6 +91,7 @@ fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
         saved::load(paths, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
     let later_rounds = saved::rounds(&mut saved, |run| (run.round, run.manifest.quorum, MeasuredRun::new(run)))?;
     saved.check_sound()?;
+    saved.warn_about_changed_code();
     // As in the report, the first round decides which W were measured.
     for (round, quorum, run) in later_rounds {
         if saved.checked.iter().any(|first| first.manifest.quorum == quorum) {
