@@ -224,3 +224,13 @@ fn an_output_never_replaces_the_round_trips() {
     assert_eq!(lab.run(&words("advise --ping pings.txt --figure pings.txt")).code, Some(2));
     assert_eq!(lab.read("pings.txt"), pings());
 }
+
+#[test]
+fn advice_says_that_it_ignores_a_saved_quorum_of_zero() {
+    let lab = Lab::new(SMALL);
+    for (quorum, is_mentioned) in [("1", false), ("0", true)] {
+        lab.ok(&["run", quorum, "--backend", "sim", "--no-report"]);
+        let advice = lab.ok(&["advise", "data"]);
+        assert_eq!(advice.contains("W=0, which this advice does not consider"), is_mentioned, "{advice}");
+    }
+}

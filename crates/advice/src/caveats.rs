@@ -81,6 +81,9 @@ fn small_sample(question: &Question) -> Option<String> {
 /// How the table was computed.
 pub(crate) fn assumptions(question: &Question, pairing: Pairing) -> Vec<String> {
     let mut lines = vec![method(question, pairing)];
+    if !question.rounds(0).is_empty() {
+        lines.push("The saved runs include W=0, which this advice does not consider.".to_owned());
+    }
     if question.runs().iter().any(|run| run.results.faults.is_some()) {
         lines.push("The latencies cover the whole of each run, including the time of faults.".to_owned());
     }
