@@ -10,15 +10,15 @@ use serde_json::Value;
 
 use crate::lab::{Lab, SMALL};
 
-fn write(lab: &Lab, name: &str, text: &str) {
+pub(super) fn write(lab: &Lab, name: &str, text: &str) {
     fs::write(lab.path(name), text).unwrap();
 }
 
-fn words(command: &str) -> Vec<&str> {
+pub(super) fn words(command: &str) -> Vec<&str> {
     command.split(' ').collect()
 }
 
-fn json(lab: &Lab, command: &str) -> Value {
+pub(super) fn json(lab: &Lab, command: &str) -> Value {
     serde_json::from_str(&lab.run(&words(&format!("{command} --format json"))).stdout).unwrap()
 }
 

@@ -29,6 +29,8 @@ pub(super) struct Client {
 
 pub(super) struct Sample {
     pub(super) lag_ms: Option<f64>,
+    /// `flush_lsn` as a number, if it was selected.
+    pub(super) position: Option<u64>,
     /// The execution of the query that returned this row.
     pub(super) snapshot: u64,
     /// Whether the lag or the flush position differs from the client's previous row.
@@ -99,7 +101,13 @@ impl Clients {
         self.snapshot += u64::from(previous.is_some_and(|previous| previous.snapshot == self.snapshot));
         self.total_changes += usize::from(changed);
         flush_lsn.clone_into(&mut client.flush_lsn);
-        client.samples.push(Sample { lag_ms, snapshot: self.snapshot, changed, total_changes: self.total_changes });
+        client.samples.push(Sample {
+            lag_ms,
+            position: wal_position(flush_lsn),
+            snapshot: self.snapshot,
+            changed,
+            total_changes: self.total_changes,
+        });
         Ok(())
     }
 
@@ -124,4 +132,11 @@ impl Clients {
         }
         clients
     }
+}
+
+/// Parses a log sequence number such as `16/B374D848`.
+fn wal_position(lsn: &str) -> Option<u64> {
+    let (high, low) = lsn.split_once('/')?;
+    let [high, low] = [high, low].map(|half| u32::from_str_radix(half, 16).ok());
+    Some(u64::from(high?) << 32 | u64::from(low?))
 }

@@ -18,6 +18,9 @@ use super::hosts::{MeasuredHosts, Reading};
 /// Lags have microsecond resolution, so this many identical values in a row are not a coincidence.
 const MIN_FROZEN_SAMPLES: usize = 10;
 
+/// The time that a standby has to reach another standby's position. A distant standby can be one snapshot behind.
+const CATCH_UP_SNAPSHOTS: u64 = 2;
+
 /// Reads one or more snapshots of the view. Returns `None` for any other text.
 pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut clients = Clients::default();
@@ -42,6 +45,7 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let is_unique_name = uniqueness(clients.iter().map(|client| &client.name));
     let is_unique_host = uniqueness(clients.iter().map(|client| &client.host));
     let standbys = clients.iter().filter(|client| client.exclusion().is_none());
+    let furthest = furthest_positions(standbys.clone());
     let snapshots = standbys.map(|standby| &standby.samples[..]).max_by_key(|samples| samples.len());
     for client in &clients {
         let has_own_name = is_unique_name(&client.name) && client.name != "walreceiver";
@@ -53,7 +57,7 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         let host = hosts.host(&label, client.line)?;
         (host.is_standby, host.measured.has_disk) = (true, has_disk);
         host.standby_name = (has_own_name && check_standby_name(&client.name).is_ok()).then(|| client.name.clone());
-        add_samples(&mut hosts, &label, client)?;
+        add_samples(&mut hosts, &label, client, &furthest)?;
         add_absences(&mut hosts, &label, client, snapshots.unwrap_or_default())?;
     }
     let cause =
@@ -102,31 +106,59 @@ fn check_distinct(clients: &[Client], results: Option<usize>) -> Result<(), Roun
     })
 }
 
-/// The view keeps showing the last lag of a standby that has stopped responding. Such repeats count as lost probes.
-fn add_samples(hosts: &mut MeasuredHosts, label: &str, client: &Client) -> Result<(), RoundTripsProblem> {
+/// The highest flush position in each snapshot.
+fn furthest_positions<'a>(standbys: impl Iterator<Item = &'a Client>) -> HashMap<u64, u64> {
+    let mut furthest = HashMap::new();
+    for sample in standbys.flat_map(|standby| &standby.samples) {
+        if let Some(position) = sample.position {
+            let highest = furthest.entry(sample.snapshot).or_default();
+            *highest = position.max(*highest);
+        }
+    }
+    furthest
+}
+
+/// Whether the sample lacks WAL that a standby had flushed [`CATCH_UP_SNAPSHOTS`] earlier.
+fn is_behind(sample: &Sample, furthest: &HashMap<u64, u64>) -> bool {
+    let earlier = sample.snapshot.checked_sub(CATCH_UP_SNAPSHOTS).and_then(|snapshot| furthest.get(&snapshot));
+    sample.position.zip(earlier).is_some_and(|(position, earlier)| position < *earlier)
+}
+
+/// The view keeps showing the last lag of a standby that has stopped responding, and that lag may be NULL. Such repeats
+/// count as lost probes. The flush positions reveal a short stall; without them, only a long stall is evident.
+fn add_samples(
+    hosts: &mut MeasuredHosts,
+    label: &str,
+    client: &Client,
+    furthest: &HashMap<u64, u64>,
+) -> Result<(), RoundTripsProblem> {
     if client.reconnected {
         hosts.warn(format!(
             "The process ID of {label} changed between snapshots. labctl assumes that this standby reconnected."
         ));
     }
-    for repeats in client.samples.chunk_by(|_, next| !next.changed).filter(|repeats| repeats[0].lag_ms.is_some()) {
+    let mut previous_position = None;
+    for repeats in client.samples.chunk_by(|_, next| !next.changed) {
         let changes_elsewhere = repeats[repeats.len() - 1].total_changes - repeats[0].total_changes;
-        let is_frozen = repeats.len() >= MIN_FROZEN_SAMPLES;
-        let is_stalled = is_frozen && changes_elsewhere >= MIN_FROZEN_SAMPLES;
+        let is_frozen = repeats[0].lag_ms.is_some() && repeats.len() >= MIN_FROZEN_SAMPLES;
+        let is_long_stall = is_frozen && changes_elsewhere >= MIN_FROZEN_SAMPLES;
+        let mut is_stalled = false;
+        for sample in repeats {
+            let is_stuck = sample.position == previous_position && is_behind(sample, furthest);
+            previous_position = sample.position;
+            if is_stuck || (is_long_stall && !sample.changed) {
+                is_stalled = true;
+                hosts.add_probe(label, None, Some(sample.snapshot), client.line)?;
+            } else if sample.lag_ms.is_some() {
+                hosts.add_probe(label, sample.lag_ms, Some(sample.snapshot), client.line)?;
+            }
+        }
         if is_stalled {
-            hosts.warn(format!("{label} appears stalled: its lag stopped changing while other clients progressed. Those samples count as lost."));
+            hosts.warn(format!("{label} appears stalled: its lag or flush position stopped changing while other clients progressed. Those samples count as lost."));
         } else if is_frozen {
             hosts.warn(format!(
                 "The lag of {label} stopped changing: it was stalled, or the server was idle. Measure again under load."
             ));
-        }
-        for sample in repeats {
-            hosts.add_probe(
-                label,
-                sample.lag_ms.filter(|_| sample.changed || !is_stalled),
-                Some(sample.snapshot),
-                client.line,
-            )?;
         }
     }
     Ok(())
