@@ -33,3 +33,69 @@ fn a_standby_that_stays_behind_another_loses_those_samples() {
         assert_eq!(advice["conditions"].to_string().contains("b appears stalled"), lost > 0, "{case}");
     }
 }
+
+/// The verdict on the first limit at each W.
+fn verdicts(advice: &Value) -> Vec<&str> {
+    advice["quorums"].as_array().unwrap().iter().map(|row| row["limits"][0]["verdict"].as_str().unwrap()).collect()
+}
+
+/// Followers whose p99 is 1.2 ms, and whose maximum is 180 ms.
+pub(super) fn netperf(followers: u32) -> String {
+    let mut text = String::new();
+    for number in 0..followers {
+        text += &format!(
+            "MIGRATED TCP REQUEST/RESPONSE TEST from db () to db{number} ()\n\
+             MIN_LATENCY=700\nP50_LATENCY=1000\nP90_LATENCY=1100\nP99_LATENCY=1200\nMAX_LATENCY=180000\n"
+        );
+    }
+    text
+}
+
+pub(super) fn histogram(buckets: &[(&str, u32)]) -> String {
+    buckets.iter().map(|(bound, count)| format!("rtt_seconds_bucket{{host=\"a\",le=\"{bound}\"}} {count}\n")).collect()
+}
+
+#[test]
+fn a_limit_between_the_bounds_of_percentiles_is_inconclusive() {
+    for limit in ["20ms", "179ms"] {
+        let advice = advise(&netperf(3), &format!("--p99 {limit}"));
+        assert_eq!(verdicts(&advice), ["passes", "passes", "not judged"]);
+        assert_eq!(advice["quorums"][2]["p99_bounds_ms"], json!([1.2, 180.0]));
+    }
+    let without_maximum = netperf(3).replace("MAX_LATENCY=180000\n", "");
+    assert_eq!(verdicts(&advise(&without_maximum, "--p99 20ms")), ["passes", "passes", "not judged"]);
+    assert!(advise(&netperf(3), "")["assumed"].to_string().contains("interpolated"));
+}
+
+#[test]
+fn a_histogram_decides_by_all_of_its_buckets() {
+    let gap = histogram(&[("0.005", 985), ("0.05", 985), ("0.1", 997), ("0.25", 1000), ("+Inf", 1000)]);
+    let small = histogram(&[("0.001", 50), ("0.1", 99), ("0.2", 100), ("+Inf", 100)]);
+    for (input, limit_ms, verdict) in
+        [(&gap, 48, "fails"), (&gap, 60, "not judged"), (&gap, 100, "passes"), (&small, 20, "not judged")]
+    {
+        assert_eq!(verdicts(&advise(input, &format!("--p99 {limit_ms}ms"))), [verdict], "{limit_ms}");
+    }
+}
+
+#[test]
+fn a_limit_outside_the_bounds_keeps_its_verdict_and_figures() {
+    let advice = advise(&netperf(3), "--p99 180ms");
+    assert_eq!(verdicts(&advice), ["passes"; 3]);
+    assert_eq!(advice["quorums"][2]["p99_ms"].as_f64().unwrap().round(), 120.0);
+    assert_eq!(advice["quorums"][2]["p99_bounds_ms"], Value::Null);
+    assert_eq!(verdicts(&advise(&netperf(1), "--p99 1.15ms")), ["fails"]);
+    assert!(!advise("a : 1 2 3", "")["assumed"].to_string().contains("interpolated"));
+
+    let lab = Lab::new("");
+    assert_eq!(verdicts(&json(&lab, "advise --regions us-east-1:0,eu-west-1:2 --median 10ms")), ["fails"; 2]);
+    assert_eq!(verdicts(&json(&lab, "advise --regions us-east-1:8 --median 50ms")), ["passes"; 8]);
+}
+
+#[test]
+fn a_second_round_trip_doubles_the_upper_bound_of_a_summary() {
+    for (limit_ms, reason) in [(200, "2 round trips"), (300, "only bounds"), (360, "passes")] {
+        let advice = advise(&netperf(3), &format!("--store mongodb --p99 {limit_ms}ms"));
+        assert!(advice["quorums"][2]["limits"].to_string().contains(reason), "{advice}");
+    }
+}

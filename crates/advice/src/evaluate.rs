@@ -182,7 +182,7 @@ impl<'a> Evaluator<'a> {
         match &self.question.basis {
             _ if quorum == 0 => WriteLatency::from_quantiles(|_| Estimate::exact(0.0)),
             _ if quorum as usize > available => WriteLatency::from_quantiles(|_| Estimate::exact(f64::INFINITY)),
-            Basis::RoundTrips => group.samples.latency(awaited).with_round_trips(round_trips),
+            Basis::RoundTrips => group.samples.latency_for(awaited, &self.question.limits, round_trips),
             Basis::Model(experiment) => predict(experiment, &group.replicas, awaited).with_round_trips(round_trips),
             Basis::Runs(_) if available < total => {
                 WriteLatency::from_quantiles(|_| Estimate::unknown("not measured".to_owned()))

@@ -255,6 +255,11 @@ impl Question {
         self.replicas.iter().filter(|replica| !remote_only || is_remote(replica)).collect()
     }
 
+    /// Whether the round trips of a voter are known only from a summary.
+    pub(crate) fn has_summary(&self) -> bool {
+        self.voters().iter().any(|voter| voter.delay.is_summary())
+    }
+
     /// The zones of the leader and of `voters`, which are numbered from f1. Empty unless every node has a zone.
     pub(crate) fn zones(&self, voters: &[&Replica]) -> Zones {
         let followers = (0..).map(NodeId::Follower).zip(voters.iter().map(|voter| &voter.zone));

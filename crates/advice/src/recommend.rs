@@ -103,7 +103,7 @@ pub fn advise(question: &Question) -> Result<Advice, AdviceError> {
         store: question.store,
         instructions,
         conditions,
-        notes: [question.notes.clone(), caveats::assumptions(question, evaluator.pairing())].concat(),
+        notes: [question.notes.clone(), caveats::assumptions(question, evaluator.pairing(), &rows)].concat(),
         verdicts: verdicts(question, &eligible),
         rows,
     })

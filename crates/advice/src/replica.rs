@@ -54,6 +54,10 @@ impl Delay {
         Self::Probes(times.into_iter().enumerate().map(|(round, ms)| Probe { round, ms }).collect())
     }
 
+    pub(crate) fn is_summary(&self) -> bool {
+        matches!(self, Self::Summary(_))
+    }
+
     /// The number of probes sent, if known.
     pub fn samples(&self) -> Option<u64> {
         match self {

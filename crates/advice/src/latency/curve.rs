@@ -23,7 +23,7 @@ impl Curve {
             }
         };
         let loss_rate = delay.lost().zip(delay.samples()).map_or(0.0, |(lost, sent)| lost as f64 / sent.max(1) as f64);
-        Self { points, success_rate: 1.0 - loss_rate, is_summary: matches!(delay, Delay::Summary(_)) }
+        Self { points, success_rate: 1.0 - loss_rate, is_summary: delay.is_summary() }
     }
 
     /// Whether the `p` quantile can be interpolated. The minimum and maximum of a summary say too little about its shape.
@@ -60,6 +60,20 @@ impl Curve {
     pub(super) fn probability_bounds(&self, ms: f64) -> (f64, f64) {
         let [below, above] = self.neighbours(|(_, time)| *time <= ms).map(|point| point.map(|(fraction, _)| fraction));
         (below.unwrap_or(0.0) * self.success_rate, above.unwrap_or(1.0) * self.success_rate)
+    }
+
+    /// Like [`Self::probability_bounds`], for a `p` quantile that the curve [determines](Self::determines).
+    ///
+    /// Two assumptions keep a summary without a minimum or maximum useful. No round trip is faster than the lowest point,
+    /// and the round trips beyond the highest point do not affect a median.
+    pub(super) fn interpolation_bounds(&self, ms: f64, p: f64) -> (f64, f64) {
+        let is_below = self.points.first().is_some_and(|(_, lowest_ms)| ms < *lowest_ms);
+        let is_above = p <= 0.5 && ms >= self.max_ms();
+        if self.is_summary && !is_below && !is_above {
+            return self.probability_bounds(ms);
+        }
+        let probability = self.probability(ms);
+        (probability, probability)
     }
 
     fn neighbours(&self, is_below: impl Fn(&(f64, f64)) -> bool) -> [Option<(f64, f64)>; 2] {

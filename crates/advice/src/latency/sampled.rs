@@ -5,11 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use labctl_core::config::Expect;
+use labctl_core::model::Millis;
 use labctl_metrics::{LEAST_SAMPLES_FOR_P99, quantile_ranks};
 
 use super::curve::Curve;
 use super::estimate::{Estimate, WriteLatency};
 use crate::replica::{Delay, Replica};
+
+const ONLY_BOUNDS: &str = "gives only bounds; record each round trip, as `fping -C 300` does";
 
 /// How many of the probes belong to a round that includes every follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,31 +60,53 @@ impl<'a> Sampled<'a> {
 
     /// The latency of waiting for `quorum` followers, which must be between 1 and the number of followers.
     pub(crate) fn latency(&self, quorum: usize) -> WriteLatency {
-        WriteLatency::from_quantiles(|p| {
-            let counts = self.replicas.iter().filter_map(|replica| Some((replica.delay.samples()?, &replica.label)));
-            match counts.min() {
-                Some((samples, label)) if p > 0.5 && samples < LEAST_SAMPLES_FOR_P99 => {
-                    // A small sample cannot show that the tail is fast, but it can show that the tail is slow.
-                    let rank = quantile_ranks(samples as usize, p).0;
-                    let lower_ms =
-                        rank.map_or(0.0, |rank| self.estimate(quorum, (rank - 1) as f64 / samples as f64).lower_ms);
-                    let reason = format!(
-                        "a p99 needs {LEAST_SAMPLES_FOR_P99} samples, but {label} has {samples}; measure for longer"
-                    );
-                    Estimate::between(lower_ms, f64::INFINITY, reason)
-                }
-                _ => self.estimate(quorum, p),
+        self.latency_for(quorum, &Expect::default(), 1)
+    }
+
+    /// Like [`Self::latency`], for writes that take up to `round_trips`. Bounds replace an interpolated figure if the
+    /// interpolation would decide one of the `limits`.
+    pub(crate) fn latency_for(&self, quorum: usize, limits: &Expect, round_trips: u32) -> WriteLatency {
+        let median = self.estimate_for(quorum, 0.5, limits.median_ms, round_trips);
+        let p99 = self.p99(quorum, limits.p99_ms, round_trips);
+        WriteLatency { median, p99 }.with_round_trips(round_trips)
+    }
+
+    fn p99(&self, quorum: usize, limit: Option<Millis>, round_trips: u32) -> Estimate {
+        let counts = self.replicas.iter().filter_map(|replica| Some((replica.delay.samples()?, &replica.label)));
+        match counts.min() {
+            Some((samples, label)) if samples < LEAST_SAMPLES_FOR_P99 => {
+                // A small sample cannot show that the tail is fast, but it can show that the tail is slow.
+                let p = quantile_ranks(samples as usize, 0.99).0.map(|rank| (rank - 1) as f64 / samples as f64);
+                let lower_ms = p.map_or(0.0, |p| self.estimate_for(quorum, p, limit, 1).lower_ms);
+                let reason = format!(
+                    "a p99 needs {LEAST_SAMPLES_FOR_P99} samples, but {label} has {samples}; measure for longer"
+                );
+                Estimate::between(lower_ms, f64::INFINITY, reason)
             }
-        })
+            _ => self.estimate_for(quorum, 0.99, limit, round_trips),
+        }
+    }
+
+    fn estimate_for(&self, quorum: usize, p: f64, limit: Option<Millis>, round_trips: u32) -> Estimate {
+        let estimate = self.estimate(quorum, p);
+        if let Some(ms) = estimate.finite_ms()
+            && let Some(limit) = limit
+            && self.replicas.iter().any(|replica| replica.delay.is_summary())
+        {
+            let (lower_ms, upper_ms) = self.interpolation_bounds(quorum, p);
+            let per_round_trip_ms = limit.get() / f64::from(round_trips);
+            if (lower_ms..upper_ms).contains(&limit.get()) || (ms..upper_ms).contains(&per_round_trip_ms) {
+                return Estimate::between(lower_ms.min(ms), upper_ms, format!("a summary {ONLY_BOUNDS}"));
+            }
+        }
+        estimate
     }
 
     fn estimate(&self, quorum: usize, p: f64) -> Estimate {
         if let Some(index) = self.curves.iter().position(|curve| !curve.determines(p)) {
             let (lower_ms, upper_ms) = self.bounds(quorum, p);
             let label = &self.replicas[index].label;
-            let reason =
-                format!("the summary for {label} gives only bounds; record each round trip, as `fping -C 300` does");
-            return Estimate::between(lower_ms, upper_ms, reason);
+            return Estimate::between(lower_ms, upper_ms, format!("the summary for {label} {ONLY_BOUNDS}"));
         }
         let by_round = quantile(self.rounds.iter().map(|times| times[quorum - 1]).collect(), p).unwrap_or(0.0);
         if self.pairing() == Pairing::All {
@@ -88,6 +114,17 @@ impl<'a> Sampled<'a> {
         }
         let independent = self.invert(p, |ms| at_least(quorum, self.curves.iter().map(|curve| curve.probability(ms))));
         Estimate::exact(independent.max(by_round))
+    }
+
+    /// Bounds on the `p` quantile for independent followers, whatever the shape between the points of their summaries.
+    fn interpolation_bounds(&self, quorum: usize, p: f64) -> (f64, f64) {
+        let curves = &self.curves;
+        // The best case must exceed `p`, because a reported percentile is not reached before its own time.
+        let lower_ms = self
+            .invert(p + 1e-9, |ms| at_least(quorum, curves.iter().map(|curve| curve.interpolation_bounds(ms, p).1)));
+        let upper_ms =
+            self.invert(p, |ms| at_least(quorum, curves.iter().map(|curve| curve.interpolation_bounds(ms, p).0)));
+        (lower_ms, upper_ms)
     }
 
     /// Union bounds on the `p` quantile, which hold however the followers are correlated.

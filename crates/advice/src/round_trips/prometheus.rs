@@ -254,7 +254,8 @@ impl Histogram {
             if count == 0.0 {
                 // An empty bucket gives a lower bound for all round trips.
                 quantiles = vec![(0.0, ms)];
-            } else if count > before && ms.is_finite() {
+            } else if before < total && ms.is_finite() {
+                // An empty inner bucket is kept, because it shows that the remaining round trips are slower.
                 quantiles.push((count / total, plausible(ms, self.line)?));
             }
             before = count;

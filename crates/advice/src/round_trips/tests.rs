@@ -46,7 +46,7 @@ pub(crate) const SAMPLES: [(&str, &str); 24] = [
     ("mtr-json", "mtr\ndb2 99/1 0:1.7 1:4.2\ndb3 0/100 "),
     ("mtr-csv", "mtr\ndb2 99/1 0:1.7 1:4.2\ndb3 0/100 "),
     ("prometheus-query", "Prometheus query\n10.0.2.7 2/1 1.84 1.79\n10.0.3.4 1/0 8.1"),
-    ("prometheus-histogram", "Prometheus histogram\ndb2 300/2 0:0.8 0.15:1.6 0.99:3.2\ndb3 0/300 "),
+    ("prometheus-histogram", "Prometheus histogram\ndb2 300/2 0:0.8 0.15:1.6 0.99:3.2 0.99:6.4\ndb3 0/300 "),
     ("prometheus-buckets", "Prometheus histogram\n8211f1d0f64f3269 40/0 0.75:1.6 1:3.2"),
     ("postgres-csv", "pg_stat_replication\ns1 1/0 with disk 2.91\ns2 1/0 with disk 10.02\ns3 0/0 with disk "),
     ("postgres-psql", "pg_stat_replication\n10.0.2.7 1/0 with disk 2.91\n10.0.3.4 1/0 with disk 10.02"),

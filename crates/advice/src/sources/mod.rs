@@ -5,6 +5,8 @@ mod files;
 mod followers;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod true_latency_tests;
 
 pub use configured::{from_delays, from_experiment, from_regions, from_runs};
 pub use files::{ProbeFile, from_probe_files};
