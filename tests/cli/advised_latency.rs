@@ -99,3 +99,17 @@ fn a_second_round_trip_doubles_the_upper_bound_of_a_summary() {
         assert!(advice["quorums"][2]["limits"].to_string().contains(reason), "{advice}");
     }
 }
+
+#[test]
+fn a_distribution_keeps_its_median_and_an_experiment_its_workload() {
+    let lab = Lab::new(
+        "default = 'e'\n[experiment.e]\nfollowers = 1\nnetwork = { link = 'ordered', delay = { kind = 'exponential', mean_ms = 20 } }",
+    );
+    for (input, median_ms, load) in
+        [("-e e", 5.93, "a concurrency of 10"), ("--delay exponential(20)", 20.0 * 2_f64.ln(), "5 writes/s")]
+    {
+        let advice = json(&lab, &format!("advise {input}"));
+        assert!((advice["quorums"][0]["median_ms"].as_f64().unwrap() - median_ms).abs() < 0.3, "{advice}");
+        assert!(advice["assumed"].to_string().contains(load), "{advice}");
+    }
+}

@@ -1,6 +1,6 @@
 //! The conditions and assumptions that accompany a recommendation.
 
-use labctl_core::config::{Successor, Survive};
+use labctl_core::config::{Successor, Survive, Workload};
 use labctl_core::model::LinkOrder;
 use labctl_core::model::store::Rules;
 use labctl_metrics::in_three_digits;
@@ -12,6 +12,7 @@ use crate::latency::Pairing;
 use crate::leader_move;
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
+use crate::workload::{self, RATE_PER_S};
 
 /// The smallest sample whose maximum exceeds the true median with 95% confidence: 0.5^5 < 0.05.
 const MIN_SAMPLES_FOR_MEDIAN: u64 = 5;
@@ -122,13 +123,21 @@ fn method(question: &Question, pairing: Pairing) -> String {
     match (&question.basis, pairing) {
         (Basis::Runs(runs), _) => format!("Latencies were measured in {}; only the measured W are listed.", count(runs.len() as u64, "saved run")),
         (Basis::Model(experiment), _) => format!(
-            "Latencies are predicted for {} links at a concurrency of {}{}.",
+            "Latencies are predicted for {} links at {}{}.",
             experiment.link_order().name(),
-            experiment.workload.concurrency,
+            load(&experiment.workload),
             if experiment.link_order() == LinkOrder::Ordered { "; a slow write delays those behind it" } else { "" }
         ),
         (_, Pairing::All) => "Latencies are estimated round by round, so they include delays that the followers share.".to_owned(),
         (_, Pairing::Some) => "Some rounds are incomplete. Each latency is the slower of two estimates: round by round, and assuming independent delays.".to_owned(),
         (_, Pairing::None) => "Estimates assume that the followers' delays are independent. Shared stalls would raise the p99.".to_owned(),
+    }
+}
+
+fn load(workload: &Workload) -> String {
+    if *workload == workload::steady() {
+        format!("a constant {RATE_PER_S} writes/s")
+    } else {
+        format!("a concurrency of {}", workload.concurrency)
     }
 }

@@ -8,15 +8,17 @@ use labctl_core::config::{Expect, Network, Successor, Timeout};
 use labctl_core::input::excerpt;
 use labctl_core::model::SystemName;
 use labctl_core::model::store::Rules;
-use labctl_metrics::delivers_within;
+use labctl_metrics::{LEAST_ROUNDS, delivers_within};
+use labctl_report::number::count;
 use labctl_systems::default_capabilities;
 use serde::Serialize;
 use serde_json::json;
 
 use crate::latency::Curve;
-use crate::question::{AdviceError, Basis, Question};
+use crate::question::{AdviceError, Question};
 use crate::recommend::Advice;
 use crate::replica::{Delay, Replica};
+use crate::workload::{self, RATE_PER_S};
 
 type WriteResult = Result<(), Box<dyn std::error::Error>>;
 
@@ -32,6 +34,19 @@ pub fn experiment_toml(question: &Question, advice: &Advice) -> Result<String, A
         .and_then(|()| write_network(&mut text, question))
         .map_err(|error| AdviceError(format!("cannot write the experiment: {error}")))?;
     Ok(text)
+}
+
+/// Sentences on the runs of the experiment, followed by the [`experiment_caveats`].
+#[doc(hidden)]
+pub fn experiment_outline(question: &Question, advice: &Advice) -> Vec<String> {
+    let run_s = workload::steady().writes.get() / RATE_PER_S;
+    let runs = (LEAST_ROUNDS * quorums(question, advice).len()) as u32;
+    let mut lines = vec![format!(
+        "The experiment sends a constant {RATE_PER_S} writes/s in {runs} runs of {run_s} s. It takes up to {}, plus the time to start the nodes.",
+        count((runs * run_s).div_ceil(60).into(), "minute")
+    )];
+    lines.extend(experiment_caveats(question));
+    lines
 }
 
 /// Sentences on how the experiment differs from the question, to print beside the command that runs it.
@@ -88,13 +103,17 @@ fn lossless_timeout_s(question: &Question) -> Option<f64> {
     Some(longest_s)
 }
 
-fn write_cluster(out: &mut String, question: &Question, advice: &Advice) -> WriteResult {
-    let followers = question.voters().len() as u32;
-    let quorums = match advice.quorum {
-        _ if question.rules() == Rules::InSyncSet => vec![followers],
+fn quorums(question: &Question, advice: &Advice) -> Vec<u32> {
+    match advice.quorum {
+        _ if question.rules() == Rules::InSyncSet => vec![question.voters().len() as u32],
         Some(quorum) => vec![quorum],
         None => advice.rows.iter().map(|row| row.quorum).collect(),
-    };
+    }
+}
+
+fn write_cluster(out: &mut String, question: &Question, advice: &Advice) -> WriteResult {
+    let followers = question.voters().len() as u32;
+    let quorums = quorums(question, advice);
     let system = system_kind(question);
     writeln!(out, "# Written by `labctl advise`. Runs a local cluster with the delays of your network.")?;
     writeln!(out, "default = \"advised\"")?;
@@ -104,9 +123,11 @@ fn write_cluster(out: &mut String, question: &Question, advice: &Advice) -> Writ
         writeln!(out, "\n[system.{system}]\n{option}")?;
     }
     writeln!(out, "\n[experiment.advised]\nsystem = \"{system}\"\nfollowers = {followers}\nquorums = {quorums:?}")?;
-    if matches!(question.basis, Basis::RoundTrips) {
-        writeln!(out, "\n[experiment.advised.workload]\nconcurrency = 1 # one write at a time, like the probes")?;
-    }
+    writeln!(
+        out,
+        "\n# At a constant rate, slow moments get their share of the writes.\n[experiment.advised.workload]"
+    )?;
+    writeln!(out, "pacing = \"open\"\narrivals = \"constant\"\nrate_per_s = {RATE_PER_S}")?;
     Ok(())
 }
 

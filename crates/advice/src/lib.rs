@@ -22,10 +22,11 @@ mod runs;
 pub mod sources;
 #[cfg(test)]
 mod tests;
+mod workload;
 
 pub use caveats::conditions;
 pub use evaluate::{QuorumRow, evaluate};
-pub use experiment::{experiment_caveats, experiment_toml};
+pub use experiment::{experiment_caveats, experiment_outline, experiment_toml};
 pub use latency::{Estimate, WriteLatency};
 pub use question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
 pub use recommend::{Advice, FollowerRow, advise};

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, bail};
-use labctl_advice::{Advice, Question, advise, experiment_caveats, experiment_toml};
+use labctl_advice::{Advice, Question, advise, experiment_outline, experiment_toml};
 use labctl_measure::{Assessment, STOPPED_EARLY};
 
 use super::output::{check_output, note, say_advice, say_json, write_figure, write_file};
@@ -54,13 +54,13 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     match (args.format, command) {
         (Format::Text, None) => say_advice(advice.to_text()),
         (Format::Text, Some(command)) => {
-            let mut lines = experiment_caveats(&question);
+            let mut lines = experiment_outline(&question, &advice);
             lines.push(format!("To measure this on a local cluster, run:\n  {command}"));
             say_advice(format_args!("{}\n\n{}", advice.to_text(), lines.join("\n")));
         }
         (Format::Json, command) => {
             if command.is_some() {
-                advice.notes.extend(experiment_caveats(&question));
+                advice.notes.extend(experiment_outline(&question, &advice));
             }
             let mut json = advice.to_json();
             json["command"] = command.into();

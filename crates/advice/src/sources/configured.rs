@@ -10,8 +10,10 @@ use crate::question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
 use crate::replica::{Delay, Replica, Summary};
 use crate::round_trips::region_round_trips;
 use crate::runs::MeasuredRun;
+use crate::workload;
 
-/// One follower per distribution, or `followers` copies of a single distribution. Links are ordered, as in a database.
+/// One follower per distribution, or `followers` copies of a single distribution. Links are ordered, as in a database,
+/// and writes arrive at a constant rate.
 ///
 /// # Errors
 /// If `followers` contradicts the number of distributions.
@@ -26,7 +28,7 @@ pub fn from_delays(delays: &[Distribution], followers: Option<Followers>) -> Res
     let replica = |(index, write)| {
         Replica::new(NodeId::Follower(index).to_string(), Delay::Link(LinkDelays { write, ack: None }))
     };
-    let mut experiment = Experiment::default();
+    let mut experiment = Experiment { workload: workload::steady(), ..Experiment::default() };
     experiment.network.link = Some(LinkOrder::Ordered);
     Ok(Question {
         replicas: (0..).zip(delays.iter().cycle().take(count).cloned()).map(replica).collect(),

@@ -129,7 +129,8 @@ const OPEN_CONCURRENCY: Concurrency = Concurrency::constant(1_000);
 
 impl Workload {
     /// The defaults of a workload with this pacing.
-    pub(super) fn with_pacing(pacing: Option<Pacing>) -> Self {
+    #[doc(hidden)]
+    pub fn with_pacing(pacing: Option<Pacing>) -> Self {
         let default = Self::default();
         match pacing {
             Some(Pacing::Open) => Self { concurrency: OPEN_CONCURRENCY, ..default },
