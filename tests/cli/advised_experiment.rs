@@ -1,5 +1,6 @@
 //! The workload, delays and limits of the experiment that `labctl advise` writes.
 
+use crate::advised_latency::{histogram, netperf};
 use crate::advising::{json, words, write};
 use crate::lab::Lab;
 
@@ -22,4 +23,23 @@ fn spikes_get_their_share_of_the_writes() {
         assert_eq!((row["p99_ms"].as_f64(), row["limits"][0]["verdict"].as_str()), (Some(spike_ms), Some(verdict)));
         assert!(output.contains("5 writes/s in 3 runs of 20 s. It takes up to 1 minute,"), "{output}");
     }
+}
+
+fn experiment(lab: &Lab) -> toml::Value {
+    toml::from_str::<toml::Value>(&lab.read("a.toml")).unwrap()["experiment"]["advised"].clone()
+}
+
+fn quantiles(input: &str) -> Vec<f64> {
+    experiment(&written(input, "").0)["network"]["follower"]["f1"]["delay"]["quantiles_ms"].clone().try_into().unwrap()
+}
+
+#[test]
+fn the_delays_keep_their_tail() {
+    assert_eq!(quantiles(&netperf(1).replace("MAX_LATENCY=180000\n", "")).len(), 101);
+    assert_eq!(quantiles(&format!("a : 400 -{}", " 1".repeat(299))), [vec![1.0; 299], vec![400.0]].concat());
+    assert_eq!(quantiles("a : 7"), [7.0; 2]);
+    assert_eq!(quantiles(&format!("a :{}", " 1".repeat(3000))).len(), 1001);
+    assert_eq!(quantiles(&histogram(&[("0.002", 999), ("0.5", 1000), ("+Inf", 1000)]))[999..], [2.0, 500.0]);
+    let one_of_many = quantiles(&netperf(23));
+    assert_eq!((one_of_many.len(), one_of_many[396]), (401, 1.2));
 }

@@ -1,5 +1,7 @@
 //! Writes the experiment that measures a recommendation.
 
+mod delays;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -12,7 +14,6 @@ use labctl_metrics::{LEAST_ROUNDS, delivers_within};
 use labctl_report::number::count;
 use labctl_systems::default_capabilities;
 use serde::Serialize;
-use serde_json::json;
 
 use crate::latency::Curve;
 use crate::question::{AdviceError, Question};
@@ -161,9 +162,9 @@ fn write_network(out: &mut String, question: &Question) -> WriteResult {
         out,
         "\n# Each link draws its delays independently, so shared stalls and lost probes are not reproduced."
     )?;
-    for (number, voter) in (1..).zip(voters) {
+    for (number, voter) in (1..).zip(&voters) {
         writeln!(out, "[experiment.advised.network.follower.f{number}] # {}", excerpt(&voter.label))?;
-        write_delay(out, voter)?;
+        write_delay(out, voter, voters.len())?;
     }
     Ok(())
 }
@@ -187,7 +188,7 @@ fn write_timeouts(out: &mut String, question: &Question) -> WriteResult {
     Ok(())
 }
 
-fn write_delay(out: &mut String, replica: &Replica) -> WriteResult {
+fn write_delay(out: &mut String, replica: &Replica, followers: usize) -> WriteResult {
     if let Delay::Link(link) = &replica.delay {
         writeln!(out, "delay = {}", inline(&link.write)?)?;
         if let Some(ack) = &link.ack {
@@ -195,10 +196,7 @@ fn write_delay(out: &mut String, replica: &Replica) -> WriteResult {
         }
         return Ok(());
     }
-    let curve = Curve::new(&replica.delay);
-    let percentiles = (0..=100).filter_map(|percent| curve.quantile_ms(f64::from(percent) / 100.0));
-    let rounded: Vec<f64> = percentiles.map(|ms| (ms * 1000.0).round() / 1000.0).collect();
-    Ok(writeln!(out, "delay = {}", inline(json!({ "kind": "empirical", "quantiles_ms": rounded }))?)?)
+    Ok(writeln!(out, "delay = {}", inline(delays::distribution(&replica.delay, followers))?)?)
 }
 
 fn inline(value: impl Serialize) -> Result<toml::Value, toml::ser::Error> {
