@@ -43,3 +43,39 @@ fn the_delays_keep_their_tail() {
     let one_of_many = quantiles(&netperf(23));
     assert_eq!((one_of_many.len(), one_of_many[396]), (401, 1.2));
 }
+
+const EXTREMES: &str = "a : xmt/rcv/%loss = 300/300/0%, min/avg/max = 80/81/120\n";
+
+#[test]
+fn limits_are_omitted_only_if_assumed_delays_would_decide_them() {
+    for (input, options, has_limits) in [
+        (EXTREMES, "--p99 200ms", true),
+        (EXTREMES, "--p99 50ms", true),
+        (EXTREMES, "--p99 130ms --store mongodb", true),
+        (&netperf(1), "--p99 2ms --store mongodb", true),
+        (&netperf(3), "--p99 20ms", true),
+        ("a : 1 2 3", "--p99 20ms", true),
+        (EXTREMES, "--median 100ms --survive 1 --writes-may-pause", false),
+        (EXTREMES, "--p99 200ms --store mongodb", false),
+        (&netperf(3), "--p99 20ms --store kafka", false),
+    ] {
+        let (lab, output) = written(input, options);
+        assert_eq!(experiment(&lab).get("expect").is_some(), has_limits, "{options}");
+        for text in [output, lab.read("a.toml")] {
+            assert_eq!(text.contains("has no limits, because a summary"), !has_limits, "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_delays_that_are_assumed_for_a_summary_are_named() {
+    assert!(!written("a : 1 2 3", "").1.contains("experiment assumes"));
+    let (lab, output) = written(EXTREMES, "");
+    assert!(output.contains("For a, the experiment assumes uniform delays from 80.0 ms to 120 ms."), "{output}");
+    assert!(lab.ok(&words("validate --config a.toml")).contains("f1: 80 to 120 ms"));
+    let (_, output) = written(&netperf(2), "");
+    assert!(
+        output.contains("For db0 and db1, the experiment assumes that every delay is from 0.70 ms to 180 ms"),
+        "{output}"
+    );
+}

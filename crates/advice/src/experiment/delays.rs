@@ -1,5 +1,6 @@
 //! Converts measured round trips to the delay distributions of an experiment.
 
+use labctl_metrics::in_three_digits;
 use serde_json::{Value, json};
 
 use crate::latency::Curve;
@@ -13,10 +14,33 @@ const MAX_TOTAL_STEPS: usize = 10_000;
 
 /// The `delay` setting for one of the `followers`.
 pub(super) fn distribution(delay: &Delay, followers: usize) -> Value {
+    if let Some([min_ms, max_ms]) = extremes_ms(delay) {
+        return json!({ "kind": "uniform", "min_ms": min_ms, "max_ms": max_ms });
+    }
     let curve = Curve::new(delay);
     let steps = steps(delay, followers);
     let quantiles = (0..=steps).filter_map(|step| curve.quantile_ms(step as f64 / steps as f64));
     json!({ "kind": "empirical", "quantiles_ms": quantiles.map(round_to_microseconds).collect::<Value>() })
+}
+
+/// Describes the part of [`distribution`] that was not measured. `None` unless the delay is a summary.
+pub(super) fn assumption(delay: &Delay) -> Option<String> {
+    let Delay::Summary(summary) = delay else { return None };
+    let [min, max] = [summary.quantiles.first()?, summary.quantiles.last()?].map(|(_, ms)| in_three_digits(*ms));
+    Some(if min == max {
+        format!("a constant delay of {min}")
+    } else if extremes_ms(delay).is_some() {
+        format!("uniform delays from {min} to {max}")
+    } else {
+        format!("that every delay is from {min} to {max}, interpolated between the summary's points")
+    })
+}
+
+/// The minimum and maximum, if nothing else is known.
+fn extremes_ms(delay: &Delay) -> Option<[f64; 2]> {
+    let Delay::Summary(summary) = delay else { return None };
+    let [(0.0, min_ms), (1.0, max_ms)] = summary.quantiles[..] else { return None };
+    Some([min_ms, max_ms].map(round_to_microseconds))
 }
 
 /// The slowest value affects a whole step, so too few steps would make an outlier more frequent.

@@ -11,7 +11,7 @@ use labctl_core::input::excerpt;
 use labctl_core::model::SystemName;
 use labctl_core::model::store::Rules;
 use labctl_metrics::{LEAST_ROUNDS, delivers_within};
-use labctl_report::number::count;
+use labctl_report::number::{count, listed};
 use labctl_systems::default_capabilities;
 use serde::Serialize;
 
@@ -23,15 +23,18 @@ use crate::workload::{self, RATE_PER_S};
 
 type WriteResult = Result<(), Box<dyn std::error::Error>>;
 
+const NO_LIMITS: &str = "The experiment has no limits, because a summary leaves a latency limit inconclusive, and assumed delays cannot decide it.";
+
 /// Returns a complete configuration file with the question's delays and limits. Its default experiment runs the
-/// recommended W, or every W if none is recommended.
+/// recommended W, or every W if none is recommended. In that case, it has no limits if a summary leaves a latency limit
+/// inconclusive.
 ///
 /// # Errors
 /// If a delay cannot be represented in TOML.
 pub fn experiment_toml(question: &Question, advice: &Advice) -> Result<String, AdviceError> {
     let mut text = String::new();
     write_cluster(&mut text, question, advice)
-        .and_then(|()| write_limits(&mut text, question))
+        .and_then(|()| write_limits(&mut text, question, advice))
         .and_then(|()| write_network(&mut text, question))
         .map_err(|error| AdviceError(format!("cannot write the experiment: {error}")))?;
     Ok(text)
@@ -46,6 +49,9 @@ pub fn experiment_outline(question: &Question, advice: &Advice) -> Vec<String> {
         "The experiment sends a constant {RATE_PER_S} writes/s in {runs} runs of {run_s} s. It takes up to {}, plus the time to start the nodes.",
         count((runs * run_s).div_ceil(60).into(), "minute")
     )];
+    if omits_limits(question, advice) {
+        lines.push(NO_LIMITS.to_owned());
+    }
     lines.extend(experiment_caveats(question));
     lines
 }
@@ -58,6 +64,12 @@ pub fn experiment_caveats(question: &Question) -> Vec<String> {
         why_survive_is_omitted(question).map(|reason| format!("The experiment omits survive, because {reason}.")),
     );
     let voters = question.voters();
+    for same in voters.chunk_by(|a, b| delays::assumption(&a.delay) == delays::assumption(&b.delay)) {
+        if let Some(assumption) = delays::assumption(&same[0].delay) {
+            let labels = listed(same.iter().map(|voter| &voter.label));
+            lines.push(format!("For {labels}, the experiment assumes {assumption}."));
+        }
+    }
     let may_share_stalls = voters.iter().filter(|voter| matches!(voter.delay, Delay::Probes(_))).count() > 1;
     if may_share_stalls || voters.iter().any(|voter| voter.delay.lost().unwrap_or(0) > 0) {
         lines.push(
@@ -66,6 +78,18 @@ pub fn experiment_caveats(question: &Question) -> Vec<String> {
         );
     }
     lines
+}
+
+/// Whether a verdict of the experiment would depend on the delays that it assumes for a summary. The other limits are
+/// then omitted too, because they alone would recommend a W.
+fn omits_limits(question: &Question, advice: &Advice) -> bool {
+    let Expect { median_ms, p99_ms, .. } = question.limits;
+    let round_trips = question.store.map_or(1, |store| store.max_round_trips);
+    let mut estimates =
+        advice.rows.iter().flat_map(|row| [(&row.latency.median, median_ms), (&row.latency.p99, p99_ms)]);
+    advice.quorum.is_none()
+        && question.has_summary()
+        && estimates.any(|(estimate, limit)| limit.is_some_and(|limit| estimate.needs_better_input(limit, round_trips)))
 }
 
 /// Why the experiment cannot check the question's `survive` limit, if there is one.
@@ -132,7 +156,10 @@ fn write_cluster(out: &mut String, question: &Question, advice: &Advice) -> Writ
     Ok(())
 }
 
-fn write_limits(out: &mut String, question: &Question) -> WriteResult {
+fn write_limits(out: &mut String, question: &Question, advice: &Advice) -> WriteResult {
+    if omits_limits(question, advice) {
+        return Ok(writeln!(out, "\n# {NO_LIMITS}")?);
+    }
     let Expect { median_ms, p99_ms, survive, writes_may_pause, successor, .. } = question.limits;
     writeln!(out, "\n[experiment.advised.expect]")?;
     for (key, limit) in [("median_ms", median_ms), ("p99_ms", p99_ms)] {
@@ -164,6 +191,9 @@ fn write_network(out: &mut String, question: &Question) -> WriteResult {
     )?;
     for (number, voter) in (1..).zip(&voters) {
         writeln!(out, "[experiment.advised.network.follower.f{number}] # {}", excerpt(&voter.label))?;
+        if let Some(assumption) = delays::assumption(&voter.delay) {
+            writeln!(out, "# The experiment assumes {assumption}.")?;
+        }
         write_delay(out, voter, voters.len())?;
     }
     Ok(())

@@ -32,6 +32,14 @@ impl Estimate {
         self.ms.filter(|ms| ms.is_finite())
     }
 
+    /// Whether the limit is inconclusive for a reason other than the unknown number of round trips per write. The estimate
+    /// must already [allow for](WriteLatency::with_round_trips) `round_trips`.
+    pub(crate) fn needs_better_input(&self, limit: Millis, round_trips: u32) -> bool {
+        let factor = f64::from(round_trips);
+        let decided_by_round_trips = self.upper_ms / factor..self.lower_ms * factor;
+        (self.lower_ms..self.upper_ms).contains(&limit.get()) && !decided_by_round_trips.contains(&limit.get())
+    }
+
     /// The bound that decides a limit on the `p` quantile, or the reason why neither bound does.
     pub(crate) fn deciding_bound(&self, p: f64, limit: Option<Millis>) -> Result<Vec<RoundTime>, String> {
         match limit {
