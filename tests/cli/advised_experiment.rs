@@ -79,3 +79,10 @@ fn the_delays_that_are_assumed_for_a_summary_are_named() {
         "{output}"
     );
 }
+
+#[test]
+fn only_a_stall_that_outlasts_the_interval_is_said_to_hold_back_writes() {
+    for (input, applies) in [("a : 1 150", false), ("a : 400 410", false), ("a : 1 400", true)] {
+        assert_eq!(written(input, "").1.contains("A stall holds back later writes"), applies, "{input}");
+    }
+}

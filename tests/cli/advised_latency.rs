@@ -113,3 +113,34 @@ fn a_distribution_keeps_its_median_and_an_experiment_its_workload() {
         assert!(advice["assumed"].to_string().contains(load), "{advice}");
     }
 }
+
+/// A response with one series per set of labels. Each has 20 values.
+fn range_query(labels: &[Value], value: fn(u32) -> f64) -> String {
+    let values: Value = (0..20).map(|step| json!([step, value(step).to_string()])).collect();
+    let series: Value = labels.iter().map(|metric| json!({ "metric": metric, "values": values })).collect();
+    json!({ "status": "success", "data": { "result": series } }).to_string()
+}
+
+#[test]
+fn a_note_on_the_input_appears_only_where_it_applies() {
+    const NOTES: [&str; 4] = ["scrape interval", "exporter started", "queried range", "started together"];
+    let probes = [json!({ "host": "a", "phase": "rtt" })];
+    let counters = ["0.1", "+Inf"].map(|bound| json!({ "__name__": "rtt_bucket", "host": "a", "le": bound }));
+    let computed = ["0.1", "+Inf"].map(|bound| json!({ "host": "a", "le": bound }));
+    let pings = [2, 3].map(|host| format!("64 bytes from 192.0.2.{host}: icmp_seq=1 ttl=60 time=2 ms\n"));
+    for (input, expected) in [
+        (range_query(&probes, |step| f64::from(step + 1) / 1e3), &[][..]),
+        (range_query(&probes, |step| if step == 0 { 0.001 } else { 0.0 }), &[]),
+        (range_query(&computed, |step| f64::from(300 + step % 2)), &[]),
+        (pings[0].clone(), &[]),
+        ("a : 1\nb : 2".to_owned(), &[]),
+        (range_query(&probes, |step| f64::from(step / 2 + 1) / 1e3), &["scrape interval"]),
+        (range_query(&counters, f64::from), &["exporter started", "queried range"]),
+        (range_query(&computed, f64::from), &["exporter started", "queried range"]),
+        (histogram(&[("0.1", 9), ("+Inf", 9)]), &["exporter started"]),
+        (pings.concat(), &["started together"]),
+    ] {
+        let notes = advise(&input, "")["assumed"].to_string();
+        assert_eq!(NOTES.into_iter().filter(|note| notes.contains(note)).collect::<Vec<_>>(), expected, "{input}");
+    }
+}

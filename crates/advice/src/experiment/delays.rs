@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::latency::Curve;
 use crate::replica::Delay;
+use crate::workload::RATE_PER_S;
 
 /// The most intervals between the quantiles of one `empirical` distribution.
 const MAX_STEPS: usize = 1_000;
@@ -34,6 +35,13 @@ pub(super) fn assumption(delay: &Delay) -> Option<String> {
     } else {
         format!("that every delay is from {min} to {max}, interpolated between the summary's points")
     })
+}
+
+/// Whether a slow write can delay the next write. The estimate allows for that only with a configured distribution.
+pub(super) fn can_hold_back_writes(delay: &Delay) -> bool {
+    let curve = Curve::new(delay);
+    let spread_ms = curve.max_ms() - curve.quantile_ms(0.0).unwrap_or(0.0);
+    !matches!(delay, Delay::Link(_)) && spread_ms > 1000.0 / f64::from(RATE_PER_S)
 }
 
 /// The minimum and maximum, if nothing else is known.

@@ -77,6 +77,11 @@ pub fn experiment_caveats(question: &Question) -> Vec<String> {
                 .to_owned(),
         );
     }
+    if voters.iter().any(|voter| delays::can_hold_back_writes(&voter.delay)) {
+        lines.push(
+            "A stall holds back later writes, so the experiment can also be slower than the estimate.".to_owned(),
+        );
+    }
     lines
 }
 

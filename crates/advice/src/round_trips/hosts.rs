@@ -38,6 +38,8 @@ pub(crate) struct Host {
     pub(crate) standby_name: Option<String>,
     /// Whether the leader itself listed the host as a standby.
     pub(crate) is_standby: bool,
+    /// Whether a program probed only this host, so that its rounds may not coincide with those of other hosts.
+    pub(crate) has_own_run: bool,
     /// Why the host could not be probed.
     pub(crate) error: Option<String>,
 }
@@ -45,7 +47,15 @@ pub(crate) struct Host {
 impl Host {
     pub(super) fn new(name: &str) -> Self {
         let measured = MeasuredHost::with_each(name, Vec::new(), 0);
-        Self { measured, probes: Vec::new(), address: None, standby_name: None, is_standby: false, error: None }
+        Self {
+            measured,
+            probes: Vec::new(),
+            address: None,
+            standby_name: None,
+            is_standby: false,
+            has_own_run: false,
+            error: None,
+        }
     }
 }
 

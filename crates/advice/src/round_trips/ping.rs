@@ -246,6 +246,7 @@ impl Run {
     fn add_probes(&self, hosts: &mut MeasuredHosts, name: &str) -> Result<(), RoundTripsProblem> {
         let (first, sent) = self.probes_sent();
         check_size(0, sent as usize, self.line)?;
+        hosts.host(name, self.line)?.has_own_run = true;
         let missing = (first..).filter(|sequence| !self.replies.contains_key(sequence));
         let lost = missing.take((sent as usize).saturating_sub(self.replies.len())).map(|sequence| (sequence, None));
         let probes: BTreeMap<u64, Option<f64>> =

@@ -26,7 +26,7 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         }
     }
     match other {
-        _ if !histograms.is_empty() => histograms.finish(),
+        _ if !histograms.is_empty() => Histograms { note: Some(SINCE_START.to_owned()), ..histograms }.finish(),
         Some((line, name)) => refuse(line, no_round_trips_in(Some(name))),
         None => Ok(None),
     }
@@ -60,6 +60,8 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, R
         RoundTripsProblem::new(documents.first().map_or(1, |document| document.line), message)
     })
 }
+
+const SINCE_START: &str = "the histogram's counters cover the time since the exporter started";
 
 const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range";
 
@@ -100,9 +102,29 @@ fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(
         let last = series.values.last().or(series.value.as_ref()).and_then(|(_, value)| value.parse().ok());
         let count = last
             .ok_or_else(|| RoundTripsProblem::new(document.line, "each bucket of the histogram must have a count"))?;
+        if is_counter(&series) {
+            let range = if series.values.is_empty() { "" } else { ", and not the queried range" };
+            histograms.note = Some(format!("{SINCE_START}{range}"));
+        }
         histograms.add(series.metric, count, document.line)?;
     }
     Ok(())
+}
+
+/// Whether a series is evidently a counter, and not the result of `increase` or `rate`. Those functions remove the
+/// metric's name, but so does `sum`, whose total is recognized by its growth.
+fn is_counter(series: &Series<String>) -> bool {
+    let counts: Vec<f64> = series.values.iter().filter_map(|(_, count)| count.parse().ok()).collect();
+    let is_total = series.metric.get("le").is_some_and(|bound| bound == "+Inf");
+    series.metric.contains_key("__name__") || (is_total && counts.is_sorted() && counts.first() < counts.last())
+}
+
+/// Whether at least a quarter of the values repeat a successful probe. Distinct probes are rarely equal.
+fn has_many_repeats(values: &[(f64, MsOfSeconds)]) -> bool {
+    const MIN_REPEATS: usize = 5;
+    let times: Vec<f64> = values.iter().map(|(_, MsOfSeconds(ms))| *ms).collect();
+    let repeats = times.windows(2).filter(|pair| pair[0] > 0.0 && pair[0] == pair[1]).count();
+    repeats >= MIN_REPEATS.max(times.len() / 4)
 }
 
 fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(), RoundTripsProblem> {
@@ -117,6 +139,13 @@ fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(),
         let host = host_of(&series.metric, document.line)?;
         if hosts.contains(host) {
             hosts.warn(merged_series(host));
+        }
+        if has_many_repeats(&series.values) {
+            hosts.note(
+                "many values repeat, so the query's step is probably shorter than the scrape interval, and there are \
+                 fewer samples than it seems"
+                    .to_owned(),
+            );
         }
         for (timestamp, MsOfSeconds(ms)) in series.values.into_iter().chain(series.value) {
             // blackbox_exporter reports 0 for a failed probe.
@@ -183,6 +212,8 @@ struct Histograms {
     /// In the order of the file.
     histograms: Vec<Histogram>,
     indexes: HashMap<String, usize>,
+    /// The period that the counts cover, if it is known.
+    note: Option<String>,
 }
 
 /// The sum of a host's series, such as one per address. Buckets are counters, so only the last sample of a series is
@@ -227,7 +258,7 @@ impl Histograms {
             }
             hosts.add(histogram.to_host()?, histogram.line)?;
         }
-        Ok(hosts.finish("Prometheus histogram", Vec::new()))
+        Ok(hosts.finish("Prometheus histogram", Vec::from_iter(self.note)))
     }
 }
 

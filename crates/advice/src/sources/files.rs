@@ -56,6 +56,10 @@ pub fn from_probe_files(
 
     let followers = followers::select(hosts, excluded, &mut question.notes)?;
     question.includes_disk = followers.iter().all(|host| host.measured.has_disk);
+    let has_rounds = followers.len() > 1 && followers.iter().all(|host| !host.probes.is_empty());
+    if has_rounds && followers.iter().any(|host| host.has_own_run) {
+        question.notes.push("Separate runs of ping show shared stalls only if they started together.".to_owned());
+    }
     for host in followers {
         let zone = regions.iter().find(|region| **region == host.measured.name).cloned();
         question.replicas.push(Replica { zone, ..replica(host)? });
