@@ -230,6 +230,19 @@ fn crashed_or_unresponsive_leader_gives_a_one_line_error() {
 
 #[test]
 #[ignore = "needs python"]
+fn silent_leader_gets_a_command_that_checks_the_same_node() {
+    require::python();
+    let lab = lab_with(&format!("{LAB}[system.mine.environment]\nBAD = \"hang\"\n"));
+    let config = lab.read("experiments.toml").replace("experiment.mine", "experiment.slow");
+    fs::write(lab.path("my lab.toml"), config + "[experiment.mine]\nsystem = 'mine'").unwrap();
+    let ended = lab.run_cleanly(&["run", "1", "-e", "slow", "--config", "my lab.toml", "--request-timeout-s", "0.5"]);
+    assert_eq!(ended.code, Some(3), "{ended:?}");
+    let command = "`labctl conformance slow --config 'my lab.toml' --backend process --only at-once,side-by-side`";
+    assert!(ended.stderr.contains("one write at a time") && ended.stderr.contains(command), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
 fn unexpected_response_names_the_failed_rule() {
     require::python();
     let entries = "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot ";

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use super::reader::{Fields, Problems};
 use super::secrets::{self, Secrets, VariableError};
 use super::setting::Setting;
-use crate::model::{Project, SystemName};
+use crate::model::{ExperimentName, Project, SystemName};
 
 /// The key under which saved settings list the fingerprints of their variables.
 const FINGERPRINTS: &str = "env_fingerprints";
@@ -64,6 +64,10 @@ pub struct SystemSettings {
     /// The base directory for relative paths. It is machine-specific, so manifests omit it.
     #[serde(skip)]
     folder: PathBuf,
+    /// The file and experiment that [`Config::read`](super::Config::read) took the settings from. Manifests
+    /// omit them.
+    #[serde(skip)]
+    pub(super) origin: Option<Box<(PathBuf, ExperimentName)>>,
     /// The source location of each key, such as `experiments.toml:12:8`. Manifests omit it.
     #[serde(skip)]
     places: BTreeMap<String, String>,
@@ -110,6 +114,12 @@ impl SystemSettings {
     /// The base directory for relative paths, normally that of `experiments.toml`. Empty means the current directory.
     pub fn folder(&self) -> &Path {
         &self.folder
+    }
+
+    /// The user's configuration file and experiment. `None` for settings that were discovered, built in or saved.
+    #[doc(hidden)]
+    pub fn origin(&self) -> Option<&(PathBuf, ExperimentName)> {
+        self.origin.as_deref()
     }
 
     /// Whether the settings start programs whose paths are relative to [`Self::folder`].

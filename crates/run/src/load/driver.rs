@@ -12,9 +12,10 @@ use futures_util::stream::{self, FuturesUnordered, StreamExt};
 
 use super::gate::WriteGate;
 use super::plan::{Plan, Schedule};
-use labctl_core::config::{Experiment, Fault, FaultKind};
+use labctl_core::config::{BackendChoice, Experiment, Fault, FaultKind};
 use labctl_core::data::{WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, TimeSpan, WriteId};
+use labctl_core::suggestion::Suggestion;
 use labctl_systems::{Clock, PlannedWrite, Session, WriteAnswer};
 
 /// Callbacks for the start and completion of each write.
@@ -155,24 +156,46 @@ impl LeaderWatchdog {
     }
 
     /// The error of an unanswered write. In a growing queue, the latency of concurrent writes approaches the timeout
-    /// before they start to time out, whereas a leader that hangs has responded quickly until then.
+    /// before they start to time out, whereas a leader that hangs has responded quickly until then. A user's node
+    /// that blocks its event loop can also time out without any slow response.
     pub(super) fn describe(&self, row: &WriteRow, experiment: &Experiment) -> String {
         let error = row.error.clone().unwrap_or_default();
         let slowest = TimeSpan::new(self.slowest_us.load(Ordering::Relaxed));
         let has_timed_out = row.latency_us >= experiment.network.global_request_timeout_s.span().max(slowest);
-        if experiment.workload.concurrency.get() == 1 || !has_timed_out || 2 * slowest.get() < row.latency_us.get() {
+        if experiment.workload.concurrency.get() == 1 || !has_timed_out {
             return error;
         }
-        let check = match experiment.system.kind.as_str() {
-            "http" => "`labctl conformance --only at-once,side-by-side` confirms this, and ",
-            _ => "",
+        let kind = experiment.system.kind.as_str();
+        let cause = if 2 * slowest.get() >= row.latency_us.get() {
+            format!(
+                "Earlier writes took up to {:.1} s, so writes probably time out while they wait for other writes, for \
+                 example for a lock",
+                slowest.as_secs()
+            )
+        } else if kind == "http" {
+            "The leader may be handling one write at a time, for example because of `time.sleep` in an async handler"
+                .to_owned()
+        } else {
+            return error;
         };
-        format!(
-            "{error}. Earlier writes took up to {:.1} s, so writes probably time out while they wait for other writes, \
-             for example for a lock; {check}`--concurrency 1` avoids the queue",
-            slowest.as_secs()
-        )
+        let check = match kind {
+            "http" => format!("`{}` checks this, and ", concurrency_check(experiment)),
+            _ => String::new(),
+        };
+        format!("{error}. {cause}; {check}`--concurrency 1` avoids the queue")
     }
+}
+
+/// The command that checks whether the experiment's leader handles writes concurrently.
+fn concurrency_check(experiment: &Experiment) -> Suggestion {
+    let mut command = Suggestion::new("conformance");
+    if let Some((file, name)) = experiment.system.settings.origin() {
+        command = command.arg(name).path_unless("--config", file, "experiments.toml");
+    }
+    if experiment.backend != BackendChoice::Auto && !experiment.backend.spans_machines() {
+        command = command.option("--backend", experiment.backend);
+    }
+    command.option("--only", "at-once,side-by-side")
 }
 
 #[cfg(test)]
@@ -334,6 +357,20 @@ mod tests {
             watchdog.after(&lasting(WriteOutcome::Ok, acknowledged_ms));
             let error = watchdog.describe(&lasting(WriteOutcome::Unknown, unanswered_ms), &experiment);
             assert_eq!(error.contains("wait for other writes"), is_queue, "{error}");
+        }
+    }
+
+    #[test]
+    fn only_a_users_node_that_times_out_under_concurrency_is_suspected_of_blocking() {
+        for (kind, concurrency, ms, is_suspected) in
+            [("http", 10, 7_000, true), ("http", 1, 7_000, false), ("http", 10, 3, false), ("redis", 10, 7_000, false)]
+        {
+            let mut experiment = Experiment::default();
+            experiment.system.kind = kind.to_owned().try_into().unwrap();
+            experiment.workload.concurrency = concurrency.try_into().unwrap();
+            let unanswered = WriteRow { latency_us: TimeSpan::new(ms * 1_000), ..row(WriteOutcome::Unknown) };
+            let error = LeaderWatchdog::new(&experiment).describe(&unanswered, &experiment);
+            assert_eq!(error.contains("one write at a time"), is_suspected, "{error}");
         }
     }
 

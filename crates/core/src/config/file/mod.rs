@@ -60,6 +60,9 @@ impl Config {
         let mut config = Self::from_bytes(bytes, path, kinds)?;
         let measured = config.experiments.values_mut().map(|experiment| &mut experiment.system);
         config.systems.values_mut().chain(measured).for_each(|system| system.settings.allow_environment());
+        for (name, experiment) in &mut config.experiments {
+            experiment.system.settings.origin = Some(Box::new((path.into(), name.clone())));
+        }
         Ok(config)
     }
 
