@@ -36,6 +36,13 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
         check_output(output.path(), [&paths.config]).context("--write")?;
     }
     let assignments = assignments(&config, paths, &names, args.backend)?;
+    let is_default_node = !is_submitted && lab.is_none() && names.is_empty() && args.mapping.is_none();
+    if is_default_node && !experiments::is_configured(paths) && args.backend != Some(BackendChoice::Sim) {
+        note!(
+            "no Compose file with your nodes was found, so this checks labctl's built-in node; to set up your own node \
+             without a Compose file, run `labctl init --command COMMAND`, where COMMAND starts one node"
+        );
+    }
     let grader = Grader {
         only: &args.only,
         seed: args.seed.unwrap_or_else(seed_from_clock),

@@ -127,3 +127,19 @@ fn a_node_in_a_subdirectory_keeps_the_projects_name_and_its_place_in_the_recipe(
     assert!(lab.read("lab4/report/report.md").contains("Project `lab4`"));
     assert!(lab.read("lab4/report/recipe.toml").contains("relative_to = \"../app\""));
 }
+
+#[test]
+fn conformance_says_that_it_found_no_node_unless_the_user_chose_one() {
+    let lab = Lab::new("default = 'lab'\n[experiment.lab]");
+    for (command, says_so) in [
+        ("labctl conformance", false),
+        ("mv experiments.toml app.py && labctl conformance quorum", false),
+        ("labctl conformance", true),
+    ] {
+        let ended = lab.shell(&format!("{command} --backend process --only unknown-key"));
+        assert_eq!(ended.code, Some(0), "{ended:?}");
+        for part in ["no Compose file", "labctl init --command"] {
+            assert_eq!(ended.stderr.contains(part), says_so, "{ended:?}");
+        }
+    }
+}
