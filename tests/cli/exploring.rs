@@ -181,3 +181,36 @@ fn database_is_modeled_with_its_follower_delays() {
     let rows: Vec<&str> = ended.stdout.lines().filter(|line| line.starts_with(" 2 ")).collect();
     assert!(rows.len() == 2 && rows[0].contains(" 5.0 ") && rows[1].contains(" 20.0 "), "{}", ended.stdout);
 }
+
+/// One follower has its own delay, so `points.csv` describes the delays in words.
+fn lab_with_a_slow_follower() -> Lab {
+    Lab::new(&format!("{SMALL}\n[experiment.slow]\nnetwork.follower.f2.extra_ms = 30\n"))
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_command_in_the_report_repeats_the_grid() {
+    for options in [
+        "--quorums 1 --min-delay-ms 0,5 --max-delay-ms 10",
+        "--quorums 1 -e three-regions",
+        "--quorums 1 --delay 'uniform(0,10)' --delay 'uniform(5,50)'",
+        "--quorums 1 -e slow --max-delay-ms 10,20 --ack-delay 'constant(1)'",
+        "--quorums 3,1 --followers 2,3",
+    ] {
+        let lab = lab_with_a_slow_follower();
+        let ended = lab.shell(&format!(
+            "labctl explore {options} --writes 5 --seeds 1 --out first && eval \"$(grep '^labctl explore' first/report.md)\""
+        ));
+        assert_eq!(ended.code, Some(0), "{options}: {ended:?}");
+        assert_eq!(lab.read("explore/points.csv"), lab.read("first/points.csv"), "{options}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_merge_command_has_the_delays_that_the_shards_do_not_record() {
+    let lab = lab_with_a_slow_follower();
+    let shard = lab.shell("labctl explore -e slow --quorums 1 --max-delay-ms 10 --seeds 1 --shard 1/1");
+    lab.shell(shard.stderr.split('`').nth(1).unwrap());
+    assert!(lab.read("explore/report.md").contains(" --max-delay-ms 10 "));
+}

@@ -23,7 +23,7 @@ use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, r
 use crate::data::Lock;
 use crate::explore::{
     ExplorationFiles, Grid, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata, Work,
-    explore, merged, part_file, write_report,
+    explore, merged, part_file, write_report_with_delays,
 };
 use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
 use crate::sim::{SimError, can_simulate};
@@ -126,6 +126,7 @@ async fn explore_part(paths: &Paths, args: &Explore, shard: Shard, points: Vec<P
     let mut facts = ShardMetadata::of(&conditions)?;
     env!("LABCTL_VERSION").clone_into(&mut facts.labctl_version);
     facts.write(&args.out, shard)?;
+    let merge = paths.suggest(merge_command(args, &points));
     let own: Vec<Point> =
         points.into_iter().enumerate().filter_map(|(index, point)| shard.has(index).then_some(point)).collect();
     let cancel = signals::cancel_on_signal(Activity::new("stopping the simulations"))?;
@@ -134,9 +135,28 @@ async fn explore_part(paths: &Paths, args: &Explore, shard: Shard, points: Vec<P
     let (stop, threads) = (cancel.clone(), threads(args));
     spawn_blocking(move || simulate_missing(results, own, threads, &stop)).await.context("exploring")??;
     say!("{path}");
-    let merge = paths.suggest(Suggestion::new("explore").flag("--merge").path("--out", &args.out));
     note!("when all shards are in one directory, run `{merge}`");
     Ok(Exit::Success)
+}
+
+/// The report needs the delay options, which the shards do not record if followers have individual delays.
+fn merge_command(args: &Explore, points: &[Point]) -> Suggestion {
+    let mut command = Suggestion::new("explore").flag("--merge").path("--out", &args.out);
+    if points.iter().any(|point| !point.experiment.network.follower.is_empty()) {
+        for (flag, value) in delay_options(args) {
+            command = command.option(flag, value);
+        }
+    }
+    command
+}
+
+fn delay_options(args: &Explore) -> Vec<(&'static str, String)> {
+    let mut options = Vec::new();
+    options.extend(args.min_delay_ms.iter().map(|ms| ("--min-delay-ms", ms.to_string())));
+    options.extend(args.max_delay_ms.iter().map(|ms| ("--max-delay-ms", ms.to_string())));
+    options.extend(args.delay.iter().map(|delay| ("--delay", delay.to_string())));
+    options.extend(args.ack_delay.iter().map(|delay| ("--ack-delay", delay.to_string())));
+    options
 }
 
 /// Merges the shards, with the same result as an unsharded run.
@@ -163,7 +183,10 @@ async fn merge(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
 async fn report(paths: &Paths, args: &Explore, rows: Vec<PointRow>) -> anyhow::Result<()> {
     let out = args.out.clone();
     let config = Some(paths.config.clone()).filter(|config| config.as_os_str() != experiments::FILE);
-    let report = spawn_blocking(move || write_report(&rows, &out, config.as_deref()).map(|files| (rows, files)));
+    let delays = delay_options(args);
+    let report = spawn_blocking(move || {
+        write_report_with_delays(&rows, &out, config.as_deref(), &delays).map(|files| (rows, files))
+    });
     let (rows, ExplorationFiles { written, archive }) = report.await.context("rendering the report")??;
     if let Some(archive) = archive {
         note!("moved an edited or unrelated report to {}", archive.display());

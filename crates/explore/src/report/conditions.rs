@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::{PointConditions, PointRow};
 use labctl_core::config::KeyOrder;
+use labctl_core::model::Distribution;
 use labctl_core::suggestion::Suggestion;
 use labctl_report::number::{count, grouped, list};
 
@@ -99,26 +100,21 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
     )
 }
 
-/// The command that reproduces these points.
-pub(super) fn command(points: &[PointRow], config: Option<&Path>) -> String {
+/// The command that reproduces these points. `given_delays` are used if the points only describe their delays in words.
+pub(super) fn command(points: &[PointRow], config: Option<&Path>, given_delays: &[(&str, String)]) -> String {
     let Some(first) = points.first().map(|point| &point.conditions) else {
         return String::new();
     };
+    // Only the largest cluster has every quorum, and therefore their order.
+    let clusters = points.chunk_by(|a, b| a.conditions.followers == b.conditions.followers);
+    let largest = clusters.max_by_key(|cluster| cluster[0].conditions.followers).unwrap_or(points);
     let mut command = Suggestion::new("explore")
         .option("-e", &first.experiment)
-        .option("--quorums", comma_separated(points, |c| c.quorum.to_string()))
+        .option("--quorums", comma_separated(largest, |c| c.quorum.to_string()))
         .option("--followers", comma_separated(points, |c| c.followers.to_string()));
-    if points.iter().all(|point| point.conditions.min_delay_ms.is_some()) {
-        command = command
-            .option("--min-delay-ms", comma_separated(points, |c| c.min_delay_ms.unwrap_or_default().to_string()))
-            .option("--max-delay-ms", comma_separated(points, |c| c.max_delay_ms.unwrap_or_default().to_string()));
-    } else {
-        for delay in distinct(points, |c| c.delay.clone()) {
-            command = command.option("--delay", delay);
-        }
-    }
-    for delay in distinct(points, |c| c.ack_delay.clone().unwrap_or_default()) {
-        command = command.optional("--ack-delay", Some(delay).filter(|delay| !delay.is_empty()));
+    let delays = if first.delay.parse::<Distribution>().is_ok() { &delay_options(points) } else { given_delays };
+    for (flag, value) in delays {
+        command = command.option(flag, value);
     }
     command
         .option("--order", comma_separated(points, |c| c.order.to_string()))
@@ -131,6 +127,22 @@ pub(super) fn command(points: &[PointRow], config: Option<&Path>) -> String {
         .option("--seeds", first.seeds)
         .optional("--config", config.map(Path::display))
         .to_string()
+}
+
+/// Lists of bounds expand to every combination, so they are used only if that gives exactly the points' delays.
+fn delay_options(points: &[PointRow]) -> Vec<(&'static str, String)> {
+    let delays = distinct(points, |c| c.delay.clone());
+    let minimums = distinct(points, |c| c.min_delay_ms.unwrap_or_default().to_string());
+    let maximums = distinct(points, |c| c.max_delay_ms.unwrap_or_default().to_string());
+    let combinations = minimums.iter().flat_map(|min| maximums.iter().map(move |max| format!("uniform({min},{max})")));
+    let mut options = if combinations.eq(delays.iter().cloned()) {
+        vec![("--min-delay-ms", minimums.join(",")), ("--max-delay-ms", maximums.join(","))]
+    } else {
+        delays.into_iter().map(|delay| ("--delay", delay)).collect()
+    };
+    let ack_delays = distinct(points, |c| c.ack_delay.clone().unwrap_or_default());
+    options.extend(ack_delays.into_iter().filter(|delay| !delay.is_empty()).map(|delay| ("--ack-delay", delay)));
+    options
 }
 
 fn comma_separated(points: &[PointRow], field: fn(&PointConditions) -> String) -> String {

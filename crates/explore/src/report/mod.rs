@@ -58,8 +58,20 @@ pub fn write_report(
     folder: &Path,
     config: Option<&Path>,
 ) -> Result<ExplorationFiles, ReportError> {
+    write_report_with_delays(points, folder, config, &[])
+}
+
+/// Like [`write_report`], with the delay options of the command line. The points do not record those options if
+/// followers have individual delays.
+#[doc(hidden)]
+pub fn write_report_with_delays(
+    points: &[PointRow],
+    folder: &Path,
+    config: Option<&Path>,
+    given_delays: &[(&str, String)],
+) -> Result<ExplorationFiles, ReportError> {
     let mut figures = Figures::default();
-    let document = document(points, config, &mut figures)?;
+    let document = document(points, reproduction(points, config, given_delays), &mut figures)?;
     let (html, markdown) = (page::html(&document)?, page::markdown(&document)?);
     let pictures = figures.draw()?;
     let texts = [("report.html", html.as_bytes()), ("report.md", markdown.as_bytes())];
@@ -70,7 +82,7 @@ pub fn write_report(
 }
 
 /// Builds the document, and adds its plots to `figures`.
-fn document(points: &[PointRow], config: Option<&Path>, figures: &mut Figures) -> Result<Document, ReportError> {
+fn document(points: &[PointRow], reproduction: Vec<Block>, figures: &mut Figures) -> Result<Document, ReportError> {
     let mut draw = |measure: &Measure| figure(measure, points, figures);
     let sections = vec![
         section("latency", "Write latency", vec![draw(&LATENCY)?]),
@@ -78,7 +90,7 @@ fn document(points: &[PointRow], config: Option<&Path>, figures: &mut Figures) -
         section("staleness", "Stale reads", vec![draw(&STALENESS)?, draw(&VISIBLE)?]),
         section("crash", "Writes lost in a leader crash", vec![draw(&CRASH)?, draw(&FAILOVER)?]),
         all_points(points),
-        section("reproduce", "How to reproduce it", reproduction(points, config)),
+        section("reproduce", "How to reproduce it", reproduction),
     ];
     let runs: u64 = points.iter().map(|point| point.conditions.seeds).sum();
     let conditions = format!("{} of {}.", count(runs, "simulated run"), count(points.len() as u64, "point"));
@@ -94,10 +106,10 @@ fn document(points: &[PointRow], config: Option<&Path>, figures: &mut Figures) -
 }
 
 /// The command that repeats the exploration. An absolute path is shortened, because it may identify the user.
-fn reproduction(points: &[PointRow], config: Option<&Path>) -> Vec<Block> {
+fn reproduction(points: &[PointRow], config: Option<&Path>, given_delays: &[(&str, String)]) -> Vec<Block> {
     let name = config.filter(|path| path.is_absolute()).and_then(Path::file_name).map(Path::new);
     let place = name.map(|_| Block::paragraph("Run this command in the directory of the configuration file."));
-    let command = Block::Code { language: "sh", text: conditions::command(points, name.or(config)) };
+    let command = Block::Code { language: "sh", text: conditions::command(points, name.or(config), given_delays) };
     place.into_iter().chain([command]).collect()
 }
 
