@@ -214,3 +214,13 @@ fn the_merge_command_has_the_delays_that_the_shards_do_not_record() {
     lab.shell(shard.stderr.split('`').nth(1).unwrap());
     assert!(lab.read("explore/report.md").contains(" --max-delay-ms 10 "));
 }
+
+#[test]
+fn failed_writes_cause_a_warning_in_the_terminal() {
+    let lab = Lab::new(SMALL);
+    for (max_ms, warns) in [("10", false), ("4000", true)] {
+        let ended = lab.run(&["explore", "-e", "quorum", "--quorums", "5", "--max-delay-ms", max_ms, "--seeds", "1"]);
+        assert_eq!(ended.code, Some(0), "{ended:?}");
+        assert_eq!(ended.stderr.contains("writes were not acknowledged"), warns, "{ended:?}");
+    }
+}

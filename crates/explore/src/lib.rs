@@ -20,7 +20,7 @@ use std::thread;
 pub use figures::{PointMetrics, Predicted, RunOutcome};
 pub use grid::{Grid, Point};
 pub use parts::{MergeError, ShardMetadata, merged, part_file};
-pub use report::{ExplorationFiles, write_exploration, write_report, write_report_with_delays};
+pub use report::{ExplorationFiles, warnings, write_exploration, write_report, write_report_with_delays};
 pub use results::{NAME, PointConditions, PointRow, ResultsFile};
 
 use tokio_util::sync::CancellationToken;

@@ -23,7 +23,7 @@ use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, r
 use crate::data::Lock;
 use crate::explore::{
     ExplorationFiles, Grid, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata, Work,
-    explore, merged, part_file, write_report_with_delays,
+    explore, merged, part_file, warnings, write_report_with_delays,
 };
 use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
 use crate::sim::{SimError, can_simulate};
@@ -198,6 +198,9 @@ async fn report(paths: &Paths, args: &Explore, rows: Vec<PointRow>) -> anyhow::R
             table::print(&rows);
             written.iter().for_each(|path| say!("  {}", path.display()));
         }
+    }
+    for warning in warnings(&rows) {
+        note!("warning: {warning}");
     }
     Ok(())
 }

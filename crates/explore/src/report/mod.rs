@@ -118,7 +118,8 @@ fn section(id: &'static str, heading: &'static str, blocks: Vec<Block>) -> Secti
 }
 
 /// Caveats that affect the interpretation of the results.
-fn warnings(points: &[PointRow]) -> Vec<String> {
+#[doc(hidden)]
+pub fn warnings(points: &[PointRow]) -> Vec<String> {
     let unsettled: u64 = points.iter().map(|point| point.figures.unsettled_runs).sum();
     let lost: u64 = points.iter().map(|point| point.figures.failed + point.figures.unknown).sum();
     let mut warnings = Vec::new();
