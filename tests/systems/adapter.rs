@@ -389,3 +389,15 @@ fn settings_that_need_managed_nodes_are_rejected() {
         assert!(result.stderr.contains("system.mine.session must be a list of strings"), "{wrong}: {}", result.stderr);
     }
 }
+
+#[test]
+#[ignore = "needs python"]
+fn own_delays_imply_independent_links_unless_the_log_is_ordered() {
+    require::python();
+    for (ordered_log, link) in [(false, Some("independent")), (true, None)] {
+        let lab = lab_with_adapter("", CORRECT_WRITE, "");
+        lab.edit("experiments.toml", |text| format!("{text}delays = 'own'\nordered_log = {ordered_log}\n"));
+        lab.ok(&["run", "1", "--no-report"]);
+        assert_eq!(json(&lab, "data/W1/manifest.json")["config"]["network"]["link"].as_str(), link);
+    }
+}

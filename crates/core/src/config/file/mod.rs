@@ -274,8 +274,10 @@ fn read_experiment(
     experiment.workload = experiment.workload.resolved();
     let capabilities = system.and_then(|_| systems.check(&fields.path, &experiment, problems));
     checks::warn(name, &fields.path, &experiment, capabilities, problems);
-    // A system that delays each message itself can reorder messages, as labnode does.
-    if experiment.system != SystemConfig::default() && capabilities.is_some_and(|known| known.own_delays) {
+    // A system that delays each message itself can reorder messages, as labnode does, unless it has an ordered log.
+    if experiment.system != SystemConfig::default()
+        && capabilities.is_some_and(|known| known.own_delays && !known.ordered_log)
+    {
         experiment.network.link.get_or_insert(LinkOrder::Independent);
     }
     experiment
