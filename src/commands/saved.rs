@@ -49,10 +49,12 @@ impl<R> SavedRuns<R> {
         self.warn_about_changed_code();
     }
 
-    /// Warns if the runs measured different code. This covers the later rounds if [`rounds`] has read them.
+    /// Warns if the runs of any round measured different code.
     pub(super) fn warn_about_changed_code(&self) {
-        let manifests = self.checked.iter().chain(&self.checked_later).map(|run| &run.manifest);
-        if let Some(outdated) = OutdatedRuns::among(manifests) {
+        let later = self.later_manifests();
+        let first = self.checked.iter().map(|run| (self.folder.round_number(), &run.manifest));
+        if let Some(outdated) = OutdatedRuns::among_rounds(first.chain(later.iter().map(|(round, run)| (*round, run))))
+        {
             note!("warning: {}: {outdated}", self.folder.path().display());
         }
     }
@@ -78,10 +80,19 @@ impl<R> SavedRuns<R> {
             .is_some_and(|run| Conditions::of(&run.manifest).are_of_one_experiment(&Conditions::of(later)))
     }
 
+    /// The manifests of the later runs that repeat these runs, with their ascending round numbers.
+    fn later_manifests(&self) -> Vec<(u32, Manifest)> {
+        let mut later = Vec::new();
+        for round in self.folder.rounds().unwrap_or_default() {
+            let repeats = round.manifests().into_iter().filter(|run| self.is_repeated_by(run));
+            later.extend(repeats.map(|run| (round.round_number(), run)));
+        }
+        later
+    }
+
     /// The notice of a command that ignores the later rounds, without a full stop. `None` if there are none.
     pub(super) fn first_round_notice(&self) -> Option<String> {
-        let folders = self.folder.rounds().unwrap_or_default();
-        let later = folders.iter().filter(|round| round.manifests().iter().any(|run| self.is_repeated_by(run))).count();
+        let later = self.later_manifests().chunk_by(|a, b| a.0 == b.0).count();
         if later == 0 {
             return None;
         }

@@ -50,8 +50,9 @@ fn runs_of_different_code_are_never_combined_silently() {
         let refusal = output(&lab, &format!("labctl run 1,2 --resume {options}"), 2);
         assert!(refusal.contains("W = 1, 2 measured another version of `node.sh`; use `labctl run all`"), "{refusal}");
     }
+    assert!(output(&lab, "labctl run 1,2 --resume --rounds 2", 2).contains("use `labctl run all --rounds 2`"));
     let terminal = output(&lab, "labctl run 2", 0).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(terminal.contains(WARNING), "{terminal}");
+    assert!(terminal.contains(WARNING) && !terminal.contains("Pass `--rounds"), "{terminal}");
     assert!(terminal.ends_with("to complete the report, run `labctl run all`"), "{terminal}");
     assert!(lab.read("lab4/report/report.md").contains(WARNING));
     assert!(output(&lab, "labctl staleness", 0).contains("`node.sh`"));
@@ -69,15 +70,24 @@ fn runs_of_different_code_are_never_combined_silently() {
 fn rounds_of_different_code_cause_one_warning() {
     let lab = project();
     for (script, warnings) in [
-        ("labctl run 1,2 --rounds 2 --no-report", 0),
+        ("labctl run 1,2 --rounds 2 --no-report && cp -r data earlier", 0),
         ("echo '# fixed' >>node.sh && labctl run 1 --no-report", 1),
         // Now only the second round is outdated.
         ("labctl run 2 --no-report", 1),
+        ("labctl run 1,2 --rounds 2 --no-report", 0),
     ] {
         output(&lab, script, 0);
-        for command in ["labctl check-consistency", "labctl advise data"] {
+        for command in [
+            "labctl check-consistency",
+            "labctl advise data",
+            "labctl staleness",
+            "labctl compare earlier data",
+            "labctl compare earlier data --side-by-side",
+        ] {
             let text = output(&lab, command, 0);
-            assert_eq!(text.matches("not made with the same code").count(), warnings, "{script}: {text}");
+            for part in ["not made with the same code", "Pass `--rounds 2`"] {
+                assert_eq!(text.matches(part).count(), warnings, "{script}; {command}: {text}");
+            }
         }
     }
 }

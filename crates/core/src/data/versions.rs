@@ -18,6 +18,8 @@ pub fn without_added_files(mut changed: BTreeSet<String>, earlier: &Fingerprint)
 pub struct OutdatedRuns {
     files: BTreeSet<String>,
     quorums: BTreeSet<Quorum>,
+    /// The number of the last round, or 0 if it is unknown.
+    rounds: u32,
 }
 
 impl OutdatedRuns {
@@ -30,6 +32,13 @@ impl OutdatedRuns {
             outdated.add(run.quorum, without_added_files(fingerprint.changed_files(newest), fingerprint));
         }
         if outdated.is_empty() { None } else { Some(outdated) }
+    }
+
+    /// Like [`Self::among`], for runs with their round numbers. The warning then says how to repeat every round.
+    #[doc(hidden)]
+    pub fn among_rounds<'a>(runs: impl IntoIterator<Item = (u32, &'a Manifest)>) -> Option<Self> {
+        let (rounds, manifests): (Vec<u32>, Vec<&Manifest>) = runs.into_iter().unzip();
+        Some(Self { rounds: rounds.into_iter().max()?, ..Self::among(manifests)? })
     }
 
     /// Adds a run, unless none of its files has changed.
@@ -62,6 +71,10 @@ impl fmt::Display for OutdatedRuns {
              version of {}. Repeat the experiment with the same options.",
             self.quorums(),
             self.files()
-        )
+        )?;
+        if self.rounds > 1 {
+            write!(f, " Pass `--rounds {}` to repeat every round.", self.rounds)?;
+        }
+        Ok(())
     }
 }

@@ -256,11 +256,7 @@ fn unexpected_election(run: &RunReport) -> Option<String> {
 
 /// Warns about runs that measured an earlier version of the user's code.
 fn changed_code(report: &Report) -> Option<String> {
-    let outdated = OutdatedRuns::among(report.all_rounds().map(|run| &run.manifest))?;
-    if report.rounds.is_empty() {
-        return Some(outdated.to_string());
-    }
-    Some(format!("{outdated} Pass `--rounds {}` to repeat every round.", report.round_count()))
+    Some(OutdatedRuns::among_rounds(report.all_rounds().map(|run| (run.round, &run.manifest)))?.to_string())
 }
 
 /// Warns about conditions that differ between the runs.

@@ -14,6 +14,7 @@ use labctl_core::data::{
     Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round, without_added_files,
 };
 use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, ignore_poison};
+use labctl_core::suggestion::Suggestion;
 use labctl_metrics::Prediction;
 use tokio_util::sync::CancellationToken;
 
@@ -234,9 +235,11 @@ impl Round {
         for (quorum, path) in self.resumable_runs() {
             outdated.add(quorum, self.changes_since(Manifest::load(&path)?.fingerprint()));
         }
+        let rounds = self.plan.rounds;
+        let command = Suggestion::new("run").arg("all").optional("--rounds", (rounds > 1).then_some(rounds));
         ensure!(
             outdated.is_empty(),
-            "{}: {} measured another version of {}; use `labctl run all` without --resume to repeat the experiment",
+            "{}: {} measured another version of {}; use `{command}` without --resume to repeat the experiment",
             data.path().display(),
             outdated.quorums(),
             outdated.files()
