@@ -202,11 +202,11 @@ fn only_labnode_is_known_to_have_the_request_timeout() {
         write.outcome = if status.is_some() { WriteOutcome::Failed } else { WriteOutcome::Unknown };
         (write.http_status, write.latency_us) = (status, TimeSpan::new(7_000_000));
     }
-    assert_states(&render(&runs, None), &["by cause: request timeouts (3).", SENTENCE], &[]);
+    assert_states(&render(&runs, None), &["by cause: request timeouts (3 writes).", SENTENCE], &[]);
 
     let mut run = RunData { writes: runs[0].writes.clone(), ..sample::without_trace(runs.remove(0)) };
     run.manifest.config.system.kind = "http".to_owned().try_into().unwrap();
-    assert_states(&render(&[run], None), &["request timeouts (2) and error responses (1)"], &[SENTENCE]);
+    assert_states(&render(&[run], None), &["request timeouts (2 writes) and error responses (1 write)"], &[SENTENCE]);
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn cassandra_cannot_write_to_all_replicas_after_its_coordinator_fails() {
         &[
             "Another node accepted a write 297 ms after the failure",
             "At W = 3, the node that took over could not complete a write",
-            "too few available followers (46) and an unavailable leader (8)",
+            "too few available followers (46 writes) and an unavailable leader (8 writes)",
         ],
     );
 }

@@ -131,7 +131,7 @@ pub(super) fn check_failures(results: &Results, summary: &str, body: &str) {
     assert_eq!(printed, stored, "{section}");
 }
 
-/// Checks a list such as `request timeouts (3) and replication timeouts (2)` against the responses' status codes.
+/// Checks a list such as `request timeouts (3 writes) and replication timeouts (1 write)` against the responses' status codes.
 pub(super) fn check_failure_causes(results: &Results, levels: &[&Level], list: &str) {
     assert_eq!(
         integers(list).iter().sum::<usize>(),

@@ -19,7 +19,7 @@ pub(super) struct Availability {
     failed_in_total: String,
     all_failed_at: String,
     none_failed_at: String,
-    /// For example, `request timeouts (164)`, most frequent first. Empty if no write failed.
+    /// For example, `request timeouts (164 writes)`, most frequent first. Empty if no write failed.
     causes: String,
     /// The name of each cause that occurred, such as `request_timeout`.
     cause_names: Vec<FailureCause>,
@@ -81,5 +81,5 @@ fn partial_share(row: &SummaryRow) -> Option<String> {
 fn describe_causes(failures: &WriteFailures) -> String {
     let mut causes: Vec<_> = failures.causes.iter().collect();
     causes.sort_by_key(|(_, count)| Reverse(**count));
-    listed(causes.into_iter().map(|(cause, count)| format!("{} ({})", cause.name(), grouped(*count))))
+    listed(causes.into_iter().map(|(cause, writes)| format!("{} ({})", cause.name(), count(*writes, "write"))))
 }
