@@ -21,8 +21,10 @@ fn a_standby_that_stays_behind_another_loses_those_samples() {
         ("idle", [1; 8], [1; 8], "", 0),
         ("distant", [5, 6, 7, 8, 9, 10, 11, 12], busy, "0:0:0.8", 0),
         ("distant and lightly loaded", [1, 2, 2, 2, 3, 3, 3, 3], [1, 1, 1, 2, 2, 2, 3, 3], "0:0:0.3", 0),
+        ("three snapshots away", [1, 2, 2, 2, 2, 3, 3, 3], [1, 1, 1, 1, 2, 2, 2, 2], "0:0:0.55", 0),
     ] {
-        let mut view = "pid,application_name,flush_lsn,flush_lag\n1,a,0/1,0:0:0.001\n2,b,0/1,0:0:0.002\n".to_owned();
+        let first_lag = if lag.is_empty() { "0:0:0.002" } else { lag };
+        let mut view = format!("pid,application_name,flush_lsn,flush_lag\n1,a,0/1,0:0:0.001\n2,b,0/1,{first_lag}\n");
         for (near, far) in near.into_iter().zip(far) {
             // Neither the text nor the lower half is in the order of the positions.
             let [near, far] = [near, far].map(|step| format!("{:X}/{:X}", 13 + step, 99 - step));

@@ -12,14 +12,14 @@ use labctl_core::input::excerpt;
 use labctl_core::model::store::check_standby_name;
 
 use self::clients::{Client, Clients, Sample};
-use super::host::{RoundTripsProblem, refuse};
+use super::host::{RoundTripsProblem, refuse, whole};
 use super::hosts::{MeasuredHosts, Reading};
 
 /// Lags have microsecond resolution, so this many identical values in a row are not a coincidence.
 const MIN_FROZEN_SAMPLES: usize = 10;
 
-/// The time that a standby has to reach another standby's position. A distant standby can be one snapshot behind.
-const CATCH_UP_SNAPSHOTS: u64 = 2;
+/// The interval of the manual's query. The view itself does not reveal the interval.
+const SNAPSHOT_INTERVAL_MS: f64 = 200.0;
 
 /// Reads one or more snapshots of the view. Returns `None` for any other text.
 pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
@@ -118,9 +118,16 @@ fn furthest_positions<'a>(standbys: impl Iterator<Item = &'a Client>) -> HashMap
     furthest
 }
 
-/// Whether the sample lacks WAL that a standby had flushed [`CATCH_UP_SNAPSHOTS`] earlier.
-fn is_behind(sample: &Sample, furthest: &HashMap<u64, u64>) -> bool {
-    let earlier = sample.snapshot.checked_sub(CATCH_UP_SNAPSHOTS).and_then(|snapshot| furthest.get(&snapshot));
+/// The number of snapshots within which a healthy standby reaches another standby's position: two, unless even its
+/// shortest round trip takes longer.
+fn catch_up_snapshots(standby: &Client) -> u64 {
+    let shortest_ms = standby.samples.iter().filter_map(|sample| sample.lag_ms).reduce(f64::min).unwrap_or(0.0);
+    whole((shortest_ms / SNAPSHOT_INTERVAL_MS).ceil()).max(2)
+}
+
+/// Whether the sample lacks WAL that a standby had flushed this many `snapshots` earlier.
+fn is_behind(sample: &Sample, furthest: &HashMap<u64, u64>, snapshots: u64) -> bool {
+    let earlier = sample.snapshot.checked_sub(snapshots).and_then(|snapshot| furthest.get(&snapshot));
     sample.position.zip(earlier).is_some_and(|(position, earlier)| position < *earlier)
 }
 
@@ -137,6 +144,7 @@ fn add_samples(
             "The process ID of {label} changed between snapshots. labctl assumes that this standby reconnected."
         ));
     }
+    let catch_up = catch_up_snapshots(client);
     let mut previous_position = None;
     for repeats in client.samples.chunk_by(|_, next| !next.changed) {
         let changes_elsewhere = repeats[repeats.len() - 1].total_changes - repeats[0].total_changes;
@@ -144,7 +152,7 @@ fn add_samples(
         let is_long_stall = is_frozen && changes_elsewhere >= MIN_FROZEN_SAMPLES;
         let mut is_stalled = false;
         for sample in repeats {
-            let is_stuck = sample.position == previous_position && is_behind(sample, furthest);
+            let is_stuck = sample.position == previous_position && is_behind(sample, furthest, catch_up);
             previous_position = sample.position;
             if is_stuck || (is_long_stall && !sample.changed) {
                 is_stalled = true;
