@@ -78,6 +78,10 @@ fn a_histogram_decides_by_all_of_its_buckets() {
     {
         assert_eq!(verdicts(&advise(input, &format!("--p99 {limit_ms}ms"))), [verdict], "{limit_ms}");
     }
+    assert_eq!(
+        advise(&gap, "--p99 48ms")["quorums"][0]["limits"][0]["why"],
+        "the interpolated latency is 70.8 ms, and even its lower bound is over the limit"
+    );
 }
 
 #[test]

@@ -84,7 +84,8 @@ pub(crate) fn assumptions(question: &Question, pairing: Pairing, rows: &[QuorumR
     let mut lines = vec![method(question, pairing)];
     let has_figures = rows.iter().any(|row| row.latency.median.finite_ms().or(row.latency.p99.finite_ms()).is_some());
     if question.has_summary() && has_figures {
-        lines.push("Latencies are interpolated between the points of a summary. The verdicts use only the bounds that those points give.".to_owned());
+        lines.push("Latencies are interpolated between the points of a summary. The verdicts use bounds, which assume that no \
+             round trip is faster than its lowest point or, for the median, slower than its highest.".to_owned());
     }
     if !question.rounds(0).is_empty() {
         lines.push("The saved runs include W=0, which this advice does not consider.".to_owned());

@@ -1,7 +1,9 @@
 //! Computes the latency, fault tolerance and verdicts of one W.
 
 use labctl_core::config::{Successor, Survive};
-use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, judge_for};
+use labctl_metrics::{
+    FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, in_three_digits, judge_for,
+};
 
 use crate::latency::{Estimate, Pairing, Sampled, WriteLatency, predict, quantile};
 use crate::question::{Basis, Question};
@@ -95,6 +97,10 @@ impl<'a> Evaluator<'a> {
 
         let guarantee = min_durable.is_some_and(|min| quorum == 0 || quorum >= min) && measured_loss.unwrap_or(0) == 0;
         let tolerated = rules.follower_failures_tolerated(quorum, facts.followers);
+        let mut judged = self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss });
+        if self.all.replicas.iter().any(|voter| voter.delay.is_summary()) {
+            self.explain_interpolated_failures(&mut judged, &latency);
+        }
         QuorumRow {
             quorum,
             followers: facts.followers,
@@ -104,7 +110,24 @@ impl<'a> Evaluator<'a> {
                 .then(|| rules.failures_without_loss(quorum, facts.followers, limits.successor == Successor::Any)),
             follower_failures_tolerated: tolerated,
             measured_loss,
-            limits: self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss }),
+            limits: judged,
+        }
+    }
+
+    /// The usual reason says by how much the limit is exceeded, which an interpolated figure cannot show.
+    fn explain_interpolated_failures(&self, judged: &mut [JudgedLimit], latency: &WriteLatency) {
+        for (kind, limit) in LimitKind::all(&self.question.limits).zip(judged) {
+            let interpolated_ms = match kind {
+                LimitKind::Median(_) => latency.median.finite_ms(),
+                LimitKind::P99(_) => latency.p99.finite_ms(),
+                _ => None,
+            };
+            if let (Some(ms), LimitVerdict::Fails(reason)) = (interpolated_ms, &mut limit.verdict) {
+                *reason = format!(
+                    "the interpolated latency is {}, and even its lower bound is over the limit",
+                    in_three_digits(ms)
+                );
+            }
         }
     }
 
