@@ -122,6 +122,28 @@ fn resume_runs_only_missing_quorums() {
     assert!(ended.stderr.contains("data/W1: this run was made with seed 42 instead of"), "{}", ended.stderr);
 }
 
+#[test]
+fn an_omitted_link_equals_its_default() {
+    let omitted = SMALL.replace("process", "sim");
+    let explicit = omitted.replacen("max_delay_ms", "link = 'independent'\nmax_delay_ms", 1);
+    for (first, second) in [(&omitted, &explicit), (&explicit, &omitted)] {
+        for selection in ["all --resume", "3"] {
+            let lab = Lab::new(first);
+            lab.ok(&["run", "1", "--no-report"]);
+            let before = lab.read("data/W1/manifest.json");
+            lab.edit("experiments.toml", |_| second.clone());
+            let ended = lab.shell(&format!("labctl run {selection} --no-report"));
+            assert_eq!(ended.code, Some(0), "{ended:?}");
+            assert_eq!(lab.read("data/W1/manifest.json"), before);
+            assert!(lab.path("data/W3").is_dir());
+
+            let refused = lab.run(&["run", "all", "--resume", "--link", "ordered"]);
+            assert_eq!(refused.code, Some(2));
+            assert!(refused.stderr.contains(r#"network.link = "independent" instead of "ordered""#), "{refused:?}");
+        }
+    }
+}
+
 /// The start and finish times in a run's manifest.
 fn began_and_ended(lab: &Lab, run: &str) -> [jiff::Timestamp; 2] {
     let manifest: serde_json::Value = serde_json::from_str(&lab.read(&format!("{run}/manifest.json"))).unwrap();

@@ -2,7 +2,7 @@
 
 use labctl::config::{Experiment, Network, Workload};
 use labctl::data::{FaultEvent, FaultRow, ReplicationOutcome, RunData, WriteOutcome};
-use labctl::model::{Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
+use labctl::model::{LinkOrder, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
 use labctl::report::{self, Rendered};
 use serde_json::Value;
 
@@ -290,6 +290,25 @@ fn mixed_conditions_cause_a_warning() {
         warnings(&render(&runs)),
         ["The runs were not made with the same seed and backend, so their results may not be comparable."]
     );
+}
+
+#[test]
+fn an_explicit_default_link_is_no_other_configuration() {
+    let default = Some(LinkOrder::Independent);
+    // With equal settings, only a credential can have changed the hash.
+    for (link, quorums, differs) in [
+        (default, [1, 2], false),
+        (default, [2, 3], true),
+        (Some(LinkOrder::Ordered), [1, 2], true),
+        (None, [1, 2], true),
+    ] {
+        let mut runs = sample::runs("quorum", &with_quorums(&[1, 2]));
+        let manifest = &mut runs[1].manifest;
+        manifest.config.network.link = link;
+        manifest.config.quorums = quorums.map(quorum).into();
+        manifest.config_sha256 = "another hash".to_owned();
+        assert_eq!(warnings(&render(&runs)).concat().contains("same configuration"), differs, "{link:?} {quorums:?}");
+    }
 }
 
 #[test]

@@ -24,7 +24,8 @@ pub fn seed_of_round(seed: u64, round: u32) -> u64 {
 }
 
 /// The inputs that affect a run's results: seed, configuration, backend and node binary. The list of quorums, the
-/// expectations, the read analysis settings and the values of credentials are excluded.
+/// expectations, the read analysis settings and the values of credentials are excluded. An omitted `link` equals its
+/// default.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Conditions {
     seed: u64,
@@ -47,6 +48,7 @@ impl Conditions {
             reads: defaults.reads,
             ..experiment.common_config().masked()
         };
+        relevant.network.link = Some(experiment.link_order());
         let fingerprints = relevant.system.settings.take_fingerprints();
         Self {
             seed: experiment.seed,

@@ -10,7 +10,7 @@ use crate::prose::node_warnings::node_warnings;
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable};
+use labctl_core::data::{FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable, config_sha256};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{CLIENT_BOUND, DriverCost, LATE_MS, MACHINE_SATURATED, OpenLoop};
@@ -262,7 +262,7 @@ fn changed_code(report: &Report) -> Option<String> {
 /// Warns about conditions that differ between the runs.
 fn mixed(runs: &[RunReport]) -> Option<String> {
     let conditions = [
-        ("configuration", differs(runs, Manifest::shared_config_sha256)),
+        ("configuration", configurations_differ(runs)),
         ("seed", differs(runs, |m| m.seed.to_string())),
         ("backend", differs(runs, |m| m.backend.name.clone())),
         (
@@ -278,6 +278,21 @@ fn mixed(runs: &[RunReport]) -> Option<String> {
         return None;
     }
     Some(format!("The runs were not made with the same {names}, so their results may not be comparable."))
+}
+
+/// Prefers the saved hashes, because only they cover credentials. They cannot be compared if only some runs omit `link`.
+fn configurations_differ(runs: &[RunReport]) -> bool {
+    if differs(runs, |m| format!("{:?}", m.config.network.link)) {
+        differs(runs, sha256_with_link_order)
+    } else {
+        differs(runs, Manifest::shared_config_sha256)
+    }
+}
+
+fn sha256_with_link_order(manifest: &Manifest) -> String {
+    let mut config = manifest.config.common_config().masked();
+    config.network.link = Some(config.link_order());
+    config_sha256(&config).unwrap_or_else(|_| manifest.shared_config_sha256())
 }
 
 fn differs(runs: &[RunReport], condition: fn(&Manifest) -> String) -> bool {

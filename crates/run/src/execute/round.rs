@@ -259,7 +259,10 @@ impl Round {
 
     fn check_resumable(&self, path: &Path, earlier: &Manifest, conditions: &Conditions) -> anyhow::Result<()> {
         let mut difference = Conditions::of(earlier).difference(conditions);
-        let planned = Experiment { backend: earlier.config.backend, ..self.experiment.at(earlier.quorum) };
+        // The conditions cover the effective backend and link order, but the hash depends on whether they were omitted.
+        let mut planned = self.experiment.at(earlier.quorum);
+        planned.backend = earlier.config.backend;
+        planned.network.link = earlier.config.network.link;
         if difference.is_empty() && earlier.config_sha256 != config_sha256(&planned)? {
             "another value of `quorums`, `expect`, `reads` or a credential".clone_into(&mut difference);
         }
