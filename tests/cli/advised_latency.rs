@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::advising::{json, write};
 use crate::lab::Lab;
 
-fn advise(input: &str, options: &str) -> Value {
+pub(super) fn advise(input: &str, options: &str) -> Value {
     let lab = Lab::new("");
     write(&lab, "in.txt", input);
     json(&lab, format!("advise --ping in.txt {options}").trim_end())
@@ -37,7 +37,7 @@ fn a_standby_that_stays_behind_another_loses_those_samples() {
 }
 
 /// The verdict on the first limit at each W.
-fn verdicts(advice: &Value) -> Vec<&str> {
+pub(super) fn verdicts(advice: &Value) -> Vec<&str> {
     advice["quorums"].as_array().unwrap().iter().map(|row| row["limits"][0]["verdict"].as_str().unwrap()).collect()
 }
 
@@ -121,7 +121,7 @@ fn a_distribution_keeps_its_median_and_an_experiment_its_workload() {
 }
 
 /// A response with one series per set of labels. Each has 20 values.
-fn range_query(labels: &[Value], value: fn(u32) -> f64) -> String {
+pub(super) fn range_query(labels: &[Value], value: fn(u32) -> f64) -> String {
     let values: Value = (0..20).map(|step| json!([step, value(step).to_string()])).collect();
     let series: Value = labels.iter().map(|metric| json!({ "metric": metric, "values": values })).collect();
     json!({ "status": "success", "data": { "result": series } }).to_string()
@@ -142,7 +142,7 @@ fn a_note_on_the_input_appears_only_where_it_applies() {
         ("a : 1\nb : 2".to_owned(), &[]),
         (range_query(&probes, |step| f64::from(step / 2 + 1) / 1e3), &["scrape interval"]),
         (range_query(&counters, f64::from), &["exporter started", "queried range"]),
-        (range_query(&computed, f64::from), &["exporter started", "queried range"]),
+        (range_query(&computed, f64::from), &[]),
         (histogram(&[("0.1", 9), ("+Inf", 9)]), &["exporter started"]),
         (pings.concat(), &["started together"]),
     ] {

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advised_experiment;
+mod advised_histogram;
 mod advised_latency;
 mod advising;
 mod agreement;

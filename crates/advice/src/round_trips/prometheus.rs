@@ -19,10 +19,10 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         let is_bucket = name.ends_with("_bucket") && line.contains("le=\"");
         if is_bucket && !is_round_trip(name) {
             other = other.or(Some((number, name.trim_end_matches("_bucket"))));
-        } else if is_bucket || name == "smokeping_requests_total" {
+        } else if is_bucket || name == REQUESTS {
             let message = "malformed Prometheus metric; save the program's output unchanged";
             let (_, labels, value) = sample(line).ok_or_else(|| RoundTripsProblem::new(number, message))?;
-            histograms.add(labels, value, number)?;
+            histograms.add(Some(name), labels, value, number)?;
         }
     }
     match other {
@@ -65,6 +65,23 @@ const SINCE_START: &str = "the histogram's counters cover the time since the exp
 
 const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range";
 
+/// The counter of the probes that smokeping_prober has sent.
+const REQUESTS: &str = "smokeping_requests_total";
+
+const HISTOGRAM_QUERY: &str = "`smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
+
+const ONLY_RESPONSES: &str =
+    "A histogram's buckets count only responses, so a 0 under \"Lost\" is not evidence that no probe was lost.";
+
+const ONLY_LAST_STEP: &str = "Only the last step of the range query is used. For a `sum` of counters, that step covers the time \
+     since the exporter started. Use an instant query instead, with `increase` to select a period.";
+
+const MIXED_PERIODS: &str = "The query applies a function to only one of its metrics, so \"Lost\" is wrong if they cover different \
+     periods. Apply the function to both the buckets and the requests.";
+
+const CONNECTION_SETUP: &str = "The samples of etcd's peer histogram can include connection setup, so the latencies may be too \
+     high. Measure the round trips with ping instead.";
+
 #[derive(Deserialize)]
 struct Response<T> {
     data: Option<Data<T>>,
@@ -92,31 +109,30 @@ struct Series<V> {
     value: Option<(f64, V)>,
 }
 
-/// Adds the buckets of a histogram. They are counters, so the last value of a series is its total.
+/// Adds the buckets of a histogram and the number of requests, each with the last value of its series.
 fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(), RoundTripsProblem> {
     let response: Response<Series<String>> = document.read("Prometheus")?;
     for series in response.data.into_iter().flat_map(|data| data.result) {
-        if let Some(name) = series.metric.get("__name__").filter(|name| !is_round_trip(name)) {
-            return refuse(document.line, no_round_trips_in(Some(name.trim_end_matches("_bucket"))));
-        }
-        let last = series.values.last().or(series.value.as_ref()).and_then(|(_, value)| value.parse().ok());
-        let count = last
-            .ok_or_else(|| RoundTripsProblem::new(document.line, "each bucket of the histogram must have a count"))?;
-        if is_counter(&series) {
+        // Functions such as `sum` and `increase` remove the name.
+        let name = series.metric.get("__name__").cloned();
+        if let Some(name) = name.as_deref().filter(|name| *name != REQUESTS) {
+            if !is_round_trip(name) {
+                return refuse(document.line, no_round_trips_in(Some(name.trim_end_matches("_bucket"))));
+            }
+            if !series.metric.contains_key("le") {
+                // Series such as `_sum` and `_count` must not count as requests.
+                continue;
+            }
             let range = if series.values.is_empty() { "" } else { ", and not the queried range" };
             histograms.note = Some(format!("{SINCE_START}{range}"));
         }
-        histograms.add(series.metric, count, document.line)?;
+        histograms.has_unnamed_range |= name.is_none() && !series.values.is_empty();
+        let last = series.values.last().or(series.value.as_ref()).and_then(|(_, value)| value.parse().ok());
+        let count = last
+            .ok_or_else(|| RoundTripsProblem::new(document.line, "each bucket of the histogram must have a count"))?;
+        histograms.add(name.as_deref(), series.metric, count, document.line)?;
     }
     Ok(())
-}
-
-/// Whether a series is evidently a counter, and not the result of `increase` or `rate`. Those functions remove the
-/// metric's name, but so does `sum`, whose total is recognized by its growth.
-fn is_counter(series: &Series<String>) -> bool {
-    let counts: Vec<f64> = series.values.iter().filter_map(|(_, count)| count.parse().ok()).collect();
-    let is_total = series.metric.get("le").is_some_and(|bound| bound == "+Inf");
-    series.metric.contains_key("__name__") || (is_total && counts.is_sorted() && counts.first() < counts.last())
 }
 
 /// Whether at least a quarter of the values repeat a successful probe. Distinct probes are rarely equal.
@@ -173,7 +189,7 @@ fn no_round_trips_in(name: Option<&str>) -> String {
         Some(name) => format!("`{}` is not a known round-trip metric", excerpt(name)),
         None => "the query result does not name its metric".to_owned(),
     };
-    format!("{reason}; {QUERY}, or for all buckets of `smokeping_response_duration_seconds`")
+    format!("{reason}; {QUERY}, or for {HISTOGRAM_QUERY}")
 }
 
 /// The labels of a series, by name.
@@ -214,6 +230,26 @@ struct Histograms {
     indexes: HashMap<String, usize>,
     /// The period that the counts cover, if it is known.
     note: Option<String>,
+    /// Whether a range query returned a series without a metric name, whose period is unknown.
+    has_unnamed_range: bool,
+}
+
+/// The program that recorded a histogram.
+enum Exporter {
+    Etcd,
+    PossiblySmokeping,
+    Other,
+}
+
+impl Exporter {
+    fn of(name: Option<&str>, labels: &Labels) -> Self {
+        match name {
+            Some(name) if name.contains("etcd_network_peer") => Self::Etcd,
+            Some(name) if !name.contains("smokeping") => Self::Other,
+            None if labels.contains_key("To") => Self::Etcd,
+            _ => Self::PossiblySmokeping,
+        }
+    }
 }
 
 /// The sum of a host's series, such as one per address. Buckets are counters, so only the last sample of a series is
@@ -221,6 +257,7 @@ struct Histograms {
 struct Histogram {
     host: String,
     line: usize,
+    exporter: Exporter,
     /// Keyed by the bits of the upper bound, which sort like the non-negative numbers that they encode.
     buckets: BTreeMap<u64, BTreeMap<Labels, f64>>,
     requests: BTreeMap<Labels, f64>,
@@ -232,13 +269,14 @@ impl Histograms {
     }
 
     /// Adds a bucket, or the number of requests if there is no label `le`.
-    fn add(&mut self, labels: Labels, count: f64, line: usize) -> Result<(), RoundTripsProblem> {
+    fn add(&mut self, name: Option<&str>, labels: Labels, count: f64, line: usize) -> Result<(), RoundTripsProblem> {
         check_size(self.histograms.len(), 0, line)?;
         let host = host_of(&labels, line)?;
         let index = *self.indexes.entry(host.to_owned()).or_insert(self.histograms.len());
         if index == self.histograms.len() {
             let (buckets, requests) = (BTreeMap::new(), BTreeMap::new());
-            self.histograms.push(Histogram { host: host.to_owned(), line, buckets, requests });
+            let exporter = Exporter::of(name, &labels);
+            self.histograms.push(Histogram { host: host.to_owned(), line, exporter, buckets, requests });
         }
         let histogram = &mut self.histograms[index];
         let series = match labels.get("le").map(|bound| bound.parse::<f64>()) {
@@ -256,13 +294,37 @@ impl Histograms {
             if histogram.buckets.values().any(|series| series.len() > 1) {
                 hosts.warn(merged_series(&histogram.host));
             }
+            if let Some(warning) = histogram.warning() {
+                hosts.warn(warning);
+            }
             hosts.add(histogram.to_host()?, histogram.line)?;
+        }
+        if self.has_unnamed_range {
+            hosts.warn(ONLY_LAST_STEP.to_owned());
         }
         Ok(hosts.finish("Prometheus histogram", Vec::from_iter(self.note)))
     }
 }
 
 impl Histogram {
+    fn warning(&self) -> Option<String> {
+        match self.exporter {
+            Exporter::Etcd => Some(CONNECTION_SETUP.to_owned()),
+            _ if self.may_mix_periods() => Some(MIXED_PERIODS.to_owned()),
+            _ if !self.requests.is_empty() => None,
+            Exporter::PossiblySmokeping => {
+                Some(format!("{ONLY_RESPONSES} To count lost probes, query {HISTOGRAM_QUERY}."))
+            }
+            Exporter::Other => Some(format!("{ONLY_RESPONSES} Measure the loss with ping.")),
+        }
+    }
+
+    /// Whether a function has removed the name of only the buckets or only the requests.
+    fn may_mix_periods(&self) -> bool {
+        let is_named = self.buckets.values().flat_map(BTreeMap::keys).any(|labels| labels.contains_key("__name__"));
+        self.requests.keys().any(|labels| labels.contains_key("__name__") != is_named)
+    }
+
     fn to_host(&self) -> Result<MeasuredHost, RoundTripsProblem> {
         let problem = |message: &str| {
             RoundTripsProblem::new(self.line, format!("the histogram of `{}` {message}", excerpt(&self.host)))

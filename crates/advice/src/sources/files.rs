@@ -50,6 +50,7 @@ pub fn from_probe_files(
         }
         question.notes.push(format!("{name}: read as {} data.", reading.form));
         question.notes.extend(reading.notes.iter().map(|note| format!("{name}: {note}.")));
+        reading.warnings.retain(|warning| !question.warnings.contains(warning));
         question.warnings.extend(reading.warnings);
         hosts.extend(reading.hosts);
     }
