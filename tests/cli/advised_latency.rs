@@ -36,6 +36,38 @@ fn a_standby_that_stays_behind_another_loses_those_samples() {
     }
 }
 
+/// The samples that a standby loses in 60 snapshots. `state` returns its position and its lag in seconds. Another standby
+/// flushes a write in every fifth snapshot.
+fn lost_samples(state: fn(u32) -> (u32, Option<f64>)) -> Value {
+    let mut view = "pid,application_name,flush_lsn,flush_lag\n".to_owned();
+    for snapshot in 5..65 {
+        let (position, lag_s) = state(snapshot);
+        let lag = lag_s.map(|lag_s| format!("0:0:{lag_s}")).unwrap_or_default();
+        view += &format!("1,a,0/{:X},0:0:0.001\n2,b,0/{position:X},{lag}\n", snapshot / 5);
+    }
+    advise(&view, "")["followers"][1]["lost"].clone()
+}
+
+#[test]
+fn one_short_lag_does_not_make_a_distant_standby_appear_stalled() {
+    assert_eq!(lost_samples(|snapshot| ((snapshot - 4) / 5, Some(if snapshot == 29 { 0.01 } else { 0.75 }))), 0);
+}
+
+#[test]
+fn a_stall_during_most_of_a_capture_is_noticed() {
+    let with_a_null_lag = lost_samples(|snapshot| match snapshot {
+        15..60 => (2, None),
+        60.. => (12, Some(9.0)),
+        _ => (snapshot / 5, Some(0.002)),
+    });
+    assert_eq!(with_a_null_lag, 43);
+    let with_a_long_lag = lost_samples(|snapshot| match snapshot {
+        15..60 => (3, Some(9.0)),
+        _ => (snapshot / 5, Some(0.002)),
+    });
+    assert_eq!(with_a_long_lag, 38);
+}
+
 /// The verdict on the first limit at each W.
 pub(super) fn verdicts(advice: &Value) -> Vec<&str> {
     advice["quorums"].as_array().unwrap().iter().map(|row| row["limits"][0]["verdict"].as_str().unwrap()).collect()

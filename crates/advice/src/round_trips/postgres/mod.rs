@@ -14,6 +14,7 @@ use labctl_core::model::store::check_standby_name;
 use self::clients::{Client, Clients, Sample};
 use super::host::{RoundTripsProblem, refuse, whole};
 use super::hosts::{MeasuredHosts, Reading};
+use crate::latency::quantile;
 
 /// Lags have microsecond resolution, so this many identical values in a row are not a coincidence.
 const MIN_FROZEN_SAMPLES: usize = 10;
@@ -118,11 +119,12 @@ fn furthest_positions<'a>(standbys: impl Iterator<Item = &'a Client>) -> HashMap
     furthest
 }
 
-/// The number of snapshots within which a healthy standby reaches another standby's position: two, unless even its
-/// shortest round trip takes longer.
+/// The number of snapshots within which a healthy standby reaches another standby's position: two, unless its median
+/// lag is longer. A single lag can be shorter than a round trip, and a stall repeats one lag, so repeats are ignored.
 fn catch_up_snapshots(standby: &Client) -> u64 {
-    let shortest_ms = standby.samples.iter().filter_map(|sample| sample.lag_ms).reduce(f64::min).unwrap_or(0.0);
-    whole((shortest_ms / SNAPSHOT_INTERVAL_MS).ceil()).max(2)
+    let lags_ms = standby.samples.iter().filter(|sample| sample.changed).filter_map(|sample| sample.lag_ms).collect();
+    let median_ms = quantile(lags_ms, 0.5).unwrap_or(0.0);
+    whole((median_ms / SNAPSHOT_INTERVAL_MS).ceil()).max(2)
 }
 
 /// Whether the sample lacks WAL that a standby had flushed this many `snapshots` earlier.
