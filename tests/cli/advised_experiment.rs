@@ -25,6 +25,20 @@ fn spikes_get_their_share_of_the_writes() {
     }
 }
 
+#[test]
+fn the_experiment_runs_with_1024_open_files() {
+    let (lab, _) = written("a : 1 2 3", "");
+    let ended = lab.shell("ulimit -n 1024; labctl run 1 --config a.toml --backend process --writes 2 --no-report");
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+}
+
+#[test]
+fn every_write_can_be_in_flight_at_once() {
+    let (lab, _) = written("a : 25000", "");
+    lab.ok(&words("run 1 --config a.toml --backend sim --no-report"));
+    assert_eq!(json(&lab, "advise data --config a.toml")["quorums"][0]["p99_ms"], 25_000.0);
+}
+
 fn experiment(lab: &Lab) -> toml::Value {
     toml::from_str::<toml::Value>(&lab.read("a.toml")).unwrap()["experiment"]["advised"].clone()
 }
