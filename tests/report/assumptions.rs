@@ -100,6 +100,12 @@ fn a_paused_leader_is_a_failure_and_a_cause_of_latency() {
 }
 
 #[test]
+fn the_title_of_the_staleness_curves_gives_the_reads_that_miss_the_write() {
+    assert_states(&pages(&[1, 5], &[]), &["that miss the write: 80% at W = 1, 0% at W = 5"], &["that are stale"]);
+    assert_states(&pages(&[1], &[]), &["that miss the write: 80% at W = 1 (stale: "], &[]);
+}
+
+#[test]
 fn the_estimate_of_stale_reads_ignores_overwrites_with_a_read_delay() {
     let instant = "reads.at_ms = [100]";
     let delay = "reads.request_delay = { kind = 'constant', ms = 1 }";

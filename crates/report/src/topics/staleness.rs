@@ -52,9 +52,6 @@ fn finding(runs: &[RunReport]) -> String {
             let older = older.as_ref().map(|older| format!(" (stale: {older})")).unwrap_or_default();
             format!("{read} miss the write: {missed} at W = {quorum}{older}")
         }
-        [(first, (_, Some(low))), .., (last, (_, Some(high)))] => {
-            format!("{read} are stale: {low} at W = {first}, {high} at W = {last}")
-        }
         [(first, (low, _)), .., (last, (high, _))] => {
             format!("{read} miss the write: {low} at W = {first}, {high} at W = {last}")
         }
