@@ -23,7 +23,10 @@ const DERIVED_DEFAULTS: &[(&str, &str)] = &[
     ("quorums", "1 to `followers`, up to 5; `[1,2,3]` for etcd"),
     ("followers", "`5`; 2W for etcd"),
     ("delay", "uniform from `min_delay_ms` to `max_delay_ms`"),
-    ("link", "`\"independent\"` for labnode and nodes that inject their own delays, otherwise `\"ordered\"`"),
+    (
+        "link",
+        "`\"independent\"` for labnode, and for nodes that inject their own delays and have no ordered log; otherwise `\"ordered\"`",
+    ),
     ("coherence_ms", "a tenth of the delay's p99, at least 1"),
     ("zones", "none"),
     ("concurrency", "`10`; `1000` if `pacing` is `open`"),
