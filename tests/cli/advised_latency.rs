@@ -66,6 +66,12 @@ fn a_stall_during_most_of_a_capture_is_noticed() {
         _ => (snapshot / 5, Some(0.002)),
     });
     assert_eq!(with_a_long_lag, 38);
+    let with_a_slow_recovery = lost_samples(|snapshot| match snapshot {
+        15..60 => (2, None),
+        60.. => (snapshot - 52, Some(9.0)),
+        _ => (snapshot / 5, Some(0.002)),
+    });
+    assert_eq!(with_a_slow_recovery, 34);
 }
 
 /// The verdict on the first limit at each W.

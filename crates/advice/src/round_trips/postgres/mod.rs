@@ -22,6 +22,10 @@ const MIN_FROZEN_SAMPLES: usize = 10;
 /// The interval of the manual's query. The view itself does not reveal the interval.
 const SNAPSHOT_INTERVAL_MS: f64 = 200.0;
 
+/// How far a healthy standby's median lag may exceed its shortest lag. After a long stall, most lags can be as long as the
+/// stall, and would otherwise hide it.
+const MAX_LAG_SPREAD_MS: f64 = 2000.0;
+
 /// Reads one or more snapshots of the view. Returns `None` for any other text.
 pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut clients = Clients::default();
@@ -124,7 +128,9 @@ fn furthest_positions<'a>(standbys: impl Iterator<Item = &'a Client>) -> HashMap
 fn catch_up_snapshots(standby: &Client) -> u64 {
     let lags_ms = standby.samples.iter().filter(|sample| sample.changed).filter_map(|sample| sample.lag_ms).collect();
     let median_ms = quantile(lags_ms, 0.5).unwrap_or(0.0);
-    whole((median_ms / SNAPSHOT_INTERVAL_MS).ceil()).max(2)
+    let shortest_ms = standby.samples.iter().filter_map(|sample| sample.lag_ms).reduce(f64::min).unwrap_or(0.0);
+    let allowed_ms = median_ms.min(shortest_ms + MAX_LAG_SPREAD_MS);
+    whole((allowed_ms / SNAPSHOT_INTERVAL_MS).ceil()).max(2)
 }
 
 /// Whether the sample lacks WAL that a standby had flushed this many `snapshots` earlier.
