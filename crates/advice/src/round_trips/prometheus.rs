@@ -68,7 +68,8 @@ const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a
 /// The counter of the probes that smokeping_prober has sent.
 const REQUESTS: &str = "smokeping_requests_total";
 
-const HISTOGRAM_QUERY: &str = "`smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
+const HISTOGRAM_QUERY: &str =
+    "run the single query `smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
 
 const ONLY_RESPONSES: &str =
     "A histogram's buckets count only responses, so a 0 under \"Lost\" is not evidence that no probe was lost.";
@@ -189,7 +190,7 @@ fn no_round_trips_in(name: Option<&str>) -> String {
         Some(name) => format!("`{}` is not a known round-trip metric", excerpt(name)),
         None => "the query result does not name its metric".to_owned(),
     };
-    format!("{reason}; {QUERY}, or for {HISTOGRAM_QUERY}")
+    format!("{reason}; {QUERY}, or {HISTOGRAM_QUERY}")
 }
 
 /// The labels of a series, by name.
@@ -312,9 +313,7 @@ impl Histogram {
             Exporter::Etcd => Some(CONNECTION_SETUP.to_owned()),
             _ if self.may_mix_periods() => Some(MIXED_PERIODS.to_owned()),
             _ if !self.requests.is_empty() => None,
-            Exporter::PossiblySmokeping => {
-                Some(format!("{ONLY_RESPONSES} To count lost probes, query {HISTOGRAM_QUERY}."))
-            }
+            Exporter::PossiblySmokeping => Some(format!("{ONLY_RESPONSES} To count lost probes, {HISTOGRAM_QUERY}.")),
             Exporter::Other => Some(format!("{ONLY_RESPONSES} Measure the loss with ping.")),
         }
     }

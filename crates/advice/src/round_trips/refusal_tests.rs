@@ -81,7 +81,7 @@ fn programs_that_measure_something_else() {
         (
             "http_request_duration_seconds_bucket{le=\"0.1\"} 4",
             "`http_request_duration_seconds` is not a known round-trip metric; ask for \
-             `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range, or for \
+             `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range, or run the single query \
              `smokeping_response_duration_seconds_bucket or smokeping_requests_total`",
         ),
     ] {
@@ -187,7 +187,7 @@ fn unusable_prometheus_and_cloudping_responses() {
     let answer = |result: &str| format!("{{\"status\":\"success\",\"data\":{{\"result\":[{result}]}}}}");
     let buckets =
         |last: &str| format!("a_rtt_bucket{{host=\"a\",le=\"0.1\"}} 4\na_rtt_bucket{{host=\"a\",le=\"{last}\n");
-    let more = "or for `smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
+    let more = "or run the single query `smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
     for (text, message) in [
         (answer(""), format!("the query result is empty; {QUERY}")),
         (
