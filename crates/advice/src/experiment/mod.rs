@@ -158,7 +158,7 @@ fn write_cluster(out: &mut String, question: &Question, advice: &Advice) -> Writ
         "\n# At a constant rate, slow moments get their share of the writes.\n[experiment.advised.workload]"
     )?;
     writeln!(out, "pacing = \"open\"\narrivals = \"constant\"\nrate_per_s = {RATE_PER_S}")?;
-    // No more writes can be in flight, and the default would require a higher limit on open files.
+    // This lets every write be in flight at once. The higher default would require more than 1,024 open files.
     writeln!(out, "concurrency = {}", workload::steady().writes)?;
     Ok(())
 }
