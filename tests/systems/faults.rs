@@ -172,9 +172,10 @@ pub(crate) fn assert_replicas_wiped(lab: &Lab, fault: &str) {
     // The first five writes finish before write 12 starts.
     assert!(outcomes.iter().take(5).all(|outcome| outcome == "ok"), "{outcomes:?}");
     assert!(leader.values().all(|value| !values.iter().take(5).any(|old| old == value)));
-    // The statement on W = 3 may continue on the next line.
-    let (_, lost) = verdicts.split_once("\nW=3").unwrap_or_default();
-    assert!(lost.lines().take(2).any(|line| line.contains("acknowledged writes were lost")), "{verdicts}");
+    // The statement on W = 3 continues on indented lines, whose number depends on the timing of the restart.
+    let (_, rest) = verdicts.split_once("\nW=3").unwrap_or_default();
+    let mut statement = rest.lines().take_while(|line| line.starts_with(' '));
+    assert!(statement.any(|line| line.contains("acknowledged writes were lost")), "{verdicts}");
 }
 
 #[test]
