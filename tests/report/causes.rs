@@ -164,7 +164,7 @@ fn the_race_is_not_named_if_writes_to_different_keys_were_lost() {
     let mut runs = own_node(ReplicationOrder::Arrival);
     add_test(&mut runs, IntegrationTest::FollowersMatch, TestOutcome::Failed);
     let absent = ["overtaking.png", "This race condition", "removes the race", "do not match the prediction"];
-    assert_states(&render(&runs, None), &["probably diverged because followers miss writes"], &absent);
+    assert_states(&render(&runs, None), &["probably diverged because nodes miss writes"], &absent);
 }
 
 #[test]

@@ -28,6 +28,7 @@ mod http;
 mod http_containers;
 mod isolation;
 mod kills;
+mod leader_data;
 mod machine;
 mod marks;
 mod mongodb;

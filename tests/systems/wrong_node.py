@@ -30,6 +30,17 @@ if "ignores-errors" in MODES:
     )
 if "dumps" in MODES:
     replaced["answer"] = lambda request, answer=honest.answer: (200, honest.store) if request.path == ["all"] else answer(request)
+if "forgets" in MODES and lab.LEADER:
+    replaced["keep"] = lambda keep=honest.keep, **write: (honest.store.clear(), keep(**write))
+if "stores-after-quorum" in MODES and lab.LEADER:
+    replaced["keep"] = lambda **write: None
+    replaced["replicate"] = lambda write, replicate=honest.replicate, keep=honest.keep: (replicate(write), keep(**write))[0]
+if "stores-after-response" in MODES and lab.LEADER:
+    replaced["keep"] = lambda keep=honest.keep, **write: threading.Timer(1, keep, kwargs=write).start()
+if "slow-reads" in MODES and lab.LEADER:
+    replaced["read"] = lambda key: (time.sleep(0.5), honest.store.get(key))[1]
+if "leader-unreadable" in MODES and lab.LEADER:
+    replaced["read"] = lambda key: None
 if "counts-itself" in MODES:
     replaced["QUORUM"] = QUORUM - 1
 if "waits-for-all" in MODES:

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use crate::checks::CheckedQuorum;
 use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
-use crate::rules::{Part, Rule, client, quorum, readable, replication};
+use crate::rules::{Part, Rule, client, leader, quorum, readable, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
 use crate::test_cluster::{End, NodeControl, TestCluster};
@@ -58,7 +58,7 @@ const TESTS: [Test; 6] = [
     Test {
         name: IntegrationTest::FollowersMatch,
         at: CheckedQuorum::One,
-        rule: |cluster| Box::pin(replication::replication(cluster)),
+        rule: |cluster| Box::pin(followers_match(cluster)),
     },
     Test {
         name: IntegrationTest::NotLate,
@@ -381,4 +381,9 @@ async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
     }
     let got = format!("success, but the value never appeared on {}", list(&missing));
     Err(Finding::suspected(cluster.describe(&write), got, "every follower must apply an acknowledged write"))
+}
+
+async fn followers_match(cluster: &TestCluster<'_>) -> Checked {
+    let writes = replication::replicated_keys(cluster).await?;
+    leader::keeps_writes(cluster, &writes).await
 }

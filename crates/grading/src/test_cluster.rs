@@ -221,11 +221,12 @@ impl TestCluster<'_> {
         }
     }
 
-    /// Reads `followers` concurrently, and returns those that lack the write.
-    pub(crate) async fn missing_from(&self, followers: &[NodeId], write: &PlannedWrite) -> Checked<Vec<NodeId>> {
-        let holds = try_join_all(followers.iter().map(|node| self.holds(*node, write))).await?;
-        self.has_shown.fetch_or(holds.contains(&true), Ordering::Relaxed);
-        Ok(followers.iter().zip(holds).filter_map(|(node, holds)| (!holds).then_some(*node)).collect())
+    /// Reads `nodes` concurrently, and returns those that lack the write.
+    pub(crate) async fn missing_from(&self, nodes: &[NodeId], write: &PlannedWrite) -> Checked<Vec<NodeId>> {
+        let holds = try_join_all(nodes.iter().map(|node| self.holds(*node, write))).await?;
+        let is_on_a_follower = nodes.iter().zip(&holds).any(|(node, holds)| *holds && !node.is_leader());
+        self.has_shown.fetch_or(is_on_a_follower, Ordering::Relaxed);
+        Ok(nodes.iter().zip(holds).filter_map(|(node, holds)| (!holds).then_some(*node)).collect())
     }
 
     /// Like [`Self::missing_from`], but `None` if the followers do not respond promptly.
@@ -243,14 +244,14 @@ impl TestCluster<'_> {
         self.now() + self.longest_delay() + ARRIVAL_MARGIN
     }
 
-    /// Polls `followers` until they have the write. Returns those that lack it in a read sent after `deadline`.
+    /// Polls `nodes` until they have the write. Returns those that lack it in a read sent after `deadline`.
     pub(crate) async fn await_arrival(
         &self,
-        followers: &[NodeId],
+        nodes: &[NodeId],
         write: &PlannedWrite,
         deadline: Duration,
     ) -> Checked<Vec<NodeId>> {
-        let mut missing = followers.to_vec();
+        let mut missing = nodes.to_vec();
         loop {
             let is_last_poll = self.now() > deadline;
             missing = self.missing_from(&missing, write).await?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use labctl_core::model::{NodeId, WriteOutcome};
 use labctl_run::systems::PlannedWrite;
 
+use super::leader::{keeps_writes, write_different_keys};
 use crate::finding::{Checked, Finding};
 use crate::mapping::setting;
 use crate::test_cluster::{TestCluster, abbreviate};
@@ -73,7 +74,7 @@ pub(crate) async fn read_after_write(cluster: &TestCluster<'_>) -> Checked {
             )
         })?;
     }
-    Ok(())
+    keeps_writes(cluster, &write_different_keys(cluster).await?).await
 }
 
 pub(crate) async fn unknown_key(cluster: &TestCluster<'_>) -> Checked {

@@ -4,6 +4,7 @@ mod arrivals;
 pub(crate) mod client;
 pub(crate) mod concurrency;
 pub(crate) mod delay;
+pub(crate) mod leader;
 pub(crate) mod quorum;
 pub(crate) mod readable;
 pub(crate) mod replication;

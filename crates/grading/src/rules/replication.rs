@@ -9,11 +9,11 @@ use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
+use super::leader::{WRITES, write_different_keys};
 use super::readable::followers_are_readable;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
-const WRITES: usize = 12;
 /// The writes that show whether writes are lost only if they overlap.
 const LONE_WRITES: usize = 6;
 /// Their time to arrive, in addition to the longest delay.
@@ -26,11 +26,13 @@ pub(super) const OVERLAP: &str = "a write that is sent alone is stored, so overl
     keep one version for all keys and discard late writes, or the leader's writes share a variable, a task or a queue";
 
 pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
+    replicated_keys(cluster).await.map(drop)
+}
+
+/// Writes different keys, and returns the writes once every follower holds all of them.
+pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<PlannedWrite>> {
     followers_are_readable(cluster).await?;
-    let mut writes = Vec::new();
-    for _ in 0..WRITES {
-        writes.push(cluster.write_new_key().await?);
-    }
+    let writes = write_different_keys(cluster).await?;
     let (followers, deadline) = (cluster.followers(), cluster.arrival_deadline());
     let mut missing = BTreeMap::<NodeId, usize>::new();
     for write in &writes {
@@ -39,7 +41,7 @@ pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
         }
     }
     if missing.is_empty() {
-        return Ok(());
+        return Ok(writes);
     }
     let sent = format!("{WRITES} successful writes to different keys at W = {}", cluster.quorum);
     if !cluster.has_shown.load(Ordering::Relaxed) {

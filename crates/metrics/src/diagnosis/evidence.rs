@@ -46,7 +46,7 @@ pub struct LeaderEvidence {
     pub predicted: Option<PredictedFigures>,
     /// Whether an integration test saved with this run found that the leader waits for a paused follower at W = N - 1.
     pub failed_not_late: bool,
-    /// Whether an integration test saved with this run found writes that never reached a follower.
+    /// Whether an integration test saved with this run found writes that a follower or the leader lacked.
     /// Superseded by the report's verdict on consistency, which reads the tests itself; no diagnosis reads it.
     pub failed_replication: bool,
 }

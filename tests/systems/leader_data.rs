@@ -1,0 +1,65 @@
+//! A leader that loses its own data fails `read-after-write` and the integration test, and no other leader does.
+
+use std::thread;
+
+use labctl_test_support::lab::Lab;
+
+use crate::conformance::{conformance, failed_checks, json, submit};
+
+const CONFIG: &str = r#"
+default = "kv"
+[experiment.kv]
+system = "kv"
+followers = 1
+backend = "process"
+network.max_delay_ms = 20
+workload = { writes = 4, concurrency = 1, keys = 2 }
+[system.kv]
+kind = "http"
+delays = "own"
+start.command = ["python3", "node.py", "{port}"]
+environment = { ROLE = "{role}", FOLLOWERS = "{followers}", WRITE_QUORUM = "{quorum}", MAX_DELAY_MS = "{max_delay_ms}" }
+write = { request = "PUT /kv/{key}", json = { value = "{value}" } }
+"#;
+const READ: &str = "read = { request = 'GET /kv/{key}', value = '.value' }\n";
+const DUMP: &str = "dump.request = 'GET /all'\n";
+
+/// The failed checks and integration tests of a node, and the output of both commands.
+fn failures(mode: &str, requests: &[&str]) -> ([String; 2], [String; 2]) {
+    let lab = Lab::new(&format!("{CONFIG}{}", requests.concat()));
+    submit(&lab, "", &format!("dumps,{mode}"));
+    let graded = conformance(&lab, "--only read-after-write,replication --write json=out").stdout;
+    let tested = lab.ok(&["run", "all", "--no-report"]);
+    let saved = json(&lab, "data/integration-tests.json");
+    let results = saved["tests"].as_array().unwrap().iter().filter(|result| result["outcome"] != "passed");
+    let tests: Vec<&str> = results.map(|result| result["test"].as_str().unwrap()).collect();
+    ([failed_checks(&json(&lab, "out")[0]), tests.join(", ")], [graded, tested])
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_leader_that_keeps_only_its_newest_key_fails_once() {
+    let (failed, outputs) = failures("forgets", &[READ, DUMP]);
+    assert_eq!(failed, ["read-after-write", "followers_match"], "{outputs:?}");
+    let [graded, tested] = outputs.map(|output| output.split_whitespace().collect::<Vec<_>>().join(" "));
+    assert!(graded.contains("lacks 11 of the 12 values") && graded.contains("replaces its whole store"), "{graded}");
+    assert!(tested.contains("lacks 11 of the 12 values"), "{tested}");
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_leader_that_keeps_its_data_passes_the_integration_test() {
+    thread::scope(|scope| {
+        for (mode, requests, failed_check) in [
+            ("stores-after-quorum,slow-reads", &[READ][..], ""),
+            ("sound", &[DUMP], ""),
+            ("leader-unreadable", &[READ, DUMP], "read-after-write"),
+            ("stores-after-response", &[READ, DUMP], "read-after-write"),
+        ] {
+            scope.spawn(move || {
+                let (failed, outputs) = failures(mode, requests);
+                assert_eq!(failed, [failed_check, ""], "{mode}: {outputs:?}");
+            });
+        }
+    });
+}
