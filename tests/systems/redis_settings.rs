@@ -50,6 +50,22 @@ fn a_leader_with_too_few_replicas_refuses_writes() {
     assert_eq!(outcomes[0], "ok");
     assert_eq!(outcomes[29], "failed");
     assert!(writes.contains("NOREPLICAS"), "{writes}");
+    assert!(latencies_us(&writes)[29] < 5_000_000, "the refusal waited for the timeout of WAIT: {writes}");
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn an_accepted_write_without_a_quorum_waits_for_the_timeout() {
+    require::redis();
+    let lab = lab_with(&fault("kind = \"kill\"\nnode = \"f3\"\nat = 0"));
+    lab.ok(&["run", "3", "--writes", "2", "--concurrency", "2", "--no-report"]);
+    let writes = lab.read("data/W3/writes.csv");
+    assert_eq!(column(&writes, "acks"), ["2", "2"], "{writes}");
+    assert!(latencies_us(&writes).iter().all(|latency_us| *latency_us >= 990_000), "{writes}");
+}
+
+fn latencies_us(writes: &str) -> Vec<u64> {
+    column(writes, "latency_us").iter().map(|latency| latency.parse().unwrap()).collect()
 }
 
 #[test]

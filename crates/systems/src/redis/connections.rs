@@ -85,9 +85,8 @@ fn is_loading(error: &RedisError) -> bool {
     error.code() == Some("LOADING")
 }
 
-/// Whether the error is a reply from the server, in which case the connection remains usable.
+/// Whether the error is a reply from the server, and not a failure of the connection.
 pub(super) fn is_server_error(error: &RedisError) -> bool {
-    // For a pipeline, `code` returns only the codes that the client library knows.
     error.clone().into_server_errors().is_some()
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::{FutureExt, TryFutureExt};
-use redis::{FromRedisValue, RedisError, cmd, pipe};
+use redis::{FromRedisValue, RedisError, cmd};
 use tokio::time::timeout;
 
 use super::connections::{RESPONSE_MARGIN, RedisConnection, is_lasting, is_server_error, text};
@@ -69,28 +69,29 @@ impl RedisSession {
         }
     }
 
-    /// Pipelines `SET` and `WAIT` on one connection, because `WAIT` covers only that connection's writes.
+    /// Pipelines `SET` and `WAIT` on one connection, because `WAIT` covers only that connection's writes. Their responses
+    /// are awaited separately, because `WAIT` blocks even after the server has refused `SET`.
     async fn set(&self, write: &PlannedWrite) -> WriteAnswer {
         self.sent.fetch_add(1, Ordering::Relaxed);
-        let mut connection = match self.connections.writer_with_retry().await {
+        let connection = match self.connections.writer_with_retry().await {
             Ok(connection) => connection,
             Err(error) => return WriteAnswer::none(text(&error)),
         };
         let wait_ms = self.wait.as_millis().max(1).to_string();
-        let mut pipeline = pipe();
-        pipeline.cmd("SET").arg(write.key.as_str()).arg(&write.value).ignore();
-        pipeline.cmd("WAIT").arg(self.quorum.get()).arg(wait_ms);
-        match pipeline.query_async::<(u32,)>(&mut connection.client).await {
-            Ok((acks,)) => {
+        let set = async {
+            cmd("SET").arg(write.key.as_str()).arg(&write.value).exec_async(&mut connection.client.clone()).await
+        };
+        let wait =
+            async { cmd("WAIT").arg(self.quorum.get()).arg(wait_ms).query_async(&mut connection.client.clone()).await };
+        // `biased` sends `SET` first. After any error, the connection is dropped, because `WAIT` may still block it.
+        match tokio::try_join!(biased; set, wait) {
+            Ok(((), acks)) => {
                 self.connections.keep(connection);
                 self.write_result(acks)
             }
             Err(error) if is_server_error(&error) => {
-                // For example, the server has become a replica.
-                self.connections.keep(connection);
                 WriteAnswer::failed(format!("the leader refused the write: {}", text(&error)))
             }
-            // Drop the connection, because the response may still arrive.
             Err(error) if error.is_timeout() => {
                 WriteAnswer::none(format!("no response within {} s", (self.wait + RESPONSE_MARGIN).as_secs_f64()))
             }
