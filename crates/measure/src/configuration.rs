@@ -26,7 +26,8 @@ impl Configuration {
     pub(crate) fn has_same_settings(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (Store::Postgres(first), Store::Postgres(second)) => first.settings == second.settings,
-            (first, second) => first == second,
+            (Store::Redis(first), Store::Redis(second)) => first.without_clients() == second.without_clients(),
+            _ => false,
         }
     }
 }

@@ -7,6 +7,7 @@ use labctl_report::number::{count, listed};
 
 use super::description::Description;
 use crate::advisor::{Advisor, Plan, step};
+use crate::configuration::{Configuration, Store};
 use crate::current::{Audit, Current, failures};
 use crate::measurement::Measurement;
 
@@ -43,6 +44,7 @@ impl Advisor for Description {
             audit.policy.warnings.push(format!("WAIT counts {replicas}, which cannot be promoted (nofailover)."));
         }
         if failures(question) > 0 {
+            audit.doubts.extend(self.client_caveat(measurement));
             self.check_restart(&mut audit);
             self.check_failover(question, &mut audit);
             audit.assume(
@@ -92,6 +94,7 @@ impl Advisor for Description {
         if plan.instructions.apply.is_empty() {
             return None;
         }
+        plan.instructions.conditions.extend(self.client_caveat(measurement).map(|caveat| format!("{caveat}.")));
         if !keeps_wait && self.wait == 0 {
             let caveat = "WAIT is best effort: a failover or restart can still lose acknowledged writes.";
             plan.instructions.conditions.insert(0, caveat.to_owned());
@@ -142,6 +145,25 @@ impl Description {
         stricter.limits.writes_may_pause = true;
         let raised = advise(&stricter).ok()?;
         advice.rows.iter().any(|row| Some(row.quorum) == raised.quorum && row.meets_limits()).then_some(raised)
+    }
+
+    /// Names the clients that can satisfy `WAIT` in place of a replica. Some show only at the end of the run, because every
+    /// offset is 0 until the primary's first write.
+    fn client_caveat(&self, measurement: &Measurement) -> Option<String> {
+        let clients = match measurement.afterwards.as_ref().and_then(|end| end.configuration.as_ref()) {
+            Some(Configuration(Store::Redis(end))) if !end.acknowledging_clients.is_empty() => {
+                &end.acknowledging_clients
+            }
+            _ => &self.acknowledging_clients,
+        };
+        if clients.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "WAIT also counts {}, which cannot be promoted without a port; disconnect {} from the primary, and measure again",
+            listed(clients),
+            if clients.len() == 1 { "that client" } else { "those clients" }
+        ))
     }
 
     /// A primary that restarts without its data makes the replicas discard theirs.

@@ -21,4 +21,14 @@ pub(crate) struct Description {
     /// from earlier versions.
     #[serde(default)]
     pub(crate) unpromotable: Option<Vec<String>>,
+    /// The addresses of the clients that acknowledge writes but accept no connections. `WAIT` counts them, although they
+    /// cannot be promoted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) acknowledging_clients: Vec<String>,
+}
+
+impl Description {
+    pub(crate) fn without_clients(&self) -> Self {
+        Self { acknowledging_clients: Vec::new(), ..self.clone() }
+    }
 }

@@ -12,6 +12,8 @@ use crate::configuration::{Configuration, Store};
 use crate::error::Error;
 use crate::measurement::{Cluster, Policy, Standby};
 
+const WITHOUT_PORT: &str = "a backup or another client that accepts no connections";
+
 pub(super) struct Info(pub(super) String);
 
 /// A line such as `slave0:ip=10.0.0.2,port=6379,state=online,offset=42,lag=0`.
@@ -63,6 +65,12 @@ impl Info {
         online.map(|replica| (replica.address, replica.offset)).collect_btree()
     }
 
+    /// The clients without a port that have acknowledged a write. The offset of a backup stays at 0.
+    pub(super) fn acknowledging_clients(&self) -> Vec<String> {
+        let clients = self.replicas().into_iter().filter(|client| client.exclusion == Some(WITHOUT_PORT));
+        clients.filter(|client| client.offset > 0).map(|client| client.address).collect()
+    }
+
     /// Replicas behind NAT can share an address. They are then numbered in the order in which they connected.
     fn replicas(&self) -> Vec<ReplicaLine> {
         let mut replicas: Vec<_> = info_replicas(&self.0).filter_map(|fields| parse_replica(&fields)).collect();
@@ -81,7 +89,7 @@ fn parse_replica(fields: &BTreeMap<&str, &str>) -> Option<ReplicaLine> {
     // A replica can announce any text as its address.
     let host = field("ip")?.replace(|c: char| !c.is_ascii_alphanumeric() && !".:-".contains(c), "_");
     let exclusion = match (field("port")?, field("state")?) {
-        ("0", _) => Some("a backup or another client that accepts no connections"),
+        ("0", _) => Some(WITHOUT_PORT),
         (_, "online") => None,
         _ => Some("still synchronizing"),
     };
@@ -145,5 +153,15 @@ mod tests {
         ];
         let expected = [("::1:6379", 7), ("::1:6379-2", 8), ("_A1__:1", 9)];
         assert_eq!(Info(lines.join("\r\n")).positions(), expected.map(|(id, offset)| (id.to_owned(), offset)).into());
+    }
+
+    #[test]
+    fn a_client_without_a_port_acknowledges_only_if_its_offset_is_above_zero() {
+        let lines = [
+            "slave0:ip=192.0.2.1,port=6379,state=online,offset=7,lag=0",
+            "slave1:ip=192.0.2.2,port=0,state=online,offset=0,lag=9",
+            "slave2:ip=192.0.2.3,port=0,state=online,offset=7,lag=0",
+        ];
+        assert_eq!(Info(lines.join("\r\n")).acknowledging_clients(), ["192.0.2.3:0"]);
     }
 }

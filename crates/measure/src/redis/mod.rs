@@ -187,6 +187,7 @@ impl Session {
             manual_restart: self.declared.manual_restart,
             shards: shard.as_ref().map(|shard| shard.primaries),
             unpromotable: shard.map(|shard| shard.unpromotable),
+            acknowledging_clients: replication.acknowledging_clients(),
         };
         info::cluster(self.address.clone(), &self.server, &replication, description)
     }

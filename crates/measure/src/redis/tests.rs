@@ -17,6 +17,7 @@ fn shard(replicas: usize, unpromotable: Option<usize>, wait: u32) -> Measurement
         manual_restart: false,
         shards: Some(9),
         unpromotable: unpromotable.map(|count| (1..=count).map(|port| format!("r:{port}")).collect()),
+        acknowledging_clients: Vec::new(),
     };
     let lines: Vec<String> =
         (1..=replicas).map(|port| format!("slave{port}:ip=r,port={port},state=online,offset=0")).collect();
@@ -72,6 +73,28 @@ fn a_shard_whose_flags_were_not_recorded_is_inconclusive() {
     let measurement = shard(2, None, 1);
     let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[]).unwrap();
     assert!(matches!(assessment.current.verdict(), Some(LimitVerdict::NotJudged(_))));
+}
+
+#[test]
+fn a_client_that_acknowledges_at_either_end_of_the_run_withdraws_only_the_pass_of_survive() {
+    const CAVEAT: &str = "WAIT also counts c:0, which cannot be promoted without a port; disconnect that client";
+    for (is_at_end, wait) in [(false, 1), (true, 1), (false, 0), (true, 0)] {
+        let mut measurement = shard(2, Some(0), wait);
+        assert!(!serde_json::to_string(&measurement).unwrap().contains("acknowledging_clients"));
+        let cluster = if is_at_end { measurement.afterwards.as_mut().unwrap() } else { &mut measurement.cluster };
+        if let Some(Configuration(Store::Redis(description))) = &mut cluster.configuration {
+            description.acknowledging_clients = vec!["c:0".to_owned()];
+        }
+        let saved: Measurement = serde_json::from_str(&serde_json::to_string(&measurement).unwrap()).unwrap();
+
+        let assessment = Assessment::new(&saved, &surviving(Survive::Nodes(1), false), &[]).unwrap();
+        let text = assessment.summary();
+        let verdict = if wait == 0 { "Recommended: change to W=1" } else { "is not known to meet" };
+        assert!(text.contains(verdict) && text.contains(CAVEAT) && !text.contains("changed"), "{text}");
+
+        let latency = Expect { median_ms: Some(50.0.try_into().unwrap()), ..Expect::default() };
+        assert!(Assessment::new(&saved, &latency, &[]).unwrap().current.passes());
+    }
 }
 
 #[test]

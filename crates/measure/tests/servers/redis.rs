@@ -71,6 +71,33 @@ fn a_minimum_of_replicas_limits_the_failures(primary: &Redis<'_>) {
 
 #[test]
 #[ignore = "needs redis"]
+fn a_client_without_a_port_affects_the_verdict_only_if_wait_counts_it() {
+    let site = Site::default();
+    let primary = Redis::start(&site, "");
+    let _replicas = [primary.add_replica(0), primary.add_replica(0)];
+    let declared = Declarations { manual_restart: true, ..Declarations::default() };
+    let await_online = |count: usize| {
+        wait_until("the client", || primary.cli("INFO replication").matches("state=online").count() == count);
+    };
+
+    let mut backup = site.command("redis-cli", &format!("-p {} --replica", primary.port));
+    let _backup = site.spawn("backup", backup.env("REDISCLI_AUTH", PASSWORD));
+    await_online(3);
+    assert!(passes(&measure_declared(&primary.url(), Some(1), &declared)));
+
+    let options =
+        format!("--port 0 --unixsocket u.sock --masterauth {PASSWORD} --replicaof 127.0.0.1 {}", primary.port);
+    let _client = site.spawn("client", &mut site.command("redis-server", &options));
+    await_online(4);
+    wait_until("its acknowledgement", || primary.cli("INFO replication").matches(",offset=0,").count() == 1);
+    for (wait, verdict) in [(1, "is not known to meet"), (0, "Recommended: change to W=1")] {
+        let measurement = measure_declared(&primary.url(), Some(wait), &declared);
+        assert_reports(&measurement, &[verdict, "WAIT also counts 127.0.0.1:0", "disconnect that client"]);
+    }
+}
+
+#[test]
+#[ignore = "needs redis"]
 fn connections_follow_redis_cli() {
     let site = Site::default();
     let primary = Redis::start(&site, "");
