@@ -280,18 +280,20 @@ fn mixed(runs: &[RunReport]) -> Option<String> {
     Some(format!("The runs were not made with the same {names}, so their results may not be comparable."))
 }
 
-/// Prefers the saved hashes, because only they cover credentials. They cannot be compared if only some runs omit `link`.
+/// Prefers the saved hashes, because only they cover credentials. They cannot be compared if only some runs omit `link`,
+/// or if `quorums` was edited between the runs, although neither affects a result.
 fn configurations_differ(runs: &[RunReport]) -> bool {
-    if differs(runs, |m| format!("{:?}", m.config.network.link)) {
-        differs(runs, sha256_with_link_order)
+    if differs(runs, |m| format!("{:?} {:?}", m.config.network.link, m.config.quorums)) {
+        differs(runs, normalized_sha256)
     } else {
         differs(runs, Manifest::shared_config_sha256)
     }
 }
 
-fn sha256_with_link_order(manifest: &Manifest) -> String {
+fn normalized_sha256(manifest: &Manifest) -> String {
     let mut config = manifest.config.common_config().masked();
     config.network.link = Some(config.link_order());
+    config.quorums.clear();
     config_sha256(&config).unwrap_or_else(|_| manifest.shared_config_sha256())
 }
 
