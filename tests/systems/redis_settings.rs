@@ -57,11 +57,11 @@ fn a_leader_with_too_few_replicas_refuses_writes() {
 #[ignore = "needs redis"]
 fn an_accepted_write_without_a_quorum_waits_for_the_timeout() {
     require::redis();
-    let lab = lab_with(&fault("kind = \"kill\"\nnode = \"f3\"\nat = 0"));
+    let lab = with_settings("kind = \"kill\"\nnode = \"f3\"\nat = 0", "");
     lab.ok(&["run", "3", "--writes", "2", "--concurrency", "2", "--no-report"]);
     let writes = lab.read("data/W3/writes.csv");
     assert_eq!(column(&writes, "acks"), ["2", "2"], "{writes}");
-    assert!(latencies_us(&writes).iter().all(|latency_us| *latency_us >= 990_000), "{writes}");
+    assert!(latencies_us(&writes).iter().all(|latency_us| *latency_us >= 4_990_000), "{writes}");
 }
 
 fn latencies_us(writes: &str) -> Vec<u64> {
