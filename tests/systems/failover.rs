@@ -107,6 +107,7 @@ fn redis_promotion_loses_writes_only_at_w0() {
 }
 
 /// f1 is partitioned before the leader restarts. Its offset in the old log exceeds the others' offsets in the new log.
+/// On a busy machine, the restart takes several seconds. The others must still join the new log before the last kill.
 const STARTED_TWICE: &str = r#"
 schema = 1
 default = "twice"
@@ -119,22 +120,22 @@ after_leader_death = "promote"
 [experiment.twice.network]
 delay = { kind = "constant", ms = 0 }
 [experiment.twice.workload]
-writes = 700
-keys = 700
+writes = 2000
+keys = 2000
 pacing = "open"
 rate_per_s = 100
 [[experiment.twice.fault]]
-at = "3s"
+at = "10s"
 node = "f1"
 kind = "partition"
 from = "leader"
 [[experiment.twice.fault]]
-at = "3.2s"
-until = "3.4s"
+at = "10.2s"
+until = "10.4s"
 node = "leader"
 kind = "kill"
 [[experiment.twice.fault]]
-at = "6s"
+at = "17s"
 node = "leader"
 kind = "kill"
 [system.redis]
