@@ -10,19 +10,18 @@ use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network, Secrets};
 use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
-use labctl_run::load::await_ready;
 use labctl_run::nodes::{SharedCluster, are_independent};
 use labctl_run::sim::SimulatedNodes;
 use labctl_run::start::formation::Formation;
 use labctl_run::systems::system_of;
-use labctl_text::list;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use crate::checks::CheckedQuorum;
 use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
-use crate::rules::{Part, Rule, client, leader, quorum, readable, replication};
+use crate::rules::integration::{converges, followers_apply, followers_match, healthy};
+use crate::rules::{Part, Rule, client, quorum, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
 use crate::test_cluster::{End, NodeControl, TestCluster};
@@ -359,31 +358,4 @@ fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict, secrets:
     // Further lines quote a node's log, which does not belong in a report.
     let detail = detail.and_then(|detail| detail.lines().next().map(|line| secrets.redact(line)));
     TestResult { test, quorum, outcome, detail, likely_cause }
-}
-
-async fn healthy(cluster: &TestCluster<'_>) -> Checked {
-    let ready = await_ready(cluster.session, cluster.experiment.followers, &cluster.clock).await;
-    ready.map_err(|error| Finding::suspected("a request to each node", error.to_string(), "every node must respond"))
-}
-
-/// Repeats the check, because a follower without version checks receives the newest write last by chance.
-async fn converges(cluster: &TestCluster<'_>) -> Checked {
-    replication::one_key(cluster).await?;
-    replication::one_key(cluster).await
-}
-
-async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
-    readable::followers_are_readable(cluster).await?;
-    let write = cluster.write_new_key().await?;
-    let missing = cluster.await_arrival(&cluster.followers(), &write, cluster.arrival_deadline()).await?;
-    if missing.is_empty() {
-        return Ok(());
-    }
-    let got = format!("success, but the value never appeared on {}", list(&missing));
-    Err(Finding::suspected(cluster.describe(&write), got, "every follower must apply an acknowledged write"))
-}
-
-async fn followers_match(cluster: &TestCluster<'_>) -> Checked {
-    let writes = replication::replicated_keys(cluster).await?;
-    leader::keeps_writes(cluster, &writes).await
 }
