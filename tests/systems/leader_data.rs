@@ -1,12 +1,13 @@
-//! A leader that loses its own data fails `read-after-write` and the integration test, and no other leader does.
+//! Nodes that lose data or cannot return it fail the checks and integration tests of that fault, and no others.
 
 use std::thread;
 
 use labctl_test_support::lab::Lab;
+use serde_json::Value;
 
 use crate::conformance::{conformance, failed_checks, json, submit};
 
-const CONFIG: &str = r#"
+pub(crate) const CONFIG: &str = r#"
 default = "kv"
 [experiment.kv]
 system = "kv"
@@ -21,8 +22,8 @@ start.command = ["python3", "node.py", "{port}"]
 environment = { ROLE = "{role}", FOLLOWERS = "{followers}", WRITE_QUORUM = "{quorum}", MAX_DELAY_MS = "{max_delay_ms}" }
 write = { request = "PUT /kv/{key}", json = { value = "{value}" } }
 "#;
-const READ: &str = "read = { request = 'GET /kv/{key}', value = '.value' }\n";
-const DUMP: &str = "dump.request = 'GET /all'\n";
+pub(crate) const READ: &str = "read = { request = 'GET /kv/{key}', value = '.value' }\n";
+pub(crate) const DUMP: &str = "dump.request = 'GET /all'\n";
 
 /// The failed checks and integration tests of a node, and the output of both commands.
 fn failures(mode: &str, requests: &[&str]) -> ([String; 2], [String; 2]) {
@@ -34,6 +35,18 @@ fn failures(mode: &str, requests: &[&str]) -> ([String; 2], [String; 2]) {
     let results = saved["tests"].as_array().unwrap().iter().filter(|result| result["outcome"] != "passed");
     let tests: Vec<&str> = results.map(|result| result["test"].as_str().unwrap()).collect();
     ([failed_checks(&json(&lab, "out")[0]), tests.join(", ")], [graded, tested])
+}
+
+/// The saved integration tests of a node with two followers, and the output of `run all`.
+fn integration_tests(mode: &str) -> (Value, String) {
+    let lab = Lab::new(&format!("{CONFIG}{READ}{DUMP}").replace("followers = 1", "followers = 2\nquorums = [1]"));
+    submit(&lab, "", &format!("dumps,{mode}"));
+    let printed = lab.ok(&["run", "all", "--no-report"]);
+    (json(&lab, "data/integration-tests.json"), printed)
+}
+
+fn outcomes(saved: &Value) -> Vec<&str> {
+    saved["tests"].as_array().unwrap().iter().map(|result| result["outcome"].as_str().unwrap()).collect()
 }
 
 #[test]
@@ -48,18 +61,26 @@ fn a_leader_that_keeps_only_its_newest_key_fails_once() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_leader_that_keeps_its_data_passes_the_integration_test() {
+fn a_leader_that_keeps_its_data_fails_only_the_tests_of_its_read() {
     thread::scope(|scope| {
-        for (mode, requests, failed_check) in [
-            ("stores-after-quorum,slow-reads", &[READ][..], ""),
-            ("sound", &[DUMP], ""),
-            ("leader-unreadable", &[READ, DUMP], "read-after-write"),
-            ("stores-after-response", &[READ, DUMP], "read-after-write"),
+        for (mode, requests, expected) in [
+            ("stores-after-quorum,slow-reads", &[READ][..], ["", ""]),
+            ("sound", &[DUMP], ["", ""]),
+            ("leader-unreadable", &[READ, DUMP], ["read-after-write", "accepts_write"]),
+            ("stores-after-response", &[READ, DUMP], ["read-after-write", "accepts_write"]),
         ] {
             scope.spawn(move || {
                 let (failed, outputs) = failures(mode, requests);
-                assert_eq!(failed, [failed_check, ""], "{mode}: {outputs:?}");
+                assert_eq!(failed, expected, "{mode}: {outputs:?}");
             });
         }
     });
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_broken_read_leaves_the_other_tests_and_one_key_their_verdicts() {
+    let (saved, _) = integration_tests("leader-unreadable");
+    assert_eq!(outcomes(&saved), ["passed", "failed", "passed", "passed", "passed", "passed"], "{saved}");
+    assert_eq!(saved["one_key"], "converged");
 }

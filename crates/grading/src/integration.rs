@@ -36,13 +36,22 @@ struct Test {
     rule: Rule,
 }
 
-/// The tests in the order in which they are reported.
-const TESTS: [Test; 6] = [
+/// The number of leading [`TESTS`] that all later ones depend on.
+const PRECONDITIONS: usize = 2;
+
+/// The tests in the order in which they are reported. The leader's read is a separate step of its test, because no other
+/// test depends on it.
+const TESTS: [Test; 7] = [
     Test { name: IntegrationTest::Healthy, at: CheckedQuorum::One, rule: |cluster| Box::pin(healthy(cluster)) },
     Test {
         name: IntegrationTest::AcceptsWrite,
         at: CheckedQuorum::One,
         rule: |cluster| Box::pin(client::serves_writes(cluster)),
+    },
+    Test {
+        name: IntegrationTest::AcceptsWrite,
+        at: CheckedQuorum::One,
+        rule: |cluster| Box::pin(client::round_trip(cluster, cluster.new_write())),
     },
     Test {
         name: IntegrationTest::FollowersApply,
@@ -136,11 +145,11 @@ impl<'a> IntegrationRun<'a> {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { continue };
             // Nodes that reject every write would pass the test of an impossible quorum.
             let verdict = match can_write {
-                true if passed.contains(&test.name) => CheckVerdict::Passes,
+                true if passed.contains(&position) => CheckVerdict::Passes,
                 true => self.verdict(test, quorum).await?,
                 false => CheckVerdict::not_judged("the test needs a cluster that accepts writes"),
             };
-            if matches!(test.name, IntegrationTest::Healthy | IntegrationTest::AcceptsWrite) {
+            if position < PRECONDITIONS {
                 can_write = verdict == CheckVerdict::Passes;
             }
             if test.name == IntegrationTest::FollowersMatch && !is_labnode(self.experiment) {
@@ -149,12 +158,12 @@ impl<'a> IntegrationRun<'a> {
             results.push((position, result(test.name, quorum, verdict, &secrets)));
         }
         results.sort_by_key(|(position, _)| *position);
-        Ok((IntegrationTests(results.into_iter().map(|(_, result)| result).collect()), one_key))
+        Ok((merge_steps(results.into_iter().map(|(_, result)| result)), one_key))
     }
 
-    /// If the machine has room, attempts the tests with one cluster per W at the same time, and returns those that passed.
-    /// Load may have caused any other result, so it does not count. The cluster at W = 1 keeps running.
-    async fn pass_concurrently(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<IntegrationTest>> {
+    /// If the machine has room, attempts the tests with one cluster per W at the same time, and returns the positions of
+    /// those that passed. Load may have caused any other result, so it does not count. The cluster at W = 1 keeps running.
+    async fn pass_concurrently(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<usize>> {
         let groups: Vec<_> = tests.chunk_by(|(_, a), (_, b)| a.at == b.at).collect();
         let [first, others @ ..] = &groups[..] else { return Ok(Vec::new()) };
         let may_overlap = !self.backend.is_virtual_time() && are_independent(self.experiment, self.backend);
@@ -175,9 +184,9 @@ impl<'a> IntegrationRun<'a> {
     }
 
     /// Attempts each test once, until one does not pass.
-    async fn pass(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<IntegrationTest>> {
+    async fn pass(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<usize>> {
         let mut passed = Vec::new();
-        for (_, test) in tests {
+        for (position, test) in tests {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { break };
             let settings = self.settings(test.name, quorum);
             // Nodes that do not start pass the test of an impossible quorum only if no other cluster can be the cause.
@@ -185,12 +194,12 @@ impl<'a> IntegrationRun<'a> {
             {
                 break;
             }
-            passed.push(test.name);
+            passed.push(*position);
         }
         Ok(passed)
     }
 
-    async fn pass_and_stop(mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<IntegrationTest>> {
+    async fn pass_and_stop(mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<usize>> {
         let passed = self.pass(tests).await;
         self.stop_cluster().await?;
         passed
@@ -358,4 +367,17 @@ fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict, secrets:
     // Further lines quote a node's log, which does not belong in a report.
     let detail = detail.and_then(|detail| detail.lines().next().map(|line| secrets.redact(line)));
     TestResult { test, quorum, outcome, detail, likely_cause }
+}
+
+/// A test has the result of its first step that does not pass.
+fn merge_steps(steps: impl Iterator<Item = TestResult>) -> IntegrationTests {
+    let mut tests: Vec<TestResult> = Vec::new();
+    for step in steps {
+        match tests.last_mut() {
+            Some(test) if test.test == step.test && test.outcome == TestOutcome::Passed => *test = step,
+            Some(test) if test.test == step.test => {}
+            _ => tests.push(step),
+        }
+    }
+    IntegrationTests(tests)
 }

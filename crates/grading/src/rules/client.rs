@@ -57,7 +57,7 @@ async fn read_back(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked {
     }
 }
 
-async fn round_trip(cluster: &TestCluster<'_>, write: PlannedWrite) -> Checked {
+pub(crate) async fn round_trip(cluster: &TestCluster<'_>, write: PlannedWrite) -> Checked {
     cluster.write(&write).await?;
     read_back(cluster, &write).await
 }

@@ -43,7 +43,7 @@ impl Tests {
 fn row(result: &TestResult, config: &Experiment) -> Row {
     let method = match result.test {
         IntegrationTest::Healthy => "Every node responds.",
-        IntegrationTest::AcceptsWrite => "A write succeeds and can be read back.",
+        IntegrationTest::AcceptsWrite => "A write succeeds, and the leader returns its value.",
         IntegrationTest::FollowersApply => "Every follower returns the new value.",
         IntegrationTest::ImpossibleQuorum => "No write succeeds at W = N + 1.",
         IntegrationTest::FollowersMatch => "Every follower and the leader hold the writes to different keys.",
