@@ -160,11 +160,14 @@ fn a_limit_on_throughput_keeps_the_ordinary_explanation() {
 }
 
 #[test]
-fn the_race_is_not_named_if_writes_to_different_keys_were_lost() {
+fn the_race_is_not_named_if_the_integration_test_lost_writes() {
     let mut runs = own_node(ReplicationOrder::Arrival);
     add_test(&mut runs, IntegrationTest::FollowersMatch, TestOutcome::Failed);
     let absent = ["overtaking.png", "This race condition", "removes the race", "do not match the prediction"];
-    assert_states(&render(&runs, None), &["probably diverged because nodes miss writes"], &absent);
+    let text = render(&runs, None);
+    assert_states(&text, &["probably diverged because nodes miss writes"], &absent);
+    // The test also overwrites a key, so faulty version checks may be the cause.
+    assert_states(&text, &["writes to a key do not overlap"], &["Version checks do not remove", "each key once"]);
 }
 
 #[test]

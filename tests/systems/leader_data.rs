@@ -84,3 +84,22 @@ fn a_broken_read_leaves_the_other_tests_and_one_key_their_verdicts() {
     assert_eq!(outcomes(&saved), ["passed", "failed", "passed", "passed", "passed", "passed"], "{saved}");
     assert_eq!(saved["one_key"], "converged");
 }
+
+#[test]
+#[ignore = "needs python"]
+fn an_overwrite_must_reach_the_leader_and_half_of_the_followers() {
+    thread::scope(|scope| {
+        for (mode, outcome, expected) in [
+            ("keeps-first", "failed", "overwrite 1 of that key; got success, but the value was not stored on f1, f2"),
+            ("text-versions", "failed", "overwrite 9 of that key"),
+            ("leader-keeps-first", "failed", "not stored on leader"),
+            ("loses-one-copy", "passed", "6 of 6 passed"),
+        ] {
+            scope.spawn(move || {
+                let (saved, printed) = integration_tests(mode);
+                assert_eq!(outcomes(&saved), ["passed", "passed", "passed", "passed", outcome, "passed"], "{saved}");
+                assert!(format!("{saved}{printed}").contains(expected), "{mode}: {saved}{printed}");
+            });
+        }
+    });
+}

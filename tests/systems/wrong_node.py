@@ -41,6 +41,16 @@ if "slow-reads" in MODES and lab.LEADER:
     replaced["read"] = lambda key: (time.sleep(0.5), honest.store.get(key))[1]
 if "leader-unreadable" in MODES and lab.LEADER:
     replaced["read"] = lambda key: None
+if ("keeps-first" in MODES and not lab.LEADER) or ("leader-keeps-first" in MODES and lab.LEADER):
+    replaced["keep"] = lambda key, value, version: honest.store.setdefault(key, value)
+if "text-versions" in MODES and not lab.LEADER:
+    replaced["keep"] = lambda key, value, version, keep=honest.keep: (
+        str(version) > str(honest.versions.get(key, 0)) and keep(key, value, version)
+    )
+if "loses-one-copy" in MODES:
+    replaced["send"] = lambda follower, write, send=honest.send: (
+        (follower, write["version"]) != (FOLLOWERS[-1], 5) and send(follower, write)
+    )
 if "counts-itself" in MODES:
     replaced["QUORUM"] = QUORUM - 1
 if "waits-for-all" in MODES:

@@ -3,7 +3,7 @@
 use labctl_run::load::await_ready;
 use labctl_text::list;
 
-use super::{leader, readable, replication};
+use super::{leader, overwrites, readable, replication};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
@@ -31,5 +31,6 @@ pub(crate) async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
 
 pub(crate) async fn followers_match(cluster: &TestCluster<'_>) -> Checked {
     let writes = replication::replicated_keys(cluster).await?;
-    leader::keeps_writes(cluster, &writes).await
+    leader::keeps_writes(cluster, &writes).await?;
+    overwrites::replaces_values(cluster, writes[0].key).await
 }

@@ -6,6 +6,7 @@ pub(crate) mod concurrency;
 pub(crate) mod delay;
 pub(crate) mod integration;
 mod leader;
+mod overwrites;
 pub(crate) mod quorum;
 mod readable;
 pub(crate) mod replication;

@@ -3,6 +3,7 @@
 use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
+use super::overwrites::{NEWER_VALUE_LOST, may_be_reordering};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
@@ -30,8 +31,7 @@ pub(super) async fn judge(cluster: &TestCluster<'_>, misses: Vec<Miss>) -> Check
     let worst = overwrites.iter().max_by_key(|miss| miss.is_lost);
     let Some(miss) = worst.filter(|miss| miss.is_lost || overwrites.len() >= WRITERS) else { return Ok(()) };
     let cause = if miss.is_lost {
-        "new keys are stored, but a newer value is not: versions do not always increase (a coarse timestamp), are \
-         compared as text, or the leader or a follower skips existing keys"
+        NEWER_VALUE_LOST
     } else {
         "new keys are stored in time, so the leader may count the acknowledgements of an earlier write to the key, or \
          not wait for an update"
@@ -45,9 +45,7 @@ pub(super) async fn find_miss(cluster: &TestCluster<'_>, write: PlannedWrite, is
     let followers = cluster.followers();
     let spare = cluster.spare_followers();
     let missing = cluster.missing_from(&followers, &write).await.ok()?;
-    // Without versions, old data that is sent again can replace a newer value on single followers. That is reordering,
-    // which the lab expects.
-    if missing.len() <= spare || is_overwrite && missing.len() * 2 <= followers.len() {
+    if missing.len() <= spare || is_overwrite && may_be_reordering(cluster, &missing) {
         return None;
     }
     let never_stored = cluster.await_arrival(&missing, &write, cluster.arrival_deadline()).await;

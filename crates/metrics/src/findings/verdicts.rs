@@ -71,7 +71,7 @@ pub enum ConsistencyVerdict {
     Cancellation,
     /// Only W followers store each write, but not necessarily the fastest.
     QuorumOnly,
-    /// A follower or the leader also missed writes to different keys in an integration test, which no race explains.
+    /// A follower or the leader also missed writes in an integration test whose writes to a key do not overlap.
     MissedWrites,
     MostlyReordering,
     MostlyTimeouts,

@@ -46,7 +46,7 @@ fn row(result: &TestResult, config: &Experiment) -> Row {
         IntegrationTest::AcceptsWrite => "A write succeeds, and the leader returns its value.",
         IntegrationTest::FollowersApply => "Every follower returns the new value.",
         IntegrationTest::ImpossibleQuorum => "No write succeeds at W = N + 1.",
-        IntegrationTest::FollowersMatch => "Every follower and the leader hold the writes to different keys.",
+        IntegrationTest::FollowersMatch => "Every follower and the leader hold the written values.",
         IntegrationTest::NotLate => "A write succeeds in time with one follower paused.",
     };
     let outcome = match result.outcome {

@@ -26,7 +26,7 @@ impl Causes {
         let tested: Vec<LastWrites> = last_writes.iter().map(|(_, run)| *run).collect();
         let is_tested = runs.iter().all(|run| run.withheld(&[Need::Trace]).is_some() && run.faults.is_none());
         let mut divergence = if is_tested { DivergenceFit::of(&tested) } else { None };
-        // This test writes each key once, so nodes that fail it lose writes without any race.
+        // No two writes to a key overlap in this test, so nodes that fail it lose writes without any race.
         let tests = Manifest::newest_tests(runs.iter().map(|run| &run.manifest));
         if tests.is_some_and(|tests| tests.has_failed(IntegrationTest::FollowersMatch)) {
             divergence.take_if(|fit| *fit == DivergenceFit::Race);
