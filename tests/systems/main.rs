@@ -43,6 +43,7 @@ mod read_levels;
 mod redis;
 mod redis_settings;
 mod refusals;
+mod rejections;
 mod resubmissions;
 mod secrets;
 mod shapes;

@@ -51,6 +51,25 @@ if "loses-one-copy" in MODES:
     replaced["send"] = lambda follower, write, send=honest.send: (
         (follower, write["version"]) != (FOLLOWERS[-1], 5) and send(follower, write)
     )
+if "rejects-once" in MODES:
+    rejections = itertools.count()
+
+    def replicate_or_pretend(write, replicate=honest.replicate):
+        acks = replicate(write)
+        return QUORUM if acks < QUORUM and next(rejections) > 0 else acks
+
+    replaced["replicate"] = replicate_or_pretend
+if "rejects-slowly" in MODES:
+
+    def replicate_until_timeout(write, replicate=honest.replicate):
+        acks = replicate(write)
+        if acks < QUORUM:
+            with open("rejected", "a") as file:
+                print(QUORUM, file=file)
+            time.sleep(3)
+        return acks
+
+    replaced["replicate"] = replicate_until_timeout
 if "counts-itself" in MODES:
     replaced["QUORUM"] = QUORUM - 1
 if "waits-for-all" in MODES:

@@ -18,6 +18,10 @@ pub(crate) const NOT_EARLY: &str = "a write must not succeed until W followers h
 const FAILURE_WORDS: [&str; 7] = ["fail", "error", "false", "partial", "insufficient", "not ", "not_"];
 /// Writes that wait together show, at any load, whether the leader mixes up their acknowledgements.
 const OVERLAPPING_WRITES: usize = 3;
+/// A leader may reject its first write without a quorum, and accept later ones.
+const REJECTED_WRITES: usize = 3;
+/// No further one of these writes starts after this time, so that a leader's long timeout is awaited only once.
+const REJECTION_PERIOD: Duration = Duration::from_secs(3);
 /// Enough trials for a leader that fails half of its writes.
 const PATIENT_TRIALS: usize = 10;
 const QUICK_RESPONSE: Duration = Duration::from_secs(1);
@@ -220,24 +224,46 @@ pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Check
 
 pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
     let killed = kill(cluster, end, cluster.spare_followers() + 1).await?;
-    if let Ok((write, response)) = cluster.try_write().await {
-        let sent = format!("{}, after killing {}", cluster.describe(&write), list(&killed));
-        let cause = "the leader counts itself or a failed request as an acknowledgement, lowers W to the number of running \
-                     followers, or does not check the count before it responds";
-        return Err(Finding::proven(sent, &response, NO_QUORUM).hint(cause_of_success(&response, cause)));
-    }
+    let cause = "the leader counts itself or a failed request as an acknowledgement, lowers W to the number of running \
+                 followers, or does not check the count before it responds";
+    let rejected = rejects_writes(cluster, REJECTED_WRITES, NO_QUORUM, cause).await;
+    rejected.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
     cluster.apply(&killed, NodeAction::Start).await?;
     await_recovery(cluster, &format!("after restarting {}", list(&killed))).await
 }
 
 pub(crate) async fn impossible_quorum(cluster: &TestCluster<'_>) -> Checked {
-    let Ok((write, response)) = cluster.try_write().await else { return Ok(()) };
-    let sent = format!("{}, with {} followers", cluster.describe(&write), cluster.experiment.followers);
-    let cause = cause_of_success(
-        &response,
-        "the leader lowers W to the number of followers, counts itself, ignores W, or does not check the count",
-    );
-    Err(Finding::proven(sent, response, "a write must fail if W exceeds the number of followers").hint(cause))
+    rejects_quorum(cluster, REJECTED_WRITES).await
+}
+
+async fn rejects_quorum(cluster: &TestCluster<'_>, writes: usize) -> Checked {
+    let rule = "a write must fail if W exceeds the number of followers";
+    let cause = "the leader lowers W to the number of followers, counts itself, ignores W, or does not check the count";
+    let rejected = rejects_writes(cluster, writes, rule, cause).await;
+    rejected.map_err(|finding| finding.in_state(&format!("with {} followers", cluster.experiment.followers)))
+}
+
+/// Sends up to `writes` writes in turn, none of which may succeed. `cause` is the hint if the first one does.
+async fn rejects_writes(cluster: &TestCluster<'_>, writes: usize, rule: &str, cause: &str) -> Checked {
+    let deadline = cluster.now() + REJECTION_PERIOD;
+    for number in 1..=writes {
+        match cluster.try_write().await {
+            Ok((write, response)) if number == 1 => {
+                let cause = cause_of_success(&response, cause);
+                return Err(Finding::proven(cluster.describe(&write), response, rule).hint(cause));
+            }
+            Ok((write, response)) => {
+                let sent = format!("{}, as write {number} of a series", cluster.describe(&write));
+                return Err(Finding::proven(sent, response, rule).hint(
+                    "the first write fails, as it should, so the leader may lower W after a failed request, or count the \
+                     acknowledgements of earlier writes",
+                ));
+            }
+            Err(_) if cluster.now() >= deadline => break,
+            Err(_) => {}
+        }
+    }
+    Ok(())
 }
 
 pub(crate) async fn quick_refusal(cluster: &TestCluster<'_>) -> Checked {
@@ -249,7 +275,7 @@ pub(crate) async fn quick_refusal(cluster: &TestCluster<'_>) -> Checked {
 }
 
 async fn refuses_quickly(cluster: &TestCluster<'_>) -> Checked {
-    cluster.clock.timeout(QUICK_RESPONSE, impossible_quorum(cluster)).await.unwrap_or_else(|_elapsed| {
+    cluster.clock.timeout(QUICK_RESPONSE, rejects_quorum(cluster, 1)).await.unwrap_or_else(|_elapsed| {
         Err(Finding::suspected(
             format!("a write at W = {}, with {} followers", cluster.quorum, cluster.experiment.followers),
             format!("no response in {} s", QUICK_RESPONSE.as_secs()),

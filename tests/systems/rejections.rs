@@ -1,0 +1,32 @@
+//! The checks that expect writes to fail send several, unless the leader takes long to reject one.
+
+use labctl_test_support::lab::Lab;
+
+use crate::conformance::{CONFIG, conformance, failed_checks, json, submit};
+
+fn submission(mode: &str) -> Lab {
+    let lab = Lab::new(&CONFIG.replace("global_request_timeout_s = 1", "global_request_timeout_s = 30"));
+    submit(&lab, "", mode);
+    lab
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_leader_that_rejects_only_its_first_write_fails() {
+    let lab = submission("rejects-once");
+    let ended = conformance(&lab, "--only no-quorum,impossible-quorum --write json=out");
+    assert_eq!(failed_checks(&json(&lab, "out")[0]), "no-quorum, impossible-quorum", "{ended:?}");
+    assert!(lab.read("out").contains("as write 2 of a series, after killing f1"), "{ended:?}");
+
+    // A busy machine may delay the rejection, but no second write can succeed.
+    conformance(&lab, "--only quick-refusal --write json=quick");
+    assert!(!lab.read("quick").contains("a write must fail"), "{}", lab.read("quick"));
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_long_timeout_is_awaited_only_once() {
+    let lab = submission("rejects-slowly");
+    let ended = conformance(&lab, "--only impossible-quorum");
+    assert_eq!((ended.code, lab.read("rejected").matches('4').count()), (Some(0), 1), "{ended:?}");
+}
