@@ -14,6 +14,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
@@ -192,6 +193,19 @@ fn other_correct_designs_pass() {
             assert_eq!(failures(alter, ReplicationOrder::Version, seed), "", "{name}, seed {seed}");
         }
     }
+}
+
+#[test]
+fn a_momentary_match_does_not_pass_one_key() {
+    // The last follower receives a burst in reverse order, so it holds the newest value for 100 ms.
+    let reverses: AlterLeader = |config, clock, http| {
+        parts::delayed(config, clock, http, |_, request| {
+            let position = request.version() % 8;
+            Duration::from_millis(if request.follower == 4 { 900 - 100 * position } else { position })
+        })
+    };
+    assert!(failures(reverses, ReplicationOrder::Arrival, 1).contains("one-key"));
+    assert!(!failures(reverses, ReplicationOrder::Version, 1).contains("one-key"));
 }
 
 #[test]

@@ -107,6 +107,8 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
     if let Some(finding) = responses.into_iter().filter_map(Result::err).nth(count / 2) {
         return Err(finding.with_rule("concurrent writes to one key should all succeed"));
     }
+    // Until then, an older message may still replace a value that matches.
+    cluster.clock.sleep(cluster.longest_delay()).await;
     let sent = format!("{count} concurrent writes to {key}");
     for write in &writes {
         if !cluster.holds(NodeId::Leader, write).await? {
