@@ -103,3 +103,15 @@ fn an_overwrite_must_reach_the_leader_and_half_of_the_followers() {
         }
     });
 }
+
+#[test]
+#[ignore = "needs python"]
+fn read_after_write_checks_only_the_acknowledged_values() {
+    for (mode, code, expected) in [("fills-up", 0, "8 of 8 points"), ("fills-up,forgets", 1, "lacks 2 of the 2 values")]
+    {
+        let lab = Lab::new(&format!("{CONFIG}{READ}"));
+        submit(&lab, "", mode);
+        let ended = conformance(&lab, "--only read-after-write");
+        assert!(ended.code == Some(code) && ended.stdout.contains(expected), "{mode}: {ended:?}");
+    }
+}

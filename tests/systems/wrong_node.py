@@ -70,6 +70,16 @@ if "rejects-slowly" in MODES:
         return acks
 
     replaced["replicate"] = replicate_until_timeout
+if "fills-up" in MODES:
+    overwritten = set()
+
+    def replicate_until_full(write, replicate=honest.replicate):
+        """Once a key of the checks has been overwritten, rejects all other keys."""
+        if not overwritten and write["version"] > 1 and write["key"].startswith("c"):
+            overwritten.add(write["key"])
+        return 0 if overwritten and write["key"] not in overwritten else replicate(write)
+
+    replaced["replicate"] = replicate_until_full
 if "counts-itself" in MODES:
     replaced["QUORUM"] = QUORUM - 1
 if "waits-for-all" in MODES:

@@ -5,7 +5,7 @@ use std::time::Duration;
 use labctl_core::model::{NodeId, WriteOutcome};
 use labctl_run::systems::PlannedWrite;
 
-use super::leader::{keeps_writes, write_different_keys};
+use super::leader::{WRITES, keeps_writes};
 use crate::finding::{Checked, Finding};
 use crate::mapping::setting;
 use crate::test_cluster::{TestCluster, abbreviate};
@@ -63,18 +63,26 @@ pub(crate) async fn round_trip(cluster: &TestCluster<'_>, write: PlannedWrite) -
 }
 
 pub(crate) async fn read_after_write(cluster: &TestCluster<'_>) -> Checked {
-    let key = cluster.new_write().key;
-    round_trip(cluster, cluster.new_write()).await?;
-    round_trip(cluster, PlannedWrite { key, ..cluster.new_write() }).await?;
+    let mut overwritten = cluster.new_write();
+    let first = cluster.new_write();
+    round_trip(cluster, first.clone()).await?;
+    round_trip(cluster, overwritten.clone()).await?;
     for _ in 0..2 {
-        round_trip(cluster, PlannedWrite { key, ..cluster.new_write() }).await.map_err(|finding| {
+        overwritten = PlannedWrite { key: overwritten.key, ..cluster.new_write() };
+        round_trip(cluster, overwritten.clone()).await.map_err(|finding| {
             finding.in_state("after an earlier write to that key had succeeded").hint(
                 "the leader keeps the first value of a key, its versions do not always increase, or it runs as several \
                  worker processes, each with its own store",
             )
         })?;
     }
-    keeps_writes(cluster, &write_different_keys(cluster).await?).await
+    let mut writes = vec![first, overwritten];
+    while writes.len() < WRITES {
+        // Other checks report failed writes.
+        let Ok(write) = cluster.write_new_key().await else { break };
+        writes.push(write);
+    }
+    keeps_writes(cluster, &writes).await
 }
 
 pub(crate) async fn unknown_key(cluster: &TestCluster<'_>) -> Checked {

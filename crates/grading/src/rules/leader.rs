@@ -9,15 +9,6 @@ use crate::test_cluster::TestCluster;
 /// A leader that stores its keys in reused memory can keep two or three of them intact by chance.
 pub(super) const WRITES: usize = 12;
 
-/// Writes [`WRITES`] new keys, one after another.
-pub(super) async fn write_different_keys(cluster: &TestCluster<'_>) -> Checked<Vec<PlannedWrite>> {
-    let mut writes = Vec::new();
-    for _ in 0..WRITES {
-        writes.push(cluster.write_new_key().await?);
-    }
-    Ok(writes)
-}
-
 /// The leader's read or its dump must return each of `writes`, which have different keys. It gets as long as a follower,
 /// so that a leader that stores its data late is not said to lose it.
 pub(crate) async fn keeps_writes(cluster: &TestCluster<'_>, writes: &[PlannedWrite]) -> Checked {

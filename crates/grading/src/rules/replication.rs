@@ -9,7 +9,7 @@ use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
-use super::leader::{WRITES, write_different_keys};
+use super::leader::WRITES;
 use super::readable::followers_are_readable;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
@@ -32,7 +32,10 @@ pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
 /// Writes different keys, and returns the writes once every follower holds all of them.
 pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<PlannedWrite>> {
     followers_are_readable(cluster).await?;
-    let writes = write_different_keys(cluster).await?;
+    let mut writes = Vec::new();
+    for _ in 0..WRITES {
+        writes.push(cluster.write_new_key().await?);
+    }
     let (followers, deadline) = (cluster.followers(), cluster.arrival_deadline());
     let mut missing = BTreeMap::<NodeId, usize>::new();
     for write in &writes {
