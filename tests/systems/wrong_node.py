@@ -80,6 +80,14 @@ if "fills-up" in MODES:
         return 0 if overwritten and write["key"] not in overwritten else replicate(write)
 
     replaced["replicate"] = replicate_until_full
+if "empty-dumps" in MODES or ("empty-follower-dumps" in MODES and not lab.LEADER):
+    replaced["answer"] = lambda request, answer=honest.answer: (
+        (200, {key: value for key, value in honest.store.copy().items() if not key.startswith("k")})
+        if request.path == ["all"]
+        else answer(request)
+    )
+if "loses-workload" in MODES:
+    replaced["keep"] = lambda key, value, version, keep=honest.keep: key.startswith("k") or keep(key, value, version)
 if "counts-itself" in MODES:
     replaced["QUORUM"] = QUORUM - 1
 if "waits-for-all" in MODES:

@@ -1,17 +1,19 @@
-//! Detects a misconfigured read request.
+//! Detects a misconfigured read or dump request.
 //!
 //! If the `read.value` filter of an `http` system never matches, every follower appears to be empty. The first
 //! acknowledged write is therefore read back once. In addition, status 404 can mean either a missing key or a missing
-//! endpoint, so a run in which no follower ever returns a value does not prove that the followers are empty.
+//! endpoint, so a run in which no follower ever returns a value does not prove that the followers are empty. Nor do empty
+//! dumps prove a loss, if the leader's read contradicts them.
 
 use std::time::Duration;
 
 use tokio::sync::watch;
 
+use super::RunRecord;
 use super::faults::LoadState;
 use super::plan::Plan;
 use labctl_core::config::Experiment;
-use labctl_core::data::{HistoryRow, ReadOutcome, ReadRow, Snapshot};
+use labctl_core::data::{HistoryRow, ReadOutcome, ReadRow, Snapshot, WriteOutcome};
 use labctl_core::model::{Capabilities, Followers, Key, NodeId};
 use labctl_history::Outcome;
 use labctl_systems::{Clock, Explained, PlannedWrite, ProbeStep, Session, SessionError};
@@ -78,6 +80,27 @@ async fn invisible_write_error(session: &dyn Session, write: &PlannedWrite) -> S
     let reason =
         format!("{:?} was written to {key} and acknowledged, but no read returns that value: {why}", write.value);
     SessionError::new(leader, request, reason).lasting()
+}
+
+/// Fails if every final dump is empty although the leader's read returns a value from this run. A database passes,
+/// because its dump is labctl's own, and its session explains no request.
+pub(super) async fn check_dumps(session: &dyn Session, plan: &Plan, record: &RunRecord) -> Result<(), SessionError> {
+    let leader = NodeId::Leader;
+    if !record.settled.contains_key(&leader) || record.settled.values().any(|dump| !dump.store.is_empty()) {
+        return Ok(());
+    }
+    let acknowledged = record.writes.iter().rfind(|row| row.outcome == WriteOutcome::Ok);
+    let Some(key) = acknowledged.or(record.writes.last()).map(|row| row.key) else { return Ok(()) };
+    let found = session.read(leader, &key).await.ok().flatten();
+    let Some(found) = found.filter(|found| is_planned(plan, &found.value)) else { return Ok(()) };
+    let Some(explained) = session.explain(ProbeStep::Dump(leader)).await else { return Ok(()) };
+    let request = explained.request.clone();
+    let reason = format!(
+        "a read of {key} returns {:?}, but no node's dump contains a value from this run: {}",
+        found.value,
+        describe(explained)
+    );
+    Err(SessionError::new(leader, request, reason).lasting())
 }
 
 /// Describes a response and the result of each configured rule that was applied to it.

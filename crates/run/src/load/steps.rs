@@ -266,6 +266,9 @@ impl<'a> RunSteps<'a> {
             done = try_join4(work, sessions, probe, self.followers_lack_read_endpoint(is_probed)) => done?,
             never = traces::take(self.session, self.experiment, self.state.subscribe()) => match never {},
         };
+        if read_back::applies(&self.capabilities, self.experiment) {
+            read_back::check_dumps(self.session, self.plan, &recorded).await?;
+        }
         recorded.history = history;
         if let Some((reads, cost)) = probed {
             (recorded.reads, recorded.reading) = (reads, Some(cost));
