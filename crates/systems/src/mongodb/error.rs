@@ -68,6 +68,11 @@ impl MongoError {
         matches!(self.code(), Some(NOT_WRITABLE_PRIMARY | PRIMARY_STEPPED_DOWN | INTERRUPTED_BY_STATE_CHANGE))
     }
 
+    /// Whether the member applied the write as the primary, and gave up waiting for the acknowledgements.
+    pub(super) const fn is_write_concern_timeout(&self) -> bool {
+        matches!(self, Self::WriteConcern(ServerError { code: WRITE_CONCERN_TIMEOUT, .. }))
+    }
+
     pub(super) fn for_request(&self, node: NodeId, request: &str) -> SessionError {
         let is_lasting = matches!(self, Self::Malformed(_)) || self.code() == Some(UNAUTHORIZED);
         SessionError { is_lasting, ..SessionError::new(node, request, self.to_string()) }

@@ -82,7 +82,10 @@ impl MongoSession {
                 Ok(reply) => return Ok(reply),
                 Err(error) => error,
             };
-            self.leadership.invalidate();
+            // Discovery would wait for the member that caused the timeout, and add that time to the next write.
+            if !error.is_write_concern_timeout() {
+                self.leadership.invalidate();
+            }
             if error.is_not_primary() {
                 self.record_step_down();
             }
@@ -279,21 +282,39 @@ mod tests {
     use super::*;
     use labctl_core::model::{Micros, WriteId, WriteOutcome};
 
-    #[tokio::test]
-    async fn an_unplanned_step_down_ends_the_session() {
+    /// The session after one write to a known primary that sends `reply`, and the outcome of that write.
+    async fn after_write(reply: Command) -> (MongoSession, WriteOutcome) {
         let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let endpoints = Endpoints { leader: server.local_addr().unwrap().to_string(), followers: Vec::new() };
         let (experiment, settings) = (Experiment::default(), MongoSettings::default());
         let session = MongoSession::new(&endpoints, &experiment, &settings, Quorum::ZERO, Clock::monotonic());
         session.leadership.observe_leader(NodeId::Leader, 1, Micros::ZERO);
-        let reject = async move {
+        let respond = async move {
             let (mut stream, _) = server.accept().await.unwrap();
-            let reply = Command::new("", "ok", 0).with("code", 10107).with("errmsg", "not primary");
             stream.write_all(&reply.encode()).await.unwrap();
             stream
         };
         let write = PlannedWrite { id: WriteId::new(0), key: "k0".into(), value: "v0".into() };
-        assert_eq!(tokio::join!(session.write(&write), reject).0.outcome, WriteOutcome::Failed);
+        let outcome = tokio::join!(session.write(&write), respond).0.outcome;
+        (session, outcome)
+    }
+
+    #[tokio::test]
+    async fn an_unplanned_step_down_ends_the_session() {
+        let reply = Command::new("", "ok", 0).with("code", 10107).with("errmsg", "not primary");
+        let (session, outcome) = after_write(reply).await;
+        assert_eq!(outcome, WriteOutcome::Failed);
         assert_eq!(session.in_flight().await.unwrap_err().question, "unplanned election");
+    }
+
+    #[tokio::test]
+    async fn the_primary_is_kept_after_a_write_concern_timeout_but_not_after_a_step_down() {
+        for (code, expected) in
+            [(64, (Some(NodeId::Leader), WriteOutcome::Failed)), (189, (None, WriteOutcome::Unknown))]
+        {
+            let reply = Command::new("", "ok", 1).with("writeConcernError", json!({ "code": code, "errmsg": "" }));
+            let (session, outcome) = after_write(reply).await;
+            assert_eq!((session.leadership.leader(), outcome), expected, "code {code}");
+        }
     }
 }
