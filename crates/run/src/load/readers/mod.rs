@@ -7,7 +7,7 @@
 //!
 //! If the system supports multi-key reads or stores a single log, one request covers many keys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::repeat_n;
 use std::sync::Mutex;
 use std::time::Duration;
@@ -131,18 +131,32 @@ impl Readers<'_> {
 /// The writes to one key that a follower has not yet returned.
 #[derive(Debug, Default)]
 struct Unseen {
-    /// The time at which the poller learned of each write.
-    writes: BTreeMap<WriteId, Micros>,
+    writes: BTreeSet<WriteId>,
+    /// The times at which the poller learned of the writes, in that order, which need not be the order of their IDs. The
+    /// last entry is always in `writes`.
+    noticed: Vec<(WriteId, Micros)>,
     /// When the key was last polled.
     polled: Option<Micros>,
 }
 
 impl Unseen {
+    fn insert(&mut self, write: WriteId, now: Micros) {
+        self.writes.insert(write);
+        self.noticed.push((write, now));
+    }
+
+    fn remove(&mut self, write: WriteId) {
+        self.writes.remove(&write);
+        while self.noticed.last().is_some_and(|(newest, _)| !self.writes.contains(newest)) {
+            self.noticed.pop();
+        }
+    }
+
     /// Whether a write may still arrive and the backoff interval has elapsed.
     fn is_due(&self, now: Micros, timeout: TimeSpan) -> bool {
-        let newest = self.writes.values().filter(|noticed| **noticed + timeout > now).max();
-        let age = |noticed: Micros| (now - noticed).get();
-        newest.is_some_and(|newest| self.polled.is_none_or(|polled| age(polled) * BACKOFF_DIVISOR >= age(*newest)))
+        let Some(&(_, newest)) = self.noticed.last() else { return false };
+        let age = (now - newest).get();
+        newest + timeout > now && self.polled.is_none_or(|polled| (now - polled).get() * BACKOFF_DIVISOR >= age)
     }
 }
 
@@ -242,7 +256,7 @@ impl<'a> Reader<'a> {
             if let Some(planned) =
                 usize::try_from(write.get()).ok().and_then(|index| self.shared.plan.writes.get(index))
             {
-                self.unseen.entry(&planned.key).or_default().writes.insert(write, now);
+                self.unseen.entry(&planned.key).or_default().insert(write, now);
             }
         }
     }
@@ -325,7 +339,7 @@ impl<'a> Reader<'a> {
         let found = |message: &String| Ok(Some(Found { value: message.clone(), version: None }));
         let rows = |key: &&str| {
             let all = by_key.get(key).map_or(&[][..], Vec::as_slice);
-            let is_new = |write: &WriteId| self.unseen.get(key).is_some_and(|unseen| unseen.writes.contains_key(write));
+            let is_new = |write: &WriteId| self.unseen.get(key).is_some_and(|unseen| unseen.writes.contains(write));
             let mut shown: Vec<_> =
                 all.iter().filter(|(write, _)| is_new(write)).map(|(_, message)| found(message)).collect();
             if shown.is_empty() {
@@ -365,7 +379,7 @@ impl<'a> Reader<'a> {
 
     fn note_seen(&mut self, key: &str, write: Option<WriteId>) {
         let (Some(write), Some(unseen)) = (write, self.unseen.get_mut(key)) else { return };
-        unseen.writes.remove(&write);
+        unseen.remove(write);
         if unseen.writes.is_empty() {
             self.unseen.remove(key);
         }

@@ -292,3 +292,18 @@ async fn costly_reads_are_throttled() {
         assert_eq!(keys.len(), 20, "every key is polled");
     }
 }
+
+#[test]
+fn the_timeout_follows_the_unseen_write_that_was_noticed_last() {
+    let mut unseen = Unseen::default();
+    // Client sessions do not send their writes in the order of the IDs.
+    for (write, noticed_us) in [(7, 100), (9, 200), (3, 300), (5, 400)] {
+        unseen.insert(WriteId::new(write), Micros::new(noticed_us));
+    }
+    let timeout = TimeSpan::new(1_000);
+    for (seen, expiry_us) in [(3, 1_400), (5, 1_200), (5, 1_200), (9, 1_100)] {
+        unseen.remove(WriteId::new(seen));
+        let is_due = [expiry_us - 1, expiry_us].map(|now_us| unseen.is_due(Micros::new(now_us), timeout));
+        assert_eq!(is_due, [true, false], "after write {seen}");
+    }
+}
