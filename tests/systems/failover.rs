@@ -106,8 +106,8 @@ fn redis_promotion_loses_writes_only_at_w0() {
     assert!(checked.stderr.contains("failover.json: the leader died at 9"), "{}", checked.stderr);
 }
 
-/// f1 is partitioned before the leader restarts. Its offset in the old log exceeds the others' offsets in the new log.
-/// On a busy machine, the restart takes several seconds. The others must still join the new log before the last kill.
+/// f1 is partitioned before the leader restarts. Its offset in the old log exceeds those of f2 and f3 in the new log.
+/// On a busy machine, the restart can take several seconds. f2 and f3 must still join the new log before the last kill.
 const STARTED_TWICE: &str = r#"
 schema = 1
 default = "twice"
