@@ -18,9 +18,9 @@ fn a_leader_that_rejects_only_its_first_write_fails() {
     assert_eq!(failed_checks(&json(&lab, "out")[0]), "no-quorum, impossible-quorum", "{ended:?}");
     assert!(lab.read("out").contains("as write 2 of a series, after killing f1"), "{ended:?}");
 
-    // A busy machine may delay the rejection, but no second write can succeed.
+    // The verdict of `quick-refusal` depends on the machine's load, but it never rests on a series of writes.
     conformance(&lab, "--only quick-refusal --write json=quick");
-    assert!(!lab.read("quick").contains("a write must fail"), "{}", lab.read("quick"));
+    assert!(!lab.read("quick").contains("of a series"), "{}", lab.read("quick"));
 }
 
 #[test]
