@@ -18,7 +18,7 @@ pub(crate) const NOT_EARLY: &str = "a write must not succeed until W followers h
 const FAILURE_WORDS: [&str; 7] = ["fail", "error", "false", "partial", "insufficient", "not ", "not_"];
 /// Writes that wait together show, at any load, whether the leader mixes up their acknowledgements.
 const OVERLAPPING_WRITES: usize = 3;
-/// A leader may reject its first write without a quorum, and accept later ones.
+/// A faulty leader can reject its first write without a quorum, but accept later ones.
 const REJECTED_WRITES: usize = 3;
 /// No further one of these writes starts after this time, so that a leader's long timeout is awaited only once.
 const REJECTION_PERIOD: Duration = Duration::from_secs(3);
