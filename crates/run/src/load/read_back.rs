@@ -91,9 +91,13 @@ pub(super) async fn check_dumps(session: &dyn Session, plan: &Plan, record: &Run
     }
     let acknowledged = record.writes.iter().rfind(|row| row.outcome == WriteOutcome::Ok);
     let Some(key) = acknowledged.or(record.writes.last()).map(|row| row.key) else { return Ok(()) };
-    let found = session.read(leader, &key).await.ok().flatten();
-    let Some(found) = found.filter(|found| is_planned(plan, &found.value)) else { return Ok(()) };
     let Some(explained) = session.explain(ProbeStep::Dump(leader)).await else { return Ok(()) };
+    // An adapter's client uses the processes of the workload, whereas its session may have to start another.
+    let read = match session.open_client() {
+        Some(client) => client.read(leader, &key).await,
+        None => session.read(leader, &key).await,
+    };
+    let Some(found) = read.ok().flatten().filter(|found| is_planned(plan, &found.value)) else { return Ok(()) };
     let request = explained.request.clone();
     let reason = format!(
         "a read of {key} returns {:?}, but no node's dump contains a value from this run: {}",
