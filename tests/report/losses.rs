@@ -33,6 +33,18 @@ fn a_workload_that_ended_before_the_failure_is_named() {
 }
 
 #[test]
+fn bounds_that_include_writes_of_unknown_order_are_explained() {
+    const NOTE: &str =
+        "At W = 1, the upper bounds count every write of unknown order as lost. Mapping the node's versions";
+    for (keys, is_explained) in [("workload.keys = 1", true), ("workload.keys = 100", false)] {
+        let run = without_trace(simulated_lab(&[1], &["reads.probe = 'on'", keys]).remove(0));
+        let details = edge::render(&[run]).details_markdown;
+        assert_eq!(details.contains(NOTE), is_explained, "{details}");
+        assert_eq!(details.contains("| 0.00 to 100.00 (peak 0 to 100) |"), is_explained, "{details}");
+    }
+}
+
+#[test]
 fn one_acknowledgement_is_not_enough_below_the_guarantee() {
     let mut runs = simulated_lab(&[1, 2], &[FAILOVER, KILL]);
     for (minimum, expected) in [(1, "One acknowledgement was enough: no"), (2, "workload. No")] {

@@ -10,6 +10,7 @@ use crate::model::metrics::{LOST, LOST_RANDOM, Metric, Range, format_loss};
 use crate::model::{Report, RunReport};
 use crate::prose::several_runs::first_and_last;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_core::model::Capabilities;
 use labctl_metrics::{Bounds, Durability, Exposure, Interval, Loss, LossExpectation, Need};
 
 /// The label, colour and loss metric for each choice of new leader.
@@ -209,11 +210,24 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
         "Estimated number of acknowledged writes lost if the leader fails and is replaced by the follower with the \
          newest write, by a random follower, or by all followers' data combined. Each cell gives the mean over the \
          workload and the peak.{model} Only reachable followers can become the leader. Messages still waiting out \
-         their injected delay are lost with the leader, whereas a real network would deliver messages already sent.",
+         their injected delay are lost with the leader, whereas a real network would deliver messages already sent.{}",
+        unknown_order_note(all)
     ))
     .numbers(&["W", "most up-to-date", "most up-to-date, model", "random", "random, model"])
     .numbers(&["combined", "combined, model"])
     .rows(all.iter().map(|(run, durability)| loss_row(run, durability)))
+}
+
+/// Explains why the upper bounds are high, if they include writes of unknown order.
+fn unknown_order_note(all: &[(&RunReport, &Durability)]) -> String {
+    let mut widened = all.to_vec();
+    widened.retain(|(run, durability)| durability.assumed_lost(&run.manifest.capabilities()) > 0);
+    let Some((run, _)) = widened.first() else { return String::new() };
+    let Capabilities { versions, append_log, .. } = run.manifest.capabilities();
+    // The dump of a log cannot have versions.
+    let remedy = if versions || append_log { "" } else { " Mapping the node's versions narrows them." };
+    let quorums = listed(widened.iter().map(|(run, _)| run.quorum));
+    format!(" At W = {quorums}, the upper bounds count every write of unknown order as lost.{remedy}")
 }
 
 fn loss_row(run: &RunReport, durability: &Durability) -> Vec<String> {
@@ -245,12 +259,13 @@ fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
     let copies = all.iter().map(|(_, d)| d.exposure.len()).max().unwrap_or(0).min(MAX_COPIES);
     // Polling cannot detect a write that a follower had but did not return.
     let is_polled = all.iter().any(|(run, _)| run.is_outside);
-    Table::new(
+    Table::new(format!(
         "Acknowledged writes by the number of followers that had them: the mean over the workload, with the peak in \
          parentheses. Fewer than W: writes that were on fewer than W followers when the client received the response, \
          because a follower had lost the write after acknowledging it. Overwritten: acknowledged writes that an older \
-         write replaced on some follower, and the number of follower values affected.",
-    )
+         write replaced on some follower, and the number of follower values affected.{}",
+        unknown_order_note(all)
+    ))
     .numbers(&["W", "acknowledged"])
     .numbers(&(0..copies).map(|n| format!("on {n}")).collect::<Vec<_>>())
     .numbers(&["fewer than W", "overwritten writes", "overwritten values"])

@@ -8,7 +8,7 @@ use crate::prediction::expected::{Expectation, Expected, Model};
 use crate::statistics::bounds::Bounds;
 use labctl_core::config::Experiment;
 use labctl_core::data::RunData;
-use labctl_core::model::{Quorum, TimeSpan, WriteId, named_stream};
+use labctl_core::model::{Capabilities, Quorum, TimeSpan, WriteId, named_stream};
 
 #[cfg(test)]
 mod model_tests;
@@ -70,9 +70,10 @@ pub struct LossAtDeath {
 pub struct Durability {
     /// W.
     pub quorum: u32,
-    /// Acknowledged writes with a known version. The estimates cover only these writes.
+    /// Acknowledged writes whose order is known. The lower bounds cover only these writes.
     pub acknowledged: u64,
-    /// Acknowledged writes whose version is not known.
+    /// Acknowledged writes whose order is not known. If they exceed a tenth of all acknowledged writes, the upper bounds
+    /// of `exposure` and `loss` include them, unless the system replicates an ordered log.
     pub without_version: u64,
     /// The acknowledged writes, grouped by their number of copies from 0 to N.
     pub exposure: Vec<Exposure>,
@@ -175,7 +176,7 @@ impl Durability {
             tally.at_ack.iter().filter(|at_ack| held(at_ack.held) < quorum as usize).count() as u64
         };
         let loss = |count: &CountOverTime| Loss { mean_writes: count.mean(), max_writes: count.most };
-        Self {
+        let mut durability = Self {
             quorum,
             acknowledged: known.len() as u64,
             without_version: unknown.len() as u64,
@@ -197,6 +198,29 @@ impl Durability {
                 checked,
                 first: *first,
             }),
+        };
+        durability.raise_upper_bounds(durability.assumed_lost(&manifest.capabilities()));
+        durability
+    }
+
+    /// The number of writes of unknown order that the upper bounds count as lost.
+    ///
+    /// An ordered log is exempt, because wide bounds would remove W = 0, which loses the most, from the plot of the loss.
+    #[doc(hidden)]
+    pub const fn assumed_lost(&self, capabilities: &Capabilities) -> u64 {
+        let exceeds_a_tenth = 10 * self.without_version > self.acknowledged + self.without_version;
+        if exceeds_a_tenth && !capabilities.ordered_log { self.without_version } else { 0 }
+    }
+
+    fn raise_upper_bounds(&mut self, writes: u64) {
+        for exposure in &mut self.exposure {
+            exposure.mean_writes.upper += writes as f64;
+            exposure.max_writes.upper += writes;
+            exposure.settled_writes.upper += writes;
+        }
+        for loss in [&mut self.loss.most_advanced, &mut self.loss.random, &mut self.loss.union] {
+            loss.mean_writes.upper += writes as f64;
+            loss.max_writes.upper += writes as f64;
         }
     }
 
