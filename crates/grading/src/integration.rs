@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use crate::checks::CheckedQuorum;
 use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
+use crate::mapping::is_append_log;
 use crate::rules::integration::{converges, followers_apply, followers_match, healthy};
 use crate::rules::{Part, Rule, client, quorum, replication};
 use crate::schedule::has_room;
@@ -118,8 +119,8 @@ impl<'a> IntegrationRun<'a> {
         Ok(self.run_with_one_key(None).await?.0)
     }
 
-    /// Like [`Self::run`], but also returns the result of the `one-key` check for a user's node. The tests at W = 1 begin
-    /// on `nodes`; see [`can_reuse_nodes`].
+    /// Like [`Self::run`], but also returns the result of the `one-key` check for a user's key-value node. The tests at
+    /// W = 1 begin on `nodes`; see [`can_reuse_nodes`].
     pub(crate) async fn run_with_one_key(
         mut self,
         nodes: Option<SharedCluster>,
@@ -139,6 +140,7 @@ impl<'a> IntegrationRun<'a> {
         tests.sort_by_key(|(_, test)| test.at);
         let secrets = self.experiment.system.settings.secrets();
         let (mut results, mut can_write) = (Vec::new(), true);
+        let tests_one_key = !is_labnode(self.experiment) && !is_append_log(&self.experiment.system);
         let mut one_key = None;
         let passed = self.pass_concurrently(&tests).await?;
         for (position, test) in tests {
@@ -152,7 +154,7 @@ impl<'a> IntegrationRun<'a> {
             if position < PRECONDITIONS {
                 can_write = verdict == CheckVerdict::Passes;
             }
-            if test.name == IntegrationTest::FollowersMatch && !is_labnode(self.experiment) {
+            if test.name == IntegrationTest::FollowersMatch && tests_one_key {
                 one_key = Some(self.one_key(&verdict).await?);
             }
             results.push((position, result(test.name, quorum, verdict, &secrets)));

@@ -65,6 +65,11 @@ pub(crate) fn counts_leader(system: &SystemConfig) -> bool {
     setting(system, "/counts_leader") == true
 }
 
+/// Whether the system's state is a list of messages instead of keys.
+pub(crate) fn is_append_log(system: &SystemConfig) -> bool {
+    system.kind.as_str() == "http" && setting(system, "/state") == "log"
+}
+
 fn uses_proxies(system: &SystemConfig) -> bool {
     setting(system, "/delays") == "proxies"
 }

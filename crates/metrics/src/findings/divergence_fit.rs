@@ -44,7 +44,7 @@ pub struct LastWrites {
     pub missing: u64,
     /// The divergent values for which the leader's or the follower's write failed, unless a restart erased the value.
     pub of_failed_writes: u64,
-    /// The divergent values that the race predicts. `None` with a trace, or if the delays are not known.
+    /// The divergent values that the race predicts. `None` with a trace, for a log, or if the delays are not known.
     pub predicted: Option<f64>,
     /// The divergent values if only W followers store each write.
     pub beyond_quorum: f64,
@@ -80,7 +80,9 @@ impl LastWrites {
                 last.newer += u64::from(sent.get(&own) > sent.get(&leaders));
             }
         }
-        Self { predicted: predicted_divergence(run), ..last }
+        // The prediction is for the last writes to each key, and a log has no keys.
+        let predicted = if run.manifest.capabilities().append_log { None } else { predicted_divergence(run) };
+        Self { predicted, ..last }
     }
 
     pub fn total<'a>(runs: impl IntoIterator<Item = &'a Self>) -> Self {

@@ -58,7 +58,9 @@ impl Staleness {
         let actual = with_actual_delays(run).ok().filter(|actual| actual.link_order() == LinkOrder::Independent);
         let predicted =
             actual.map(|actual| Predicted::new(&Setup::new(&actual, run.manifest.quorum), &all)).unwrap_or_default();
-        let held = setup.wars.path.is_instant().then(|| &copies.tally().at_ack);
+        // No message of a log replaces another, so a read is stale only if it misses the write.
+        let is_replayed = setup.wars.path.is_instant() && !run.manifest.capabilities().append_log;
+        let held = if is_replayed { Some(&copies.tally().at_ack) } else { None };
         let averaged =
             |end| ByKind::averaged(&setup, leads(&copies.writes, end), &all, Some(are_writes_dependent(run)));
         let at_latest = if not_exact == 0 { ByKind::default() } else { averaged(|arrival| arrival.latest_us) };

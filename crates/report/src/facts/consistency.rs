@@ -65,8 +65,8 @@ pub(super) struct Consistency {
     probably_cancelled: bool,
     /// Whether the race predicts the number of values that have no recorded cause.
     probably_reordered: bool,
-    /// For example, `38.5`: the divergent values that the race predicts in all runs. `None` with a trace or faults, or if
-    /// the delays are not known.
+    /// For example, `38.5`: the divergent values that the race predicts in all runs. `None` with a trace or faults, for a
+    /// log, or if the delays are not known.
     predicted: Option<String>,
     /// The divergent values that have neither a recorded cause nor one that predicts them.
     unexplained: u64,

@@ -110,10 +110,11 @@ impl Setup {
             shares_delays: report.runs.len() > 1 && report.runs.iter().all(|run| run.manifest.seed == manifest.seed),
             writes: count(config.workload.writes.get().into(), "write"),
             keys: labels::keys(&config.workload),
-            rotation: rotation(&config.workload),
+            rotation: if capabilities.append_log { None } else { rotation(&config.workload) },
             concurrency: config.workload.concurrency.get(),
             pacing: config.workload.pacing,
             batches_suffice: config.workload.pacing == Pacing::Window
+                && !capabilities.append_log
                 && config.workload.concurrency.get() > 1
                 && Mechanism::of_workload(&batches, true) == Some(Mechanism::NoOverlap),
             arrivals: labels::arrivals(&config.workload),

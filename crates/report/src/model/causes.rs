@@ -12,7 +12,7 @@ use super::{RunDetails, RunReport};
 pub(crate) struct Causes {
     /// `None` if the theory does not apply to this experiment.
     pub(crate) latency: Option<LatencyFit>,
-    /// `None` if no cause predicts the divergent values, or if the runs have a trace or faults.
+    /// `None` if no cause predicts the divergent values, if the runs have a trace or faults, or for a log.
     pub(crate) divergence: Option<DivergenceFit>,
     /// The W and the last writes of each run whose final values could be compared.
     last_writes: Vec<(u32, LastWrites)>,
@@ -25,7 +25,8 @@ impl Causes {
         let last_writes: Vec<_> = compared.map(|(run, details)| (run.quorum, details.last_writes)).collect();
         let tested: Vec<LastWrites> = last_writes.iter().map(|(_, run)| *run).collect();
         let is_tested = runs.iter().all(|run| run.withheld(&[Need::Trace]).is_some() && run.faults.is_none());
-        let mut divergence = if is_tested { DivergenceFit::of(&tested) } else { None };
+        let is_log = runs.iter().any(|run| run.is_append_log());
+        let mut divergence = if is_tested && !is_log { DivergenceFit::of(&tested) } else { None };
         // No two writes to a key overlap in this test, so nodes that fail it lose writes without any race.
         let tests = Manifest::newest_tests(runs.iter().map(|run| &run.manifest));
         if tests.is_some_and(|tests| tests.has_failed(IntegrationTest::FollowersMatch)) {

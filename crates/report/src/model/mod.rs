@@ -111,7 +111,7 @@ pub struct Report {
     /// The simulated mean number of divergent values at each W if the followers compared versions.
     #[serde(skip)]
     pub(crate) with_version_checks: Vec<(u32, f64)>,
-    /// Whether a user's node converged after concurrent writes to one key.
+    /// Whether a user's node converged after concurrent writes to one key. `None` for a log, even if a result was saved.
     #[serde(skip)]
     pub(crate) one_key: Option<OneKey>,
     #[serde(skip)]
@@ -215,13 +215,14 @@ impl Report {
         let has_window = figures.config.workload.pacing == Pacing::Window;
         let is_due_to_rate = has_window && only_reordering && decline(&convergence).is_some();
         let mut causes = Causes::new(&all_rounds, &runs.iter().chain(&rounds).collect::<Vec<_>>(), &details);
+        let is_log = runs.iter().any(RunReport::is_append_log);
         let mut report = Self {
             paired: figures.steps().cloned().collect(),
             diagnoses: causes.diagnose(&runs, &convergence),
             experiments: beside.into_iter().chain(&other_figures).map(ComparedExperiment::from_figures).collect(),
             steady: None,
             with_version_checks: if has_reordering { with_version_checks(&runs) } else { Vec::new() },
-            one_key: details.iter().find_map(|run| run.one_key),
+            one_key: if is_log { None } else { details.iter().find_map(|run| run.one_key) },
             causes,
             race: None,
             simulations: origin::simulations(std::iter::once(&figures).chain(&other_figures)),

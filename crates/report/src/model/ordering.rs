@@ -26,6 +26,8 @@ impl FollowerOrder {
         }
         match declared_order(manifest.system_name(), &manifest.config) {
             _ if has_observed_reordering => Self::Arrival,
+            // Versions decide which write to a key a follower keeps, and a log keeps every write.
+            _ if manifest.capabilities().append_log => Self::Unknown,
             Some(ReplicationOrder::Arrival) => Self::Arrival,
             Some(ReplicationOrder::Version) => Self::Version,
             None => Self::Unknown,

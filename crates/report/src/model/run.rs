@@ -241,6 +241,11 @@ impl RunReport {
         self.withheld.iter().find(|missing| needs.contains(&missing.need()))
     }
 
+    /// Returns whether the system's state is a list of messages, so that no result may assume keys.
+    pub(crate) fn is_append_log(&self) -> bool {
+        self.manifest.capabilities().append_log
+    }
+
     /// Returns whether CPU utilization was too high for reliable timing.
     pub(crate) fn was_machine_busy(&self) -> bool {
         self.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true)

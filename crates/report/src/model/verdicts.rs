@@ -139,6 +139,9 @@ impl Report {
             Some(Mechanism::Versions)
         } else if self.declares_ordered_links() || (is_traced && config.link_order() == LinkOrder::Ordered) {
             Some(Mechanism::OrderedLinks)
+        } else if run.is_append_log() {
+            // Any two concurrent writes to a log can be reordered, whatever their keys.
+            if config.workload.concurrency.get() == 1 { Some(Mechanism::NoOverlap) } else { None }
         } else {
             Mechanism::of_workload(&config.workload, true)
         }

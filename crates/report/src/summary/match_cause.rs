@@ -53,7 +53,7 @@ impl MatchCause {
             Self::Empty
         } else if report.ordering() == FollowerOrder::Log {
             Self::OrderedLinks
-        } else if spacing.rewrites == 0 {
+        } else if spacing.rewrites == 0 && !run.is_append_log() {
             Self::WrittenOnce
         } else if finding.overwritten > Some(0) {
             Self::Chance

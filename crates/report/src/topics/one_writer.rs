@@ -14,8 +14,9 @@ pub(super) const TOPIC: Topic = Topic::new("one-writer", "Further measurements",
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(run) = report.runs.first().filter(|_| page.inputs.recipe.is_some()) else { return Ok(Vec::new()) };
     let departs = report.verdicts().latency == LatencyVerdict::Departs;
-    let is_unexplained =
-        report.unexplained_values(|_| true) > 0 && report.causes.last_writes(|_| true).predicted.is_some();
+    let may_race =
+        report.causes.last_writes(|_| true).predicted.is_some() || (run.is_append_log() && !report.has_faults());
+    let is_unexplained = report.unexplained_values(|_| true) > 0 && may_race;
     if !(departs || is_unexplained) || report.is_nothing_written() {
         return Ok(Vec::new());
     }
