@@ -11,6 +11,7 @@ use labctl_text::{list, truncated};
 use rand::RngExt as _;
 
 use crate::finding::{Checked, Finding};
+use crate::mapping::is_append_log;
 
 pub(crate) const MUST_SUCCEED: &str = "a write must succeed while all nodes are running";
 /// Time allowed for a write to reach the followers, in addition to the longest network delay.
@@ -89,6 +90,15 @@ impl TestCluster<'_> {
 
     pub(crate) fn needs_all_followers(&self) -> bool {
         self.spare_followers() == 0
+    }
+
+    pub(crate) fn is_append_log(&self) -> bool {
+        is_append_log(&self.experiment.system)
+    }
+
+    /// Ends a check that is about keys if the system has none.
+    pub(crate) fn require_keys(&self) -> Checked {
+        if self.is_append_log() { Err(Finding::DoesNotApply("a log has no keys".into())) } else { Ok(()) }
     }
 
     pub(crate) fn required_acks(&self) -> usize {

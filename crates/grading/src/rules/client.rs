@@ -132,6 +132,7 @@ fn unusual(finding: Finding, rule: &str) -> Finding {
 }
 
 pub(crate) async fn keys(cluster: &TestCluster<'_>) -> Checked {
+    cluster.require_keys()?;
     for suffix in ["\u{e9}\u{65e5}\u{1f600}", "/a/b", "%2F 100%", "?a=b&c#d", "'\"\\", "."] {
         let plain = cluster.new_write();
         let write = PlannedWrite { key: format!("{}{suffix}", plain.key).into(), ..plain };

@@ -4,6 +4,7 @@ mod arrivals;
 pub(crate) mod client;
 pub(crate) mod concurrency;
 pub(crate) mod delay;
+mod gaps;
 pub(crate) mod integration;
 mod leader;
 mod overwrites;

@@ -100,6 +100,7 @@ pub(super) async fn replicated_write(cluster: &TestCluster<'_>) -> Checked<(Plan
 }
 
 pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
+    cluster.require_keys()?;
     followers_are_readable(cluster).await?;
     let key = cluster.new_write().key;
     // Few followers need more writes to diverge. With many, a lock per key would make as many writes time out.

@@ -15,6 +15,8 @@ use crate::test_cluster::TestCluster;
 const WRITES_PER_KEY: usize = 12;
 /// The writes of each writer at a lower W.
 const NEW_KEYS: usize = 2;
+/// The batches that test a log whose followers hide messages.
+const BATCHES: usize = 6;
 /// Ends the workload of a leader that takes the writes in turn.
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 /// Neither load nor a queue explains a timeout that is this many times as long as the slowest successful write.
@@ -40,6 +42,10 @@ pub(crate) struct Workload {
 
 /// Fails if no write succeeds at this W.
 pub(crate) async fn run(cluster: &TestCluster<'_>) -> Checked<Workload> {
+    if cluster.is_append_log() {
+        // An earlier message that is still in transit would hide the control write.
+        cluster.clock.sleep(cluster.longest_delay()).await;
+    }
     let (control, _) = cluster.control_write().await?;
     let reads = !cluster.acks_unseen;
     let lone_miss = if reads { find_miss(cluster, control, false).await } else { None };
@@ -60,6 +66,11 @@ pub(crate) async fn run(cluster: &TestCluster<'_>) -> Checked<Workload> {
         // On a busy machine, only a single writer overwrites its key in quick succession.
         misses.extend(writer(cluster, LONE_WRITES, reads).await.1.into_iter().filter_map(|response| response.miss));
     }
+    let has_hidden_writes = misses.iter().any(|miss| miss.may_be_hidden);
+    misses.retain(|miss| !miss.may_be_hidden);
+    if has_hidden_writes && misses.is_empty() && cluster.needs_all_followers() {
+        misses = misses_after_batches(cluster).await;
+    }
     let stored_in_time = match lone_miss {
         // The `replication` check reports followers that cannot be read.
         _ if !cluster.has_shown.load(Ordering::Relaxed) => Ok(()),
@@ -67,6 +78,32 @@ pub(crate) async fn run(cluster: &TestCluster<'_>) -> Checked<Workload> {
         None => stored::judge(cluster, misses).await,
     };
     Ok(Workload { writes_succeed: judge_failures(cluster, &responses), stored_in_time })
+}
+
+/// Returns the misses of the first batch that has any. Once a whole batch has succeeded at W = N, no follower of a log
+/// has a gap that could hide a message.
+async fn misses_after_batches(cluster: &TestCluster<'_>) -> Vec<Miss> {
+    let deadline = cluster.now() + TIME_LIMIT;
+    for _ in 0..BATCHES {
+        let writes: Vec<PlannedWrite> = (0..WRITERS).map(|_| cluster.new_write()).collect();
+        let responses = join_all(writes.iter().map(|write| cluster.write_once(write))).await;
+        if responses.iter().all(Result::is_ok) {
+            let misses = join_all(writes.into_iter().map(|write| find_miss(cluster, write, false))).await;
+            if misses.iter().any(Option::is_some) {
+                return misses.into_iter().flatten().collect();
+            }
+        } else {
+            // A failed write may still be in transit, and would hide the next batch.
+            let settled = cluster.arrival_deadline();
+            for write in &writes {
+                let _ = cluster.await_arrival(&cluster.followers(), write, settled).await;
+            }
+        }
+        if cluster.now() > deadline {
+            break;
+        }
+    }
+    Vec::new()
 }
 
 fn judge_failures(cluster: &TestCluster<'_>, responses: &[Response]) -> Checked {
