@@ -53,6 +53,13 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
     let figures = figures.collect::<anyhow::Result<Vec<Vec<_>>>>()?;
     let (mut printed, mut has_table) = (Vec::new(), false);
     let is_polled = all.iter().flat_map(|saved| &saved.checked).any(|run| !run.manifest.capabilities().trace);
+    // The follower of a log can hide a message that it has received.
+    let has_log = all.iter().flat_map(|saved| &saved.checked).any(|run| run.manifest.capabilities().append_log);
+    let (missed, meaning) = if has_log {
+        ("not readable", "the write is readable on none of the R followers")
+    } else {
+        ("not received", "none of the R followers has received the write")
+    };
     for (saved, figures) in all.iter().zip(figures) {
         if args.format == Format::Text {
             say!("experiment {} ({})", saved.name, saved.folder.path().display());
@@ -63,7 +70,7 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
                 // All runs of an experiment use the same system, so one reason covers them all.
                 Some(why) => say!("unavailable: {why}"),
                 None => {
-                    say!("{}", table(&figures.iter().filter_map(RunStaleness::figures).collect::<Vec<_>>()));
+                    say!("{}", table(&figures.iter().filter_map(RunStaleness::figures).collect::<Vec<_>>(), missed));
                     has_table = true;
                 }
             }
@@ -81,9 +88,8 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
         Format::Text if !has_table => {}
         Format::Text => say!(
             "Estimated from {}.\nValues in parentheses are predicted from the injected delays. R is the \
-             number of followers that a read uses.\nnot received: none of the R followers has received the \
-             write when it is acknowledged.\nstale: the read returns an older value or none, even if the write \
-             arrived and was then overwritten.",
+             number of followers that a read uses.\n{missed}: {meaning} when it is acknowledged.\nstale: the read \
+             returns an older value or none, even if the write arrived and was then overwritten.",
             if is_polled {
                 "replication traces, or from polling the followers of systems that have no trace"
             } else {
@@ -120,8 +126,8 @@ fn figures(mut run: RunData, args: &StalenessArgs) -> anyhow::Result<RunStalenes
     Ok(RunStaleness::from_run(&run))
 }
 
-/// One row per quorum and kind of read.
-fn table(all: &[&Staleness]) -> Table {
+/// One row per quorum and kind of read. `missed` names the column of the reads that miss the write.
+fn table(all: &[&Staleness], missed: &str) -> Table {
     let times = all.first().and_then(|figures| figures.reads.first()).map_or_else(Vec::new, |read| read.at.clone());
     let times = times.iter().map(|at| format!("visible after\n{} ms", at.at_ms));
     let header = [
@@ -129,7 +135,7 @@ fn table(all: &[&Staleness]) -> Table {
         "R",
         "queried",
         "writes",
-        "not received\nat ack",
+        &format!("{missed}\nat ack"),
         "stale\nat ack",
         "99% visible\nafter (ms)",
         "99.9% visible\nafter (ms)",

@@ -18,6 +18,8 @@ pub struct QuorumMaps {
     pub(crate) quorum: u32,
     /// The name of the quorum's colour.
     pub(crate) hue: &'static str,
+    /// The legend's name for a filled cell.
+    pub(crate) stale_label: &'static str,
     pub(crate) maps: [Map; 2],
 }
 

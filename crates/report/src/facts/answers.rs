@@ -1,6 +1,8 @@
 //! Template variables with the verdicts on the lab's questions.
 
-use labctl_metrics::{Claim, ClaimFinding, ConsistencyVerdict, Evidence, FullQuorumVerdict, LatencyVerdict, Verdicts};
+use labctl_metrics::{
+    Claim, ClaimFinding, ConsistencyVerdict, Evidence, FullQuorumVerdict, LatencyVerdict, Mechanism, Verdicts,
+};
 use serde::Serialize;
 
 use crate::labels;
@@ -81,11 +83,15 @@ impl FullQuorum {
         let quorum = report.runs.last().map_or(0, RunReport::followers);
         let values = report.causes.last_writes(|other| other == quorum);
         let overwritten = finding.and_then(|finding| finding.overwritten);
+        let is_log = report.runs.iter().any(RunReport::is_append_log);
         Self {
             verdict,
             label: labels::full_quorum(verdict, report.lacks_counterexample()),
             is_refuted: verdict.is_guaranteed() == Some(false),
             guarantee: match verdict {
+                FullQuorumVerdict::Presumed(Mechanism::NoOverlap) if is_log => {
+                    Some("each write starts only after the previous one has reached every follower")
+                }
                 FullQuorumVerdict::Guaranteed(mechanism) | FullQuorumVerdict::Presumed(mechanism) => {
                     Some(mechanism.reason())
                 }

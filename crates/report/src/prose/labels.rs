@@ -97,6 +97,11 @@ pub(crate) const fn state(state: CellState) -> &'static str {
     }
 }
 
+/// Names a follower's value that another write produced. In a log, that write may be older or newer than the leader's.
+pub(crate) const fn stale(is_log: bool) -> &'static str {
+    if is_log { "different" } else { state(CellState::Stale) }
+}
+
 pub(crate) const fn cause(cause: Cause) -> &'static str {
     match cause {
         Cause::Overtaken { .. } => "out of order",

@@ -39,12 +39,12 @@ pub(crate) fn conditions(report: &Report) -> String {
     } else {
         String::new()
     };
+    let keys = if run.is_append_log() { String::new() } else { format!(" to {}", labels::keys(workload)) };
     format!(
-        "Experiment {}: one leader, {}; {} per quorum to {}, {}; {delay}{order}.{} {run_on}.",
+        "Experiment {}: one leader, {}; {} per quorum{keys}, {}; {delay}{order}.{} {run_on}.",
         report.experiment,
         followers(&report.runs),
         count(u64::from(workload.writes.get()), "write"),
-        labels::keys(workload),
         match workload.pacing {
             Pacing::Open =>
                 format!("at {} writes/s (open loop)", grouped(workload.rate_per_s.map_or(0, |rate| rate.get().into()))),

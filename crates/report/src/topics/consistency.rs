@@ -9,7 +9,7 @@ use crate::prose::labels;
 use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::data::RunFile;
-use labctl_metrics::{Bounds, Cause, Cell, Counts, FollowerConsistency, Need, Verdict};
+use labctl_metrics::{Bounds, Cause, Cell, CellState, Counts, FollowerConsistency, Need, Verdict};
 
 /// Maximum number of quorums with consistency maps.
 const MAX_QUORUMS: usize = 8;
@@ -29,8 +29,9 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let letters = used_letters(runs);
     let erased = if letters.iter().any(|(letter, _)| *letter == "E") { "E erased, " } else { "" };
+    let stale = labels::stale(runs.iter().any(RunReport::is_append_log));
     let subtitle = format!(
-        "A cell is a follower's value for a key. Filled: older. Hollow: missing. \
+        "A cell is a follower's value for a key. Filled: {stale}. Hollow: missing. \
          L lagging, O out of order, X lost, {erased}F foreign, ? unexplained."
     );
     let quorums: Vec<QuorumMaps> = evenly(runs, MAX_QUORUMS).into_iter().map(quorum_maps).collect();
@@ -40,7 +41,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     }
     let legend = page.picture(&subtitle, |title, subtitle| grid::scene(&quorums, headings, title, subtitle));
     let (id, caption, file) = (legend.id, legend.caption, legend.file);
-    let maps = Maps { id, caption, reading: reading(runs), file, letters, quorums };
+    let maps = Maps { id, caption, reading: reading(runs, stale), file, letters, quorums };
     let mut blocks = vec![Block::Table(totals(runs)), Block::Maps(maps)];
     blocks.extend(Block::details("Each divergent value and its cause", causes(runs)));
     Ok(blocks)
@@ -117,16 +118,14 @@ fn totals_row(run: &RunReport) -> Vec<String> {
     ]
 }
 
-fn reading(runs: &[RunReport]) -> String {
-    let text = "Each cell is one follower's value for one key. Blank cells match the leader, filled cells are \
-        older, and outlined cells are missing. The letter gives the cause.";
+fn reading(runs: &[RunReport], stale: &str) -> String {
+    let text = format!(
+        "Each cell is one follower's value for one key. Blank cells match the leader, filled cells are {stale}, and \
+         outlined cells are missing. The letter gives the cause."
+    );
     let partial =
         runs.iter().any(|run| run.consistency.settled.is_partial() || run.consistency.at_last_ack.is_partial());
-    if partial {
-        format!("{text} The maps show only some of the keys on which a follower differs.")
-    } else {
-        text.to_owned()
-    }
+    if partial { format!("{text} The maps show only some of the keys on which a follower differs.") } else { text }
 }
 
 fn used_letters(runs: &[RunReport]) -> Vec<(&'static str, &'static str)> {
@@ -140,6 +139,7 @@ fn quorum_maps(run: &RunReport) -> QuorumMaps {
     QuorumMaps {
         quorum: run.quorum,
         hue: Hue::of_quorum(run.quorum).name(),
+        stale_label: labels::stale(run.is_append_log()),
         maps: [
             map(run, "At the last acknowledgement", &consistency.at_last_ack),
             map(run, last_heading(run.manifest.is_nothing_in_flight()), &consistency.settled),
@@ -202,11 +202,15 @@ fn causes(runs: &[RunReport]) -> Table {
 
 fn cause_row(run: &RunReport, cell: &Cell) -> Vec<String> {
     let cause = cell.cause.unwrap_or(Cause::Unknown);
+    let state = match cell.state {
+        CellState::Stale => labels::stale(run.is_append_log()),
+        state => labels::state(state),
+    };
     vec![
         run.quorum.to_string(),
         cell.follower.to_string(),
         cell.key.clone(),
-        labels::state(cell.state).to_owned(),
+        state.to_owned(),
         labels::describe_values(cell),
         labels::cause(cause).to_owned(),
         labels::explain(cell),

@@ -44,10 +44,16 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let clock_error = report.runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max();
     let blur_ms = 2.0 * clock_error.unwrap_or_default().as_ms();
     let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_polled, blur_ms)).collect();
+    // The follower of a log can hide a message that it has received.
+    let is_log = report.runs.iter().any(RunReport::is_append_log);
+    let arrival = if is_log {
+        "it is readable on the last follower. A write that never becomes readable on"
+    } else {
+        "the last follower receives it. A write that never reaches"
+    };
     let reading = format!(
-        "Lag is the time from a write's acknowledgement until the last follower receives it. A write that never \
-         reaches some follower has infinite lag. Values known only as a range are {}; the table gives the \
-         range. {}",
+        "Lag is the time from a write's acknowledgement until {arrival} some follower has infinite lag. Values known \
+         only as a range are {}; the table gives the range. {}",
         if is_polled {
             "plotted at the midpoint"
         } else if clock_error.is_some() {
@@ -64,12 +70,15 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let chart = chart(&statistics, "Lag of the last follower (ms)");
     let table = intervals(&statistics, "Lag of the last follower");
     let figure = page.figure(reading, &subtitle, table, |title| chart.scene(title))?;
-    Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_polled))])
+    Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_polled, is_log))])
 }
 
 fn lag_finding(runs: &[RunReport]) -> String {
     let never = listed(runs.iter().filter_map(never_received));
     if !never.is_empty() {
+        if runs.iter().any(RunReport::is_append_log) {
+            return format!("Acknowledged writes that never became readable on at least one follower: {never}");
+        }
         return format!("Acknowledged writes that at least one follower never received: {never}");
     }
     match first_and_last(runs, finite_mean).as_slice() {
@@ -120,15 +129,16 @@ fn plotted_estimate(earliest: Estimate, latest: Estimate, is_polled: bool, blur_
     Some((f64::midpoint(lower, upper), ends))
 }
 
-fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_polled: bool) -> Table {
+fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_polled: bool, is_log: bool) -> Table {
     let (from, bounded) = if is_polled {
         ("from polling", "Ranges reflect the polling interval.")
     } else {
         ("from the traces", "A range is shown where the replication traces give only a lower and an upper bound.")
     };
+    let never = if is_log { "never became readable on some follower" } else { "some follower never received" };
     Table::new(format!(
-        "Lag of all acknowledged writes in ms, {from} and predicted. The column \"never\" counts writes that some \
-         follower never received; any such write makes the mean unbounded. {bounded}{}",
+        "Lag of all acknowledged writes in ms, {from} and predicted. The column \"never\" counts writes that \
+         {never}; any such write makes the mean unbounded. {bounded}{}",
         method_sentence(statistics)
     ))
     .numbers(&["W", "n", "never"])
@@ -186,9 +196,10 @@ fn polling_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         y_title: "Acknowledged writes on every follower (%)",
         curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, polling)| curve(run.quorum, polling)).collect(),
     };
+    let polled = if report.runs.iter().any(RunReport::is_append_log) { "the log" } else { "the key" };
     let reading = format!(
         "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. After \
-         each write, labctl polled the key on each follower until the follower returned the new value. Polling \
+         each write, labctl polled {polled} on each follower until the follower returned the new value. Polling \
          gives only an earliest and a latest time for each arrival, so the true value is between the two solid lines \
          of each W.{dashed}"
     );

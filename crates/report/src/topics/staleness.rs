@@ -126,6 +126,8 @@ fn basis(runs: &[RunReport]) -> String {
     });
     match (bases.first(), trials.min()) {
         (None, _) => String::new(),
+        // The prediction ignores that a gap can hide a message.
+        (Some(_), None) if runs.iter().any(RunReport::is_append_log) => String::new(),
         (Some(_), None) => " The prediction is exact for these delays, assuming no overhead.".to_owned(),
         (Some(_), Some(trials)) => format!(
             " The prediction simulates that paper's model of write, acknowledgement, read and response delays (WARS) \

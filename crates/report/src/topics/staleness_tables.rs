@@ -90,6 +90,8 @@ pub(super) fn kinds(runs: &[RunReport]) -> Table {
          ms until the last follower has the write.{readers}",
         if has_intervals {
             ", with a 95% confidence interval"
+        } else if runs.iter().any(RunReport::is_append_log) {
+            ""
         } else {
             " (determined by W, so there is no confidence interval)"
         },
@@ -276,13 +278,17 @@ pub(super) fn replicas(runs: &[RunReport]) -> Table {
         }
         rows.push(row);
     }
-    Table::new(
+    let stale = if runs.iter().any(RunReport::is_append_log) {
+        ""
+    } else {
+        " A read is stale if every follower queried returns an older version or no value. Missed and stale reads differ \
+         because a newer write can arrive early and an older write can arrive late. Killed followers count as empty, \
+         and unreachable followers are excluded."
+    };
+    Table::new(format!(
         "Reads of the local state of R random followers at the moment of acknowledgement. A read misses the write if it \
-         has not become readable on any follower queried (prediction in parentheses). A read is stale if every follower queried \
-         returns an older version or no value. Missed and stale reads differ because a newer write can arrive early \
-         and an older write can arrive late. Killed followers count as empty, and unreachable followers are \
-         excluded.",
-    )
+         has not become readable on any follower queried (prediction in parentheses).{stale}"
+    ))
     .numbers(&["W"])
     .numbers(&headings)
     .rows(rows)

@@ -234,6 +234,8 @@ fn survival_finding(runs: &[RunReport]) -> String {
     } else if unknown > 0 {
         "In the runs whose nodes could be read, every acknowledged write or a newer one was on some node at the end"
             .to_owned()
+    } else if runs.iter().any(RunReport::is_append_log) {
+        "Every acknowledged write was on some node at the end".to_owned()
     } else {
         "Every acknowledged write, or a newer write to its key, was on some node at the end".to_owned()
     }
@@ -266,15 +268,16 @@ fn survival_table(runs: &[RunReport]) -> Table {
     let nodes: BTreeSet<NodeId> =
         runs.iter().flat_map(|run| run.survival.nodes.iter().map(|entry| entry.node)).collect_btree();
     let nodes: Vec<NodeId> = nodes.into_iter().take(MAX_NODES).collect();
-    let order = if runs.iter().all(|run| run.manifest.capabilities().versions) {
+    let superseded = if runs.iter().any(RunReport::is_append_log) {
         ""
+    } else if runs.iter().all(|run| run.manifest.capabilities().versions) {
+        " and had not been superseded by a newer write"
     } else {
-        " If the leader stayed healthy, its value counts as the newest among concurrent writes. Otherwise the order \
-         of concurrent writes is unknown, and the result is a range."
+        " and had not been superseded by a newer write. If the leader stayed healthy, its value counts as the newest \
+         among concurrent writes. Otherwise the order of concurrent writes is unknown, and the result is a range"
     };
     Table::new(format!(
-        "Acknowledged writes that were missing from each node at the end and had not been superseded by a newer \
-         write.{order} Unreadable nodes are omitted."
+        "Acknowledged writes that were missing from each node at the end{superseded}. Unreadable nodes are omitted."
     ))
     .numbers(&["W", "acknowledged", "on no node"])
     .numbers(&nodes.iter().map(|node| format!("not on {node}")).collect::<Vec<_>>())
