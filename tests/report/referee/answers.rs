@@ -35,9 +35,13 @@ fn answer(verdict: &str, evidence: &str) -> String {
     }
 }
 
+/// The evidence of a possible race, with a trace and without one.
+const TRACED_RACE: &str = "so the race is possible at W = ";
+const UNTRACED_RACE: &str = " alone does not prevent the race that appeared in other runs or tests";
+
 /// Whether the evidence is that the race is possible, rather than a counterexample.
 pub(super) fn is_only_possible(evidence: &str) -> bool {
-    evidence.contains(" possible at W = ")
+    evidence.contains(TRACED_RACE) || evidence.contains(UNTRACED_RACE)
 }
 
 fn is_unlikely(evidence: &str) -> bool {
@@ -256,7 +260,7 @@ fn values_of_failed_writes(run: &Run) -> usize {
 
 fn check_possible_race(results: &Results, level: &Level, evidence: &str) -> bool {
     let case = &results.case;
-    if let Some([reason, _]) = fields(evidence, "{} possible at W = {}") {
+    if is_only_possible(evidence) {
         let can_race = case.order == "arrival" && case.link == "independent" && case.keys < case.writes;
         if is_unlikely(evidence) {
             assert!(case.is_users_node || level.overwritten() == 0, "{evidence}");
@@ -265,7 +269,7 @@ fn check_possible_race(results: &Results, level: &Level, evidence: &str) -> bool
             let is_rare = !case.has_uniform_delays() || simulated_divergence(results, &[level]) < limit;
             assert!(is_rare, "{evidence}");
         }
-        return can_race && reason.starts_with("the race that appeared") == case.is_users_node;
+        return can_race && evidence.contains(UNTRACED_RACE) == case.is_users_node;
     }
     let [_, counterexamples] = fields(evidence, "at W = {}, {}").expect(evidence);
     let (mut overwritten, mut is_simulated) = (0, false);
