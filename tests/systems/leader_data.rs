@@ -90,9 +90,9 @@ fn a_broken_read_leaves_the_other_tests_and_one_key_their_verdicts() {
 fn an_overwrite_must_reach_the_leader_and_half_of_the_followers() {
     thread::scope(|scope| {
         for (mode, outcome, expected) in [
-            ("keeps-first", "failed", "overwrite 1 of that key; got success, but the value was not stored on f1, f2"),
+            ("keeps-first", "failed", "overwrite 1 of that key; got success, but the value never appeared on f1, f2"),
             ("text-versions", "failed", "overwrite 9 of that key"),
-            ("leader-keeps-first", "failed", "not stored on leader"),
+            ("leader-keeps-first", "failed", "never appeared on leader"),
             ("loses-one-copy", "passed", "6 of 6 passed"),
         ] {
             scope.spawn(move || {

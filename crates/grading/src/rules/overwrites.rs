@@ -22,7 +22,7 @@ pub(super) async fn replaces_values(cluster: &TestCluster<'_>, key: Key) -> Chec
         cluster.write(&write).await.map_err(|finding| finding.in_state(&state))?;
         let missing = cluster.await_arrival(&nodes, &write, cluster.arrival_deadline()).await?;
         if missing.contains(&NodeId::Leader) || !may_be_reordering(cluster, &missing) {
-            let got = format!("success, but the value was not stored on {}", list(&missing));
+            let got = format!("success, but the value never appeared on {}", list(&missing));
             return Err(Finding::suspected(cluster.describe(&write), got, RULE)
                 .in_state(&state)
                 .hint(NEWER_VALUE_LOST));
