@@ -11,6 +11,7 @@ mod fault_schedules;
 mod golden;
 mod lab_report;
 mod legends;
+mod logs;
 mod losses;
 mod networks;
 mod referee;

@@ -29,6 +29,7 @@ mod http_containers;
 mod isolation;
 mod kills;
 mod leader_data;
+mod logs;
 mod machine;
 mod marks;
 mod mongodb;

@@ -1,0 +1,72 @@
+"""A replicated log. By default, a follower stores each message at its position and hides those behind a gap.
+
+The second argument lists its deviations:
+
+appends       A follower appends messages in order of arrival.
+shares-count  The leader counts the acknowledgements of all writes together.
+queues        A follower acknowledges at once, and stores one message per 150 ms.
+"""
+
+import itertools
+import queue
+import sys
+import threading
+import time
+
+import lab
+
+MODES = sys.argv[2].split(",")
+FOLLOWERS = lab.followers()
+DELAY = lab.delay("MIN_DELAY_MS", "MAX_DELAY_MS", 0.001)
+changed = threading.Condition()
+messages = {}
+acknowledged = dict.fromkeys(FOLLOWERS, 0)
+pending = queue.Queue()
+
+
+def store(entry):
+    with changed:
+        messages[len(messages) if "appends" in MODES else entry["position"]] = entry["message"]
+
+
+def store_pending():
+    while True:
+        store(pending.get())
+        time.sleep(0.15)
+
+
+def send(url, entry):
+    is_stored = lab.post(f"{url}/replicate", entry)
+    with changed:
+        acknowledged[url] += bool(is_stored)
+        changed.notify_all()
+    return is_stored
+
+
+def append(message, quorum):
+    with changed:
+        position = len(messages)
+        messages[position] = message
+    entry = {"position": position, "message": message}
+    if "shares-count" not in MODES:
+        return lab.replicate(FOLLOWERS, DELAY, lambda url: send(url, entry), quorum) >= quorum
+    threading.Thread(target=lab.replicate, args=(FOLLOWERS, DELAY, lambda url: send(url, entry), 0)).start()
+    with changed:
+        return changed.wait_for(lambda: sum(count > position for count in acknowledged.values()) >= quorum, 2)
+
+
+def answer(request):
+    if request.method == "GET":
+        with changed:
+            return 200, [messages[at] for at in itertools.takewhile(messages.__contains__, itertools.count())]
+    if lab.LEADER:
+        return (200 if append(request.body["message"], int(request.body["w"])) else 503), {}
+    if "queues" in MODES:
+        pending.put(request.body)
+    else:
+        store(request.body)
+    return 200, {}
+
+
+threading.Thread(target=store_pending, daemon=True).start()
+lab.serve(answer)

@@ -1,0 +1,66 @@
+//! The checks and integration tests of a log, whose followers may hide a message behind a gap.
+
+use std::{fs, thread};
+
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+
+use crate::conformance::{ROOT, conformance, json};
+
+const CONFIG: &str = r#"
+default = "log"
+[experiment.log]
+system = "log"
+followers = 2
+quorums = [1]
+backend = "process"
+network.max_delay_ms = 20
+workload.writes = 4
+[system.log]
+kind = "http"
+state = "log"
+quorum = "per_write"
+delays = "own"
+start.command = ["python3", "log_node.py", "{port}", "MODE"]
+environment = { ROLE = "{role}", FOLLOWERS = "{followers}", MAX_DELAY_MS = "{max_delay_ms}" }
+write = { request = "POST /", json = { message = "{value}", w = "{quorum_number}" } }
+dump = { request = "GET /", entries = ".[]" }
+"#;
+
+fn log(mode: &str) -> Lab {
+    require::python();
+    let lab = Lab::new(&CONFIG.replace("MODE", mode));
+    fs::copy(format!("{ROOT}/tests/systems/log_node.py"), lab.path("log_node.py")).unwrap();
+    fs::copy(format!("{ROOT}/examples/shapes/lab.py"), lab.path("lab.py")).unwrap();
+    lab
+}
+
+#[test]
+#[ignore = "needs python"]
+fn not_early_excuses_only_the_messages_that_a_gap_can_hide() {
+    thread::scope(|scope| {
+        for (mode, code) in [("sound", 0), ("appends", 0), ("appends,shares-count", 1), ("queues", 1)] {
+            scope.spawn(move || {
+                let ended = conformance(&log(mode), "--only not-early");
+                assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
+                assert_eq!(ended.stdout.contains("not yet stored"), code == 1, "{mode}: {ended:?}");
+            });
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_log_is_not_tested_for_keys() {
+    let lab = log("appends");
+    conformance(&lab, "--only keys,one-key --write json=out");
+    let graded = json(&lab, "out");
+    let verdicts: Vec<_> = graded[0]["checks"].as_array().unwrap().iter().map(|check| &check["verdict"]).collect();
+    assert_eq!(verdicts, ["does_not_apply"; 2], "{graded}");
+
+    let printed = lab.ok(&["run", "all", "--no-report"]);
+    assert!(printed.contains("6 of 6 passed"), "{printed}");
+    assert!(json(&lab, "data/integration-tests.json")["one_key"].is_null());
+    let printed = lab.ok(&["staleness"]);
+    assert!(printed.contains("not readable") && !printed.contains("not received"), "{printed}");
+}
