@@ -181,14 +181,17 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
     ))
 }
 
-/// Returns the first run with the highest mean loss if a random follower is promoted.
+/// Returns the first run with the highest mean loss if a random follower is promoted. Writes of unknown order do not count,
+/// because their number says nothing about the loss.
 fn most_exposed(runs: &[RunReport]) -> Option<(&RunReport, &Durability)> {
-    let mut worst: Option<(&RunReport, &Durability)> = None;
+    let mut worst = None;
+    let mut highest = f64::NEG_INFINITY;
     for run in runs {
         let Some(estimate) = run.durability().filter(|estimate| estimate.acknowledged > 0) else { continue };
-        let mean = estimate.loss.random.mean_writes.upper;
-        if worst.is_none_or(|(_, worst)| mean > worst.loss.random.mean_writes.upper) {
+        let mean = estimate.loss.random.mean_writes.upper - estimate.assumed_lost(&run.manifest.capabilities()) as f64;
+        if mean > highest {
             worst = Some((run, estimate));
+            highest = mean;
         }
     }
     worst
