@@ -87,6 +87,13 @@ fn the_divergence_of_a_log_has_no_prediction() {
 }
 
 #[test]
+fn a_lost_message_adds_no_key_to_the_final_values() {
+    let mut runs = log_runs("", 0);
+    runs[0].settled.values_mut().for_each(|dump| drop(dump.store.remove("#0100")));
+    assert_states(&render(&runs).markdown, &["1 of 100 at W = 1"], &["| k9 |", "The keys of lost writes"]);
+}
+
+#[test]
 fn a_key_value_store_keeps_the_results_that_assume_keys() {
     let text = edge::markdown(&render(&key_value_runs("")));
     let present = ["Predicted from reordering", "in batches (", "| older |", " to 10 keys", "stale, R = 1"];

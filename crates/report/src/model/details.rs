@@ -159,6 +159,10 @@ impl FinalValues {
         let mut lost_keys: Vec<&str> = figures.survival.lost_writes.iter().map(|lost| lost.key.as_str()).collect();
         lost_keys
             .extend(figures.failover.iter().flat_map(|failover| &failover.lost_writes).map(|lost| lost.key.as_str()));
+        if run.manifest.capabilities().append_log {
+            // The workload's keys are not positions in the dumps.
+            lost_keys.clear();
+        }
         let mut all_keys: BTreeSet<&str> = lost_keys.iter().copied().collect_btree();
         all_keys.extend(run.settled.values().flat_map(|dump| dump.store.keys().map(String::as_str)));
         let divergent_keys = settled.differing().map(|cell| cell.key.as_str());

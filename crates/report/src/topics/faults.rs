@@ -5,6 +5,7 @@ use crate::charts::rows::{ScatterPanel, Shade};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, bounds, capitalized, fixed, grouped, listed, maybe, ms};
 use crate::model::{FaultReport, Report, RunReport};
+use crate::prose::labels;
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::data::Manifest;
@@ -34,7 +35,8 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     page.set_caption("Writes before, during and after the faults");
     let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
     let mut blocks = vec![figure, Block::Table(missed(&all))];
-    blocks.extend(returned(&faults).map(Block::Table));
+    let stale = labels::stale(report.runs.iter().any(RunReport::is_append_log));
+    blocks.extend(returned(&faults, stale).map(Block::Table));
     blocks.extend(losses(&faults));
     blocks.extend(unknown_loss(&report.runs));
     Ok(blocks)
@@ -252,7 +254,7 @@ fn spread(spread: Spread) -> String {
 }
 
 /// Tabulates the final state of the recovered followers.
-fn returned(faults: &[&FaultReport]) -> Option<Table> {
+fn returned(faults: &[&FaultReport], stale: &str) -> Option<Table> {
     let rows = faults.iter().flat_map(|fault| {
         fault.figures.returned.iter().map(|recovered| recovered_row(fault.figures.quorum, recovered))
     });
@@ -262,7 +264,7 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
     )
     .numbers(&["W"])
     .text(&["follower"])
-    .numbers(&["keys", "older", "missing", "foreign", "missed", "out of order"])
+    .numbers(&["keys", stale, "missing", "foreign", "missed", "out of order"])
     .text(&["nothing missed"])
     .rows(rows);
     if table.rows.is_empty() {
