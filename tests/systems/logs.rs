@@ -51,6 +51,17 @@ fn not_early_excuses_only_the_messages_that_a_gap_can_hide() {
 
 #[test]
 #[ignore = "needs python"]
+fn a_single_list_excuses_no_message() {
+    let lab = log("appends,shares-count");
+    lab.edit("experiments.toml", |text| {
+        text.replace("followers = 2", "followers = 1").replace("entries =", "of = 'followers', entries =")
+    });
+    let ended = conformance(&lab, "--only not-early");
+    assert!(ended.code == Some(1) && ended.stdout.contains("not yet stored"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
 fn a_log_is_not_tested_for_keys() {
     let lab = log("appends");
     conformance(&lab, "--only keys,one-key --write json=out");
