@@ -155,6 +155,8 @@ fn recovery(manifest: &Manifest) -> &'static str {
         "the recovered followers caught up on any writes that they had missed"
     } else if manifest.system_name() == SystemName::LABNODE {
         "nothing was sent again, but the newest write to every key reached the recovered followers"
+    } else if manifest.capabilities().append_log {
+        "any writes that the recovered followers had missed arrived later"
     } else {
         "any writes that the recovered followers had missed were either sent again or replaced by later writes"
     }

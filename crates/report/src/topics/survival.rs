@@ -229,12 +229,13 @@ fn survival_finding(runs: &[RunReport]) -> String {
         return format!("Acknowledged writes that no node held at the end: {gone}");
     }
     let unknown = runs.iter().filter(|run| run.survival.lost.is_none()).count();
+    let is_log = runs.iter().any(RunReport::is_append_log);
     if unknown == runs.len() {
         "No node could be read at the end, so it is unknown whether acknowledged writes were lost".to_owned()
     } else if unknown > 0 {
-        "In the runs whose nodes could be read, every acknowledged write or a newer one was on some node at the end"
-            .to_owned()
-    } else if runs.iter().any(RunReport::is_append_log) {
+        let or_newer = if is_log { "" } else { " or a newer one" };
+        format!("In the runs whose nodes could be read, every acknowledged write{or_newer} was on some node at the end")
+    } else if is_log {
         "Every acknowledged write was on some node at the end".to_owned()
     } else {
         "Every acknowledged write, or a newer write to its key, was on some node at the end".to_owned()
