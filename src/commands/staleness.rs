@@ -60,6 +60,12 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
     } else {
         ("not received", "none of the R followers has received the write")
     };
+    let has_keys = all.iter().flat_map(|saved| &saved.checked).any(|run| !run.manifest.capabilities().append_log);
+    let stale = if has_keys {
+        "the read returns an older value or none, even if the write arrived and was then overwritten"
+    } else {
+        "not listed for a log, because a read is stale only if the write is not readable"
+    };
     for (saved, figures) in all.iter().zip(figures) {
         if args.format == Format::Text {
             say!("experiment {} ({})", saved.name, saved.folder.path().display());
@@ -88,8 +94,7 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
         Format::Text if !has_table => {}
         Format::Text => say!(
             "Estimated from {}.\nValues in parentheses are predicted from the injected delays. R is the \
-             number of followers that a read uses.\n{missed}: {meaning} when it is acknowledged.\nstale: the read \
-             returns an older value or none, even if the write arrived and was then overwritten.",
+             number of followers that a read uses.\n{missed}: {meaning} when it is acknowledged.\nstale: {stale}.",
             if is_polled {
                 "replication traces, or from polling the followers of systems that have no trace"
             } else {

@@ -74,4 +74,5 @@ fn a_log_is_not_tested_for_keys() {
     assert!(json(&lab, "data/integration-tests.json")["one_key"].is_null());
     let printed = lab.ok(&["staleness"]);
     assert!(printed.contains("not readable") && !printed.contains("not received"), "{printed}");
+    assert!(!printed.contains("overwritten"), "{printed}");
 }
