@@ -11,6 +11,8 @@ pub(super) struct Tests {
     rows: Vec<Row>,
     /// Whether every test ran and passed.
     all_passed: bool,
+    /// Whether labctl sets the minimum of the tests' delays.
+    sets_min_delay: bool,
     /// One sentence per test that did not pass.
     details: Vec<String>,
 }
@@ -21,6 +23,8 @@ struct Row {
     method: &'static str,
     quorum: u32,
     max_delay_ms: u32,
+    /// For example, `0 to 200` or `up to 200`, in ms. `None` in every row if labctl cannot set the maximum delay.
+    delay: Option<String>,
     result: &'static str,
 }
 
@@ -35,6 +39,7 @@ impl Tests {
         Some(Self {
             rows: results.iter().map(|result| row(result, config)).collect(),
             all_passed: results.iter().all(|result| result.outcome == TestOutcome::Passed),
+            sets_min_delay: IntegrationTest::sets_min_delay(config),
             details: results.iter().filter_map(detail).collect(),
         })
     }
@@ -55,8 +60,14 @@ fn row(result: &TestResult, config: &Experiment) -> Row {
         TestOutcome::Inconclusive => "inconclusive",
         TestOutcome::NotApplicable => "does not apply",
     };
-    let max_delay_ms = result.test.max_delay_ms(config);
-    Row { requirement: result.test.requirement(), method, quorum: result.quorum.get(), max_delay_ms, result: outcome }
+    Row {
+        requirement: result.test.requirement(),
+        method,
+        quorum: result.quorum.get(),
+        max_delay_ms: result.test.max_delay_ms(config),
+        delay: result.test.delay_in_words(config),
+        result: outcome,
+    }
 }
 
 fn detail(result: &TestResult) -> Option<String> {
