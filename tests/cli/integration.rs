@@ -145,3 +145,26 @@ fn a_follower_that_receives_nothing_fails_the_tests_of_replication() {
     assert!(lab.read("data/integration-tests.json").contains(r#""one_key": "inconclusive""#));
     assert!(printed.contains("the value never appeared on f1"), "{printed}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_failed_start_is_the_result_only_of_the_first_test() {
+    let [pass, fail, open] = ["passed", "failed", "inconclusive"];
+    // The run has a delay of up to 300 ms, like most tests. The tests of the quorum have 200 ms.
+    let once = "[ $MAX_DELAY_MS$WRITE_QUORUM$ROLE = 2001leader ] && [ $(echo >>starts; wc -l <starts) -le 1 ]";
+    for (exits_if, expected) in [
+        ("[ $MAX_DELAY_MS = 200 ]", [pass, pass, pass, open, pass, open]),
+        ("[ $WRITE_QUORUM = 3 ]", [pass; 6]),
+        (once, [pass; 6]),
+        ("[ -e data/W1 ]", [fail, open, open, open, open, open]),
+    ] {
+        let lab = users_node(&format!("if {exits_if}; then exit 1; fi"));
+        let printed = lab.ok(&["run", "all", "--max-delay-ms", "300"]);
+        assert_eq!(outcomes(&lab, 1), expected, "{exits_if}: {printed}");
+        for quorum in [1, 3] {
+            let detail = format!("the nodes did not start at W = {quorum} with a delay of 0 to 200 ms: ");
+            assert_eq!(printed.contains(&detail), exits_if == "[ $MAX_DELAY_MS = 200 ]", "{printed}");
+        }
+        assert_eq!(printed.contains("integration tests failed"), expected[0] == fail, "{printed}");
+    }
+}

@@ -40,6 +40,16 @@ impl Finding {
         matches!(self, Self::Proven(_) | Self::Suspected(_) | Self::Unprepared(_) | Self::Unreadable(_))
     }
 
+    /// The response that broke the rule, or the reason that there is no verdict.
+    pub(crate) fn observation(&self) -> &str {
+        match self {
+            Self::Proven(broken) | Self::Suspected(broken) | Self::Unprepared(broken) | Self::Unreadable(broken) => {
+                &broken.got
+            }
+            Self::NotJudged(why) | Self::DoesNotApply(why) => why,
+        }
+    }
+
     pub(crate) fn in_preparation(self) -> Self {
         match self {
             Self::Proven(broken) | Self::Suspected(broken) => Self::Unprepared(broken),

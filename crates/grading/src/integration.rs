@@ -37,6 +37,12 @@ struct Test {
     rule: Rule,
 }
 
+/// How far an attempt at a test got.
+enum Attempt {
+    Ran(Checked),
+    NotStarted(Finding),
+}
+
 /// The number of leading [`TESTS`] that all later ones depend on.
 const PRECONDITIONS: usize = 2;
 
@@ -86,6 +92,8 @@ pub struct IntegrationRun<'a> {
     /// The running nodes, which are reused while tests pass.
     cluster: Option<LiveCluster>,
     formation: Formation,
+    /// Whether a test is inconclusive because its nodes did not start.
+    has_failed_to_start: bool,
 }
 
 impl<'a> IntegrationRun<'a> {
@@ -108,6 +116,7 @@ impl<'a> IntegrationRun<'a> {
             seed,
             cluster: None,
             formation: Formation::default(),
+            has_failed_to_start: false,
         })
     }
 
@@ -192,8 +201,7 @@ impl<'a> IntegrationRun<'a> {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { break };
             let settings = self.settings(test.name, quorum);
             // Nodes that do not start pass the test of an impossible quorum only if no other cluster can be the cause.
-            if system_of(&settings).is_err() || self.attempt(test, &settings).await?.is_err() || self.cluster.is_none()
-            {
+            if system_of(&settings).is_err() || !matches!(self.attempt(test, &settings).await?, Attempt::Ran(Ok(()))) {
                 break;
             }
             passed.push(*position);
@@ -230,19 +238,42 @@ impl<'a> IntegrationRun<'a> {
         if system_of(&settings).is_err() {
             return Ok(CheckVerdict::does_not_apply(format!("this system cannot run at W = {quorum}")));
         }
+        let mut has_repeated_start = false;
         loop {
-            let result = match self.backend.is_virtual_time() {
-                true => self.simulate(test.rule, &settings, quorum).await?,
+            let attempt = match self.backend.is_virtual_time() {
+                true => Attempt::Ran(self.simulate(test.rule, &settings, quorum).await?),
                 false => self.attempt(test, &settings).await?,
             };
             if self.cancel.is_cancelled() {
                 return Err(ClusterError::Interrupted.into());
             }
-            if let Some(verdict) = attempts.record(settings.seed, result) {
+            let verdict = match attempt {
+                Attempt::Ran(result) => attempts.record(settings.seed, result),
+                Attempt::NotStarted(finding) if test.name == IntegrationTest::Healthy => {
+                    attempts.record(settings.seed, Err(finding))
+                }
+                Attempt::NotStarted(finding) if self.is_refusal(test, &finding) => {
+                    attempts.record(settings.seed, Ok(()))
+                }
+                Attempt::NotStarted(Finding::Suspected(_)) if !has_repeated_start => {
+                    has_repeated_start = true;
+                    None
+                }
+                Attempt::NotStarted(finding) => {
+                    self.has_failed_to_start = true;
+                    Some(not_started(quorum, test.name.delay_in_words(self.experiment), &finding))
+                }
+            };
+            if let Some(verdict) = verdict {
                 return Ok(verdict);
             }
             settings.seed = (settings.seed + 1) % MAX_SEED;
         }
+    }
+
+    /// Refusing to start is a correct way to reject an impossible W, provided that the nodes started for the other tests.
+    fn is_refusal(&self, test: &Test, failed_start: &Finding) -> bool {
+        test.at == CheckedQuorum::TooMany && failed_start.is_failure() && !self.has_failed_to_start
     }
 
     /// The experiment without the faults, slow links and short timeouts that would make a correct node fail.
@@ -258,7 +289,7 @@ impl<'a> IntegrationRun<'a> {
         }
     }
 
-    async fn attempt(&mut self, test: &Test, settings: &Experiment) -> anyhow::Result<Checked> {
+    async fn attempt(&mut self, test: &Test, settings: &Experiment) -> anyhow::Result<Attempt> {
         if self.cluster.as_ref().is_some_and(|cluster| !cluster.matches(settings)) {
             self.stop_cluster().await?;
         }
@@ -269,18 +300,18 @@ impl<'a> IntegrationRun<'a> {
                     .await
                 {
                     Ok(cluster) => self.cluster.insert(cluster),
-                    Err(error) => return Ok(failed_start(test, diagnose(&error, settings))),
+                    Err(error) => return Ok(Attempt::NotStarted(diagnose(&error, settings))),
                 }
             }
         };
         let check = cluster.run(Part::Rule(test.rule));
         let result = self.cancel.run_until_cancelled(check).await.ok_or(ClusterError::Interrupted)?;
         if result.is_ok() {
-            return Ok(result);
+            return Ok(Attempt::Ran(result));
         }
         let is_used = cluster.is_used;
         self.stop_cluster().await?;
-        if is_used { Box::pin(self.attempt(test, settings)).await } else { Ok(result) }
+        if is_used { Box::pin(self.attempt(test, settings)).await } else { Ok(Attempt::Ran(result)) }
     }
 
     async fn stop_cluster(&mut self) -> Result<(), ClusterError> {
@@ -332,9 +363,10 @@ fn network(experiment: &Experiment, test: IntegrationTest) -> Network {
     Network { delay, order: *order, link: *link, ..defaults }
 }
 
-/// Refusing to start is a correct way to reject an impossible W, since the same nodes started at W = 1.
-fn failed_start(test: &Test, finding: Finding) -> Checked {
-    if test.at == CheckedQuorum::TooMany && finding.is_failure() { Ok(()) } else { Err(finding) }
+/// Only the first test is about starting. The others may pass settings that the nodes never get in the experiment.
+fn not_started(quorum: Quorum, delay: Option<String>, failed_start: &Finding) -> CheckVerdict {
+    let delay = delay.map(|delay| format!(" with a delay of {delay} ms")).unwrap_or_default();
+    CheckVerdict::not_judged(format!("the nodes did not start at W = {quorum}{delay}: {}", failed_start.observation()))
 }
 
 fn simulated_cluster<'a>(nodes: &'a SimulatedNodes, experiment: &'a Experiment, quorum: Quorum) -> TestCluster<'a> {

@@ -39,7 +39,7 @@ impl IntegrationTest {
 pub enum TestOutcome {
     Passed,
     Failed,
-    /// The test could not finish, for a reason outside the nodes.
+    /// The test lacks the evidence to pass or fail, for example because the nodes did not start with its settings.
     Inconclusive,
     NotApplicable,
 }
