@@ -15,7 +15,8 @@ const FIRST_BATCH_ID: u64 = 2_000_000_000;
 /// The longest wait for the replication messages of the warm-up batch.
 const DRAIN_LIMIT: Duration = Duration::from_secs(15);
 
-/// Whether the nodes are a user's own program that labctl has started. No other node receives an unmeasured write.
+/// Whether the nodes are a user's own program that labctl has started, and their W is possible. No other program receives
+/// an unmeasured write.
 pub(crate) fn accepts_unmeasured_writes(system: &dyn System, experiment: &Experiment) -> bool {
     matches!(experiment.system.kind.as_str(), "http" | "adapter")
         && matches!(system.hosting(experiment), Hosting::Started { .. })

@@ -10,7 +10,7 @@ use crate::start::formation::Formation;
 use crate::start::{self, StartAttempts, Starting};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId, Quorum};
+use labctl_core::model::{Endpoints, Followers, Hosting, NodeAction, NodeId, Quorum, QuorumControl};
 use labctl_systems::{Clock, Session, System, system_of};
 
 /// Running nodes that are ready for requests.
@@ -51,7 +51,30 @@ impl Trial {
     ) -> anyhow::Result<Self> {
         let trial = Self::launch(has_started, backend, name, experiment, cancel).await?;
         trial.starting().form(formation).await;
+        if trial.sends_impossible_quorum() {
+            // An error would look like a refusal to start, which passes the test of an impossible W.
+            let _ = trial.await_write_at_one().await;
+        }
         Ok(trial)
+    }
+
+    /// Whether each write sends a W above N to a user's HTTP node that labctl has started.
+    fn sends_impossible_quorum(&self) -> bool {
+        self.experiment.system.kind.as_str() == "http"
+            && self.system.capabilities().quorum == QuorumControl::PerWrite
+            && matches!(self.system.hosting(&self.experiment), Hosting::Started { .. })
+            && self.experiment.quorums.first().is_some_and(|quorum| quorum.get() > self.followers.get())
+    }
+
+    /// Repeats an unmeasured write at W = 1, because a leader that is still starting rejects every W.
+    async fn await_write_at_one(&self) -> anyhow::Result<()> {
+        let session =
+            self.system.connect(&self.endpoints().await?, &self.experiment, Quorum::constant(1), self.clock)?;
+        let nodes = Starting { session: session.as_ref(), ..self.starting() };
+        self.cancel.run_until_cancelled(Formation::default().wait(&nodes, &self.experiment)).await;
+        // A node with a restart policy may have a new address.
+        self.session.redirect(&self.endpoints().await?);
+        Ok(())
     }
 
     /// Starts nodes that may not have formed a cluster yet, because the experiment's requests are only a guess.

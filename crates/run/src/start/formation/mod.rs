@@ -124,6 +124,10 @@ impl Formation {
     }
 
     fn expected(&self, experiment: &Experiment, quorum: u32) -> Pending {
+        // The test of an impossible W needs only a leader that accepts writes at W = 1.
+        if quorum > experiment.followers.get() {
+            return Pending { awaits_successful_write: true, followers: BTreeSet::new() };
+        }
         let known = ignore_poison(self.0.lock());
         let mut followers: BTreeSet<NodeId> = NodeId::followers(experiment.followers).collect_btree();
         followers.retain(|node| !known.unreached.contains(node));

@@ -102,3 +102,13 @@ async fn giving_up_on_one_follower_does_not_affect_the_others() {
         assert_eq!(Nodes::new(1, [0, 0, 0, 7, NEVER]).wait_s(&formation).await, expected_s);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_impossible_quorum_awaits_one_success_and_no_follower() {
+    let experiment = Experiment { quorums: vec![Quorum::constant(6)], ..Experiment::default() };
+    for (first_known_s, expected_s) in [(0, 0), (4, 4), (NEVER, 15)] {
+        let nodes = Nodes::new(1, [first_known_s, NEVER, NEVER, NEVER, NEVER]);
+        Formation::default().wait(&nodes, &experiment).await;
+        assert_eq!(nodes.start.elapsed().as_secs(), expected_s);
+    }
+}
