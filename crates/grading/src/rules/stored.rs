@@ -3,7 +3,7 @@
 use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
-use super::gaps::lists_agree;
+use super::gaps::ListsAtMiss;
 use super::overwrites::{NEWER_VALUE_LOST, may_be_reordering};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
@@ -48,16 +48,18 @@ pub(super) async fn find_miss(cluster: &TestCluster<'_>, write: PlannedWrite, is
     let followers = cluster.followers();
     let spare = cluster.spare_followers();
     let missing = cluster.missing_from(&followers, &write).await.ok()?;
-    let is_log = cluster.is_append_log();
-    let is_overwrite = is_overwrite && !is_log;
+    let is_overwrite = is_overwrite && !cluster.is_append_log();
     if missing.len() <= spare || is_overwrite && may_be_reordering(cluster, &missing) {
         return None;
     }
-    // Later, the followers may have sorted their lists.
-    let may_have_gap = is_log && lists_agree(cluster).await;
+    let lists = ListsAtMiss::dump(cluster).await;
     let never_stored = cluster.await_arrival(&missing, &write, cluster.arrival_deadline()).await;
     let is_lost = never_stored.is_ok_and(|followers| followers.len() > spare);
-    Some(Miss { write, missing: list(&missing), is_overwrite, is_lost, may_be_hidden: may_have_gap && !is_lost })
+    let may_be_hidden = match lists {
+        Some(lists) if !is_lost => lists.allow_gap(cluster).await,
+        _ => false,
+    };
+    Some(Miss { write, missing: list(&missing), is_overwrite, is_lost, may_be_hidden })
 }
 
 impl Miss {
