@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use labctl_core::data::OneKey;
+use labctl_core::model::TimeSpan;
 use labctl_metrics::{
     CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, LatencyTrend, Mechanism, SteadyLoad,
 };
@@ -11,7 +12,7 @@ use serde::Serialize;
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use super::matches::{Match, matches, outlook};
 use super::race::RaceFacts;
-use crate::layout::number::{beside_total, compact_ms, fixed, grouped, listed, maybe, per_second, percent};
+use crate::layout::number::{beside_total, compact_ms, fixed, grouped, listed, maybe, per_second, percent, seconds};
 use crate::model::{FollowerOrder, Outlook, Report, decline};
 use crate::summary::SummaryRow;
 
@@ -75,6 +76,9 @@ pub(super) struct Consistency {
     older: u64,
     newer: u64,
     missing: u64,
+    /// For how many seconds the data were unchanged before replication counted as finished. `None` unless followers lack
+    /// values for an unknown cause, and the system does not report its progress.
+    quiet_s: Option<String>,
     /// Whether a user's node passed the `one-key` test.
     keeps_newest: bool,
     /// `converged`, `diverged` or `inconclusive`. `None` if that test was not run.
@@ -189,6 +193,7 @@ impl Consistency {
             older: last.older,
             newer: last.newer,
             missing: last.missing,
+            quiet_s: quiet_period_before_missing_values(report, rows).map(seconds),
             keeps_newest: report.one_key == Some(OneKey::Converged),
             one_key: report.one_key,
             ordering: report.ordering(),
@@ -212,6 +217,18 @@ fn divergent_share(row: &SummaryRow) -> Option<String> {
 
 fn describe_share(finding: &Convergence) -> String {
     format!("{} of {} at W = {}", grouped(finding.divergent), grouped(finding.compared), finding.quorum)
+}
+
+/// The longest quiet period at the quorums where a missing value may only have been late.
+fn quiet_period_before_missing_values(report: &Report, rows: &[SummaryRow]) -> Option<TimeSpan> {
+    let mut longest = None;
+    for row in rows {
+        let missing = report.causes.last_writes(|quorum| quorum == row.quorum).missing;
+        if missing > row.causes.erased && report.unexplained_values(|quorum| quorum == row.quorum) > 0 {
+            longest = longest.max(report.rounds_at(row.quorum).filter_map(|run| run.manifest.quiet_us).max());
+        }
+    }
+    longest
 }
 
 fn last_gap_ms(report: &Report, row: &SummaryRow) -> Option<f64> {

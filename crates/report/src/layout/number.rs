@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use labctl_core::model::TimeSpan;
 use labctl_metrics::{Bounds, Interval};
 pub use labctl_text::{count, grouped};
 
@@ -21,6 +22,11 @@ pub fn short_ms(value: f64) -> String {
 /// Formats milliseconds without a unit, to about three significant digits: `187`, `33.4` or `0.25`.
 pub fn compact_ms(value: f64) -> String {
     fixed(value, usize::from(value.abs() < 99.95) + usize::from(value.abs() < 9.995))
+}
+
+/// Formats a wait in seconds without a unit, with at most two decimals: `5`, `4.3` or `0.25`.
+pub(crate) fn seconds(wait: TimeSpan) -> String {
+    ((wait.as_secs() * 100.0).round() / 100.0).to_string()
 }
 
 /// Formats a rate without its unit, with one decimal below 10.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::layout::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent};
+use crate::layout::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent, seconds};
 use crate::model::{Report, RunReport};
 use crate::prose::labels;
 use crate::prose::several_runs::quorums_where;
@@ -157,7 +157,7 @@ fn settling(settling: Settling, quiet: Option<TimeSpan>) -> Option<String> {
     match settling {
         Settling::Reported => None,
         Settling::Quiet => {
-            let duration = quiet.map_or_else(|| "a while".to_owned(), |quiet| format!("{} s", quiet.as_secs()));
+            let duration = quiet.map_or_else(|| "a while".to_owned(), |quiet| format!("{} s", seconds(quiet)));
             Some(format!("{prefix} {duration}."))
         }
     }
