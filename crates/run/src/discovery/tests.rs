@@ -67,12 +67,17 @@ fn an_error_names_the_findings_the_missing_fact_and_its_flag() {
     ");
     let hints = Hints { leader: Some("leader1".to_owned()), ..Hints::default() };
     assert!(found_with(two_leaders, "", &hints).starts_with("nodes     leader1:80; follower1:80\n"));
-    insta::assert_snapshot!(found("services: {leader: {ports: [80], environment: [TOKEN=secret]}, follower1: {}}"), @"
+    insta::assert_snapshot!(found("services: {leader: {ports: [80], environment: [TOKEN=secret]}, follower1: {}}"), @r#"
     cannot find a variable that sets the write quorum
       nodes     leader:80; follower1:80
       leader    has TOKEN
     supply it with `labctl init --quorum-variable VARIABLE`
-    ");
+    a node that receives W with each write instead needs a mapping with `quorum = "per_write"` in experiments.toml; see "Append-only logs" in labctl's manual, docs/http.md
+    "#);
+    assert!(
+        !found("services: {leader: {ports: [80], environment: [A_QUORUM=1, B_QUORUM=1]}, follower1: {}}")
+            .contains("per_write")
+    );
     for (services, expected) in [
         ("leader: {environment: [W=1]}, follower1: {}", "--container-port"),
         ("leader: {ports: [80], environment: [W=1, MAX_DELAY=9]}, follower1: {}", "--delay-variables"),

@@ -12,6 +12,9 @@ use crate::mapping::{DelayUnit, Delays, QuorumSetting};
 use labctl_clusters::{ProjectReader, Service, dotenv};
 use labctl_core::input::text_of;
 
+const PER_WRITE_ADVICE: &str = "a node that receives W with each write instead needs a mapping with \
+    `quorum = \"per_write\"` in experiments.toml; see \"Append-only logs\" in labctl's manual, docs/http.md";
+
 type Scope = BTreeMap<String, String>;
 
 /// The variables that can configure the nodes. The first scope with a matching name decides.
@@ -98,7 +101,11 @@ impl Variables {
             [] => "cannot find a variable that sets the write quorum".to_owned(),
             _ => format!("cannot tell which variable sets the write quorum: {}", names.join(", ")),
         };
-        Err(self.incomplete(missing, "--quorum-variable VARIABLE"))
+        let mut incomplete = self.incomplete(missing, "--quorum-variable VARIABLE");
+        if names.is_empty() {
+            incomplete.remedy = format!("{}\n{PER_WRITE_ADVICE}", incomplete.remedy);
+        }
+        Err(incomplete)
     }
 
     /// The most likely delay setting, and an alternative if the unit is a guess.
