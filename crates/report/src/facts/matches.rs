@@ -25,6 +25,9 @@ pub(super) struct Match {
     /// these quorums. `None` if the cause is known from a trace or the configuration, or if the delays are not known.
     outlook: Option<Outlook>,
     predicted: Option<String>,
+    /// The runs at these quorums, over which `predicted` is summed, and the values that they compared.
+    runs: usize,
+    compared: String,
     /// The mean time between the last two writes to a key. `None` if no key was written twice.
     gap_ms: Option<String>,
     /// The largest difference between two delays on one link.
@@ -57,6 +60,8 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool
         let last = report.causes.last_writes(|quorum| quorums.contains(&quorum));
         let predicted: Option<f64> = quorums.iter().map(|quorum| report.predicted_values(*quorum)).sum();
         matches.push(Match {
+            runs: quorums.iter().flat_map(|quorum| report.rounds_at(*quorum)).count(),
+            compared: grouped(last.compared),
             includes_n: report.runs.iter().any(|run| quorums.contains(&run.followers())),
             quorums: listed(quorums),
             cause,
