@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use labctl_core::data::OneKey;
-use labctl_core::model::TimeSpan;
+use labctl_core::data::{Manifest, OneKey};
+use labctl_core::model::{ReplicationOrder, SystemName, TimeSpan};
 use labctl_metrics::{
     CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, LatencyTrend, Mechanism, SteadyLoad,
 };
@@ -87,6 +87,8 @@ pub(super) struct Consistency {
     ordering: FollowerOrder,
     /// `measured`, `declared` or `unknown`.
     ordering_source: &'static str,
+    /// Whether the race was observed on a user's node for which `order = "version"` is declared.
+    contradicts_declared_order: bool,
     /// Present only if reordering caused all divergence, and divergence fell.
     constant_rate: Option<ConstantRate>,
     has_dumps: bool,
@@ -202,12 +204,19 @@ impl Consistency {
                 FollowerOrder::Arrival if report.has_observed_reordering() => "measured",
                 _ => "declared",
             },
+            contradicts_declared_order: report.ordering() == FollowerOrder::Arrival
+                && report.runs.iter().any(|run| declares_versions(&run.manifest)),
             table: rows.iter().filter_map(|row| ConsistencyRow::new(report, row)).collect(),
             constant_rate: report.steady.map(ConstantRate::new),
             has_token: report.runs.iter().any(|run| run.manifest.run_token.is_some()),
             has_dumps: report.runs.iter().any(|run| run.has_stores),
         }
     }
+}
+
+/// For labnode, `order` is a setting and not a declaration.
+fn declares_versions(manifest: &Manifest) -> bool {
+    manifest.config.network.order == ReplicationOrder::Version && manifest.system_name() != SystemName::LABNODE
 }
 
 fn divergent_share(row: &SummaryRow) -> Option<String> {
