@@ -12,7 +12,7 @@ use crate::summary::{LossScope, LostWrites, Sourced, SummaryRow};
 /// An estimate of the share of stale reads is omitted if its bounds are further apart than this.
 const MAX_STALE_RANGE: f64 = 0.25;
 
-const TOO_WIDE: &str = "the recorded arrival times allow too wide a range for an estimate";
+const TOO_WIDE: &str = "the range of possible values is too wide";
 
 #[derive(Serialize)]
 pub(super) struct Durability {
