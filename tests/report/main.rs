@@ -14,6 +14,7 @@ mod legends;
 mod logs;
 mod losses;
 mod networks;
+mod own_nodes;
 mod referee;
 mod sample;
 mod schema;

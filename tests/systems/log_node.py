@@ -5,6 +5,9 @@ The second argument lists its deviations:
 appends       A follower appends messages in order of arrival.
 shares-count  The leader counts the acknowledgements of all writes together.
 queues        A follower acknowledges at once, and stores one message per 150 ms.
+lists-late    The leader lists a message only when it responds.
+waking        The leader rejects every write in its first 2 s.
+capped        The leader lowers W to the number of followers.
 """
 
 import itertools
@@ -22,6 +25,8 @@ changed = threading.Condition()
 messages = {}
 acknowledged = dict.fromkeys(FOLLOWERS, 0)
 pending = queue.Queue()
+completed = []
+STARTED = time.monotonic()
 
 
 def store(entry):
@@ -55,12 +60,26 @@ def append(message, quorum):
         return changed.wait_for(lambda: sum(count > position for count in acknowledged.values()) >= quorum, 2)
 
 
+def visible():
+    if lab.LEADER and "lists-late" in MODES:
+        return list(completed)
+    return [messages[at] for at in itertools.takewhile(messages.__contains__, itertools.count())]
+
+
+def write(message, quorum):
+    if "waking" in MODES and time.monotonic() < STARTED + 2:
+        return 503
+    has_quorum = append(message, min(quorum, len(FOLLOWERS)) if "capped" in MODES else quorum)
+    completed.append(message)
+    return 200 if has_quorum else 503
+
+
 def answer(request):
     if request.method == "GET":
         with changed:
-            return 200, [messages[at] for at in itertools.takewhile(messages.__contains__, itertools.count())]
+            return 200, visible()
     if lab.LEADER:
-        return (200 if append(request.body["message"], int(request.body["w"])) else 503), {}
+        return write(request.body["message"], int(request.body["w"])), {}
     if "queues" in MODES:
         pending.put(request.body)
     else:

@@ -39,7 +39,9 @@ fn log(mode: &str) -> Lab {
 #[ignore = "needs python"]
 fn not_early_excuses_only_the_messages_that_a_gap_can_hide() {
     thread::scope(|scope| {
-        for (mode, code) in [("sound", 0), ("appends", 0), ("appends,shares-count", 1), ("queues", 1)] {
+        for (mode, code) in
+            [("sound", 0), ("appends", 0), ("lists-late", 0), ("appends,shares-count", 1), ("queues", 1)]
+        {
             scope.spawn(move || {
                 let ended = conformance(&log(mode), "--only not-early");
                 assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
@@ -58,6 +60,35 @@ fn a_single_list_excuses_no_message() {
     });
     let ended = conformance(&lab, "--only not-early");
     assert!(ended.code == Some(1) && ended.stdout.contains("not yet stored"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
+fn an_impossible_quorum_is_tested_once_the_leader_accepts_writes() {
+    thread::scope(|scope| {
+        for (mode, code, outcome) in [("waking", 0, "passed"), ("waking,capped", 1, "failed")] {
+            scope.spawn(move || {
+                let lab = log(mode);
+                let ended = conformance(&lab, "--only impossible-quorum");
+                assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
+                let printed = lab.ok(&["run", "all", "--no-report"]);
+                let test = &json(&lab, "data/W1/manifest.json")["integration_tests"][3];
+                assert_eq!([&test["test"], &test["outcome"]], ["impossible_quorum", outcome], "{mode}: {printed}");
+            });
+        }
+    });
+}
+
+#[test]
+fn the_mapping_of_the_manual_is_valid() {
+    let page = fs::read_to_string(format!("{ROOT}/docs/http.md")).unwrap();
+    let (_, section) = page.split_once("\n## Append-only logs\n").unwrap();
+    let lab = Lab::new(section.split("```").nth(1).unwrap().trim_start_matches("toml"));
+    let services = "services: {master: {build: .}, secondary1: {build: .}, secondary2: {build: .}}";
+    fs::write(lab.path("docker-compose.yml"), services).unwrap();
+    lab.ok(&["validate"]);
+    let plan = lab.ok(&["run", "all", "--dry-run"]);
+    assert!(plan.contains("2 followers") && plan.contains("W=0 -> "), "{plan}");
 }
 
 #[test]
