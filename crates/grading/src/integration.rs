@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, join, join_all, ready};
 use labctl_clusters::{Backend, ClusterError};
-use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network, Secrets};
-use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
+use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network};
+use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
 use labctl_run::nodes::{SharedCluster, are_independent};
 use labctl_run::sim::SimulatedNodes;
@@ -26,6 +26,7 @@ use crate::rules::{Part, Rule, client, quorum, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
 use crate::test_cluster::{End, NodeControl, TestCluster};
+use crate::test_results::{merge_steps, not_started, result};
 use crate::verdict::CheckVerdict;
 
 /// A mapping may pass the seed to a node that reads it as a 32-bit integer.
@@ -363,12 +364,6 @@ fn network(experiment: &Experiment, test: IntegrationTest) -> Network {
     Network { delay, order: *order, link: *link, ..defaults }
 }
 
-/// Only the first test is about starting. The others may pass settings that the nodes never get in the experiment.
-fn not_started(quorum: Quorum, delay: Option<String>, failed_start: &Finding) -> CheckVerdict {
-    let delay = delay.map(|delay| format!(" with a delay of {delay} ms")).unwrap_or_default();
-    CheckVerdict::not_judged(format!("the nodes did not start at W = {quorum}{delay}: {}", failed_start.observation()))
-}
-
 fn simulated_cluster<'a>(nodes: &'a SimulatedNodes, experiment: &'a Experiment, quorum: Quorum) -> TestCluster<'a> {
     TestCluster {
         session: nodes.session(),
@@ -387,31 +382,4 @@ impl NodeControl for SimulatedNodes {
     fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
         ready(Self::apply(self, node, act).map_err(|error| error.to_string())).boxed()
     }
-}
-
-fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict, secrets: &Secrets) -> TestResult {
-    let (outcome, detail, likely_cause) = match verdict {
-        CheckVerdict::Passes => (TestOutcome::Passed, None, None),
-        CheckVerdict::Fails(broken) => {
-            (TestOutcome::Failed, Some(format!("sent {}; got {}", broken.sent, broken.got)), broken.usually)
-        }
-        CheckVerdict::NotJudged { why } => (TestOutcome::Inconclusive, Some(why), None),
-        CheckVerdict::DoesNotApply { why } => (TestOutcome::NotApplicable, Some(why), None),
-    };
-    // Further lines quote a node's log, which does not belong in a report.
-    let detail = detail.and_then(|detail| detail.lines().next().map(|line| secrets.redact(line)));
-    TestResult { test, quorum, outcome, detail, likely_cause }
-}
-
-/// A test has the result of its first step that does not pass.
-fn merge_steps(steps: impl Iterator<Item = TestResult>) -> IntegrationTests {
-    let mut tests: Vec<TestResult> = Vec::new();
-    for step in steps {
-        match tests.last_mut() {
-            Some(test) if test.test == step.test && test.outcome == TestOutcome::Passed => *test = step,
-            Some(test) if test.test == step.test => {}
-            _ => tests.push(step),
-        }
-    }
-    IntegrationTests(tests)
 }

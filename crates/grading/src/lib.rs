@@ -44,6 +44,7 @@ mod rules;
 mod schedule;
 mod startup;
 mod test_cluster;
+mod test_results;
 mod verdict;
 mod version;
 
