@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Progress;
-use super::snapshot::{Leftovers, snapshot};
+use super::snapshot::{Leftovers, dump_all};
+use super::unmeasured::UnmeasuredArrivals;
 use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Micros, NodeId, TimeSpan};
 use labctl_systems::{Clock, Quiet, Session, SessionError, SettleLimits};
@@ -112,6 +113,8 @@ impl ProgressDeadline {
 
 /// Waits until the dumps of `nodes` stop changing, and returns the quiet period that was required. Returns `None` on
 /// timeout or if there are no nodes to dump.
+///
+/// The arrival of an unmeasured write counts as a change and as progress, because measured writes may be queued behind it.
 pub(super) async fn settle_quietly(
     session: &dyn Session,
     nodes: &[NodeId],
@@ -129,20 +132,23 @@ pub(super) async fn settle_quietly(
     let mut previous: Option<Snapshot> = None;
     let mut since_us = Micros::ZERO;
     let mut minimum = u64::MAX;
+    let mut unmeasured = UnmeasuredArrivals::default();
     loop {
         let requested_us = now();
         // Timestamp a change after the dump, so that the time spent dumping does not count as quiet.
-        let dumped = snapshot(session, nodes, leftovers).await?;
+        let dumped = dump_all(session, nodes).await?;
+        let has_new_arrival = unmeasured.record(&dumped);
+        let dumped = leftovers.removed_from_all(dumped);
         let (now_us, differing) = (now(), differing(&dumped));
         let needed = if differing == 0 { quiet.alike } else { quiet.differing };
-        if previous.as_ref() != Some(&dumped) {
+        if has_new_arrival || previous.as_ref() != Some(&dumped) {
             previous = Some(dumped);
             since_us = now_us;
         } else if now_us.since(since_us) >= needed.into() {
             return Ok(Some(needed));
         }
-        if differing < minimum {
-            minimum = differing;
+        if has_new_arrival || differing < minimum {
+            minimum = minimum.min(differing);
             deadline_us = now_us + timeout;
         }
         if now_us > deadline_us {
@@ -171,13 +177,14 @@ mod tests {
 
     use super::*;
     use crate::load::plan::Plan;
-    use crate::load::record::tests::Unwatched;
+    use crate::load::record::tests::{OneStore, Unwatched};
     use labctl_core::config::Workload;
     use labctl_core::model::{Endpoints, Followers, Role};
     use labctl_systems::{Found, PendingCopies, PlannedWrite, Trace, WriteAnswer};
 
     /// The system's maximum time without progress.
     const STEP: Duration = Duration::from_secs(2);
+    const TOKEN: &str = "kqzmbd";
 
     fn named(nodes: &[&str]) -> BTreeSet<String> {
         nodes.iter().map(|node| (*node).to_owned()).collect()
@@ -224,6 +231,17 @@ mod tests {
         every: Duration,
         /// Whether the last key is never replicated.
         loses_one: bool,
+        /// The follower's other entries, given the number of periods that have passed. `delayed_by` periods precede
+        /// the first key.
+        others: fn(u64) -> Vec<(String, String)>,
+        delayed_by: u64,
+    }
+
+    impl Slow {
+        fn new(keys: u64, every_ms: u64) -> Self {
+            let (clock, every) = (Clock::at_zero(), Duration::from_millis(every_ms));
+            Self { clock, keys, every, loses_one: false, others: |_| Vec::new(), delayed_by: 0 }
+        }
     }
 
     impl Session for Slow {
@@ -236,10 +254,13 @@ mod tests {
         }
 
         fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
-            let arrived = Duration::from_micros(self.clock.now_us()).as_millis() / self.every.as_millis();
-            let arrived = u64::try_from(arrived).unwrap().min(self.keys - u64::from(self.loses_one));
+            let periods = self.clock.now_us() / u64::try_from(self.every.as_micros()).unwrap();
+            let arrived = periods.saturating_sub(self.delayed_by).min(self.keys - u64::from(self.loses_one));
             let (role, has) = if node.is_leader() { (Role::Leader, self.keys) } else { (Role::Follower, arrived) };
-            let store = (0..has).map(|key| (format!("k{key}"), format!("v{key}"))).collect();
+            let mut store: BTreeMap<_, _> = (0..has).map(|key| (format!("k{key}"), format!("v{key}{TOKEN}"))).collect();
+            if !node.is_leader() {
+                store.extend((self.others)(periods));
+            }
             let dump = StoreDump { node: node.to_string(), role, store, versions: BTreeMap::new() };
             std::future::ready(Ok(dump)).boxed()
         }
@@ -266,11 +287,11 @@ mod tests {
     }
 
     /// Returns the required quiet period and the elapsed time in seconds.
-    async fn settled(keys: u64, every_ms: u64, loses_one: bool) -> (Option<Duration>, u64) {
-        let (clock, every) = (Clock::at_zero(), Duration::from_millis(every_ms));
-        let session = Slow { clock, keys, every, loses_one };
-        let (plan, followers) = (Plan::new(&Workload::default(), 42), Followers::constant(1));
-        let leftovers = Leftovers::find(&session, &plan, followers, false).await;
+    async fn settled(session: Slow) -> (Option<Duration>, u64) {
+        let clock = session.clock;
+        let plan = Plan::with_token(&Workload::default(), 42, Some(TOKEN.to_owned()));
+        let followers = Followers::constant(1);
+        let leftovers = Leftovers::find(&OneStore::default(), &plan, followers, false).await;
         let (nodes, quiet) = (
             NodeId::all(followers).collect::<Vec<_>>(),
             Quiet { alike: Duration::from_secs(1), differing: Duration::from_secs(4) },
@@ -282,8 +303,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn failed_health_checks_are_repeated_until_the_deadline() {
         for (stall_s, expected, waited_s) in [(4, Some(true), 4), (60, None, 5)] {
-            let clock = Clock::at_zero();
-            let session = Slow { clock, keys: 1, every: Duration::from_secs(stall_s), loses_one: false };
+            let session = Slow::new(1, stall_s * 1_000);
+            let clock = session.clock;
             let settled = settle(&session, &ExpectedAfterFaults::default(), &clock, &Unwatched).await;
             assert_eq!((settled.ok(), clock.now_us() / 1_000_000), (expected, waited_s));
         }
@@ -292,16 +313,42 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn missing_keys_require_a_longer_quiet_period() {
         // A two-second pause does not end the wait while a key is missing.
-        assert_eq!(settled(3, 2_000, false).await, (Some(Duration::from_secs(1)), 7));
+        assert_eq!(settled(Slow::new(3, 2_000)).await, (Some(Duration::from_secs(1)), 7));
     }
 
     #[tokio::test(start_paused = true)]
     async fn keeps_waiting_while_replication_progresses() {
-        assert_eq!(settled(100, 1_500, false).await, (Some(Duration::from_secs(1)), 151));
+        assert_eq!(settled(Slow::new(100, 1_500)).await, (Some(Duration::from_secs(1)), 151));
     }
 
     #[tokio::test(start_paused = true)]
     async fn stops_waiting_for_a_lost_write() {
-        assert_eq!(settled(3, 100, true).await, (Some(Duration::from_secs(4)), 4));
+        assert_eq!(settled(Slow { loses_one: true, ..Slow::new(3, 100) }).await, (Some(Duration::from_secs(4)), 4));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn waits_for_writes_that_are_queued_behind_unmeasured_ones() {
+        let batch = |periods: u64| (0..periods.min(100)).map(unmeasured).collect();
+        let overwrites = |periods: u64| vec![("labctlwarmup".to_owned(), unmeasured(periods.min(100)).1)];
+        for others in [batch, overwrites] {
+            // The backlog outlasts both the quiet period and the timeout of 70 s.
+            let session = Slow { others, delayed_by: 100, ..Slow::new(3, 1_000) };
+            assert_eq!(settled(session).await, (Some(Duration::from_secs(1)), 104));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn other_excluded_data_does_not_prolong_the_wait() {
+        let earlier_run = |periods: u64| (0..periods).map(|n| (format!("old{n}"), format!("v{n}bcdfgh"))).collect();
+        let duplicates = |periods: u64| (0..=periods).map(|n| (format!("#{n}"), unmeasured(0).1)).collect();
+        let altered = |periods: u64| vec![(unmeasured(0).0, format!("{} age={periods}", unmeasured(0).1))];
+        for others in [earlier_run, duplicates, altered] {
+            let session = Slow { others, loses_one: true, ..Slow::new(3, 100) };
+            assert_eq!(settled(session).await, (Some(Duration::from_secs(4)), 4));
+        }
+    }
+
+    fn unmeasured(number: u64) -> (String, String) {
+        (format!("labctlwarmup{number}"), format!("labctlwarmup1x{number}"))
     }
 }

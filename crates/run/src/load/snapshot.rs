@@ -23,8 +23,12 @@ pub(super) async fn snapshot(
     nodes: &[NodeId],
     leftovers: &Leftovers<'_>,
 ) -> Result<Snapshot, SessionError> {
-    let dumps =
-        nodes.iter().map(|node| async move { Ok((*node, leftovers.removed_from(*node, dump(session, *node).await?))) });
+    Ok(leftovers.removed_from_all(dump_all(session, nodes).await?))
+}
+
+/// Like [`snapshot`], but keeps the existing data and the unmeasured writes.
+pub(super) async fn dump_all(session: &dyn Session, nodes: &[NodeId]) -> Result<Snapshot, SessionError> {
+    let dumps = nodes.iter().map(|node| async move { Ok((*node, dump(session, *node).await?)) });
     Ok(try_join_all(dumps).await?.into_iter().collect_btree())
 }
 
@@ -80,6 +84,10 @@ impl<'a> Leftovers<'a> {
         is_unmeasured(key, value)
             || self.plan.is_from_another_run(value)
             || existing.is_some_and(|values| values.contains(value))
+    }
+
+    pub(super) fn removed_from_all(&self, dumps: Snapshot) -> Snapshot {
+        dumps.into_iter().map(|(node, dump)| (node, self.removed_from(node, dump))).collect_btree()
     }
 
     /// Removes the existing data from a dump, and renumbers the remaining messages of a log.

@@ -1,10 +1,12 @@
 //! Writes that prepare a user's nodes, and that appear in no result.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::future::join_all;
 
 use labctl_core::config::Experiment;
+use labctl_core::data::Snapshot;
 use labctl_core::model::{Hosting, NodeId, WriteId};
 use labctl_systems::{PlannedWrite, Session, System, WriteAnswer};
 
@@ -26,6 +28,28 @@ pub(crate) fn accepts_unmeasured_writes(system: &dyn System, experiment: &Experi
 /// Whether a stored entry comes from an unmeasured write. The entries of a log have no key.
 pub(super) fn is_unmeasured(key: &str, value: &str) -> bool {
     key.starts_with(PREFIX) || value.starts_with(PREFIX)
+}
+
+/// The unmeasured writes that have appeared on each node.
+#[derive(Default)]
+pub(super) struct UnmeasuredArrivals(BTreeSet<(NodeId, String)>);
+
+impl UnmeasuredArrivals {
+    /// Returns whether a node has an unmeasured write for the first time. Only unaltered values count, so that a node
+    /// cannot produce arrivals indefinitely.
+    pub(super) fn record(&mut self, dumps: &Snapshot) -> bool {
+        let known = self.0.len();
+        for (node, dump) in dumps {
+            let values = dump.store.values().filter(|value| is_unmeasured_value(value));
+            self.0.extend(values.map(|value| (*node, value.clone())));
+        }
+        self.0.len() > known
+    }
+}
+
+/// Whether `value` has the form that [`UnmeasuredWrites`] generates.
+fn is_unmeasured_value(value: &str) -> bool {
+    value.strip_prefix(PREFIX).is_some_and(|rest| rest.chars().all(|c| c.is_ascii_digit() || c == 'x'))
 }
 
 /// A series of unmeasured writes. Its values differ from those that a node has kept from an earlier start.
@@ -78,7 +102,7 @@ mod tests {
     async fn the_batch_is_stored_but_appears_in_no_result() {
         let (session, experiment) = (OneStore { is_reused: true, ..OneStore::default() }, Experiment::default());
         warm_up_write_path(&session, &experiment).await;
-        assert_eq!(session.held.lock().unwrap().len(), 10);
+        assert_eq!(session.held.lock().unwrap().values().filter(|value| is_unmeasured_value(value)).count(), 10);
         let recorded = record(&session, &experiment, &NoFaults, &Clock::at_zero(), &Unwatched).await.unwrap();
         assert_eq!((recorded.writes.len(), recorded.held_before.len()), (100, 0));
         for dump in recorded.settled.values().chain(recorded.at_last_ack.values()) {
