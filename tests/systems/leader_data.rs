@@ -115,3 +115,16 @@ fn read_after_write_checks_only_the_acknowledged_values() {
         assert!(ended.code == Some(code) && ended.stdout.contains(expected), "{mode}: {ended:?}");
     }
 }
+
+#[test]
+#[ignore = "needs python"]
+fn replication_runs_first_and_its_nodes_serve_no_other_check() {
+    let lab = Lab::new(&format!("{CONFIG}{READ}"));
+    submit(&lab, "", "jams");
+    let ended = conformance(&lab, "--only read-after-write,replication");
+    assert!(ended.code == Some(0) && !ended.stderr.contains("attempt 2"), "{ended:?}");
+
+    submit(&lab, "", "sound");
+    let progress = conformance(&lab, "--only one-key,replication").stderr;
+    assert!(progress.find("replication: passes").unwrap() < progress.find("one-key: passes").unwrap(), "{progress}");
+}

@@ -80,6 +80,20 @@ if "fills-up" in MODES:
         return 0 if overwritten and write["key"] not in overwritten else replicate(write)
 
     replaced["replicate"] = replicate_until_full
+if "jams" in MODES:
+    writing, jammed = threading.Lock(), threading.Event()
+
+    def replicate_until_overlap(write, replicate=honest.replicate):
+        """Once two writes have overlapped, rejects every write."""
+        if jammed.is_set() or not writing.acquire(blocking=False):
+            jammed.set()
+            return 0
+        time.sleep(0.1)
+        acks = replicate(write)
+        writing.release()
+        return acks
+
+    replaced["replicate"] = replicate_until_overlap
 if "empty-dumps" in MODES or ("empty-follower-dumps" in MODES and not lab.LEADER):
     replaced["answer"] = lambda request, answer=honest.answer: (
         (200, {key: value for key, value in honest.store.copy().items() if not key.startswith("k")})

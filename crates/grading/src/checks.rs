@@ -92,6 +92,9 @@ pub struct Check {
     pub at: CheckedQuorum,
     pub(crate) coverage: Coverage,
     pub(crate) impact: Impact,
+    /// Whether writes may still be queued after the check has passed, so that the next check needs new nodes. Unlike
+    /// `impact`, this does not affect the order of the checks.
+    pub(crate) leaves_backlog: bool,
     /// The delays at W = 1.
     pub(crate) delays: Delays,
     /// Whether the check begins by testing that the followers can be read, so that one such finding applies to it too.
@@ -179,6 +182,7 @@ pub(crate) const PRECONDITION: Check = Check {
     at: CheckedQuorum::One,
     coverage: Coverage::Main,
     impact: Impact::None,
+    leaves_backlog: false,
     delays: Delays::Short,
     reads_followers: false,
     needs: Scope::Requests,
@@ -204,6 +208,7 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::Replication,
         title: "Every write eventually reaches every follower",
+        leaves_backlog: true,
         delays: Delays::Long,
         reads_followers: true,
         needs: Scope::Everything,

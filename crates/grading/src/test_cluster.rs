@@ -16,7 +16,7 @@ use crate::mapping::is_append_log;
 pub(crate) const MUST_SUCCEED: &str = "a write must succeed while all nodes are running";
 /// Time allowed for a write to reach the followers, in addition to the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
-const ARRIVAL_POLL: Duration = Duration::from_millis(50);
+pub(crate) const ARRIVAL_POLL: Duration = Duration::from_millis(50);
 /// Limits reads whose result only selects a hint.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of times that a write that must succeed may be sent.

@@ -216,7 +216,7 @@ impl<'a> Lane<'a> {
                 break;
             }
         }
-        if check.impact == Impact::Destroyed {
+        if check.impact == Impact::Destroyed || check.leaves_backlog {
             self.retire_cluster();
         }
         match result {

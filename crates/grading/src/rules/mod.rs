@@ -1,6 +1,7 @@
 //! The implementation of each check, grouped by subject.
 
 mod arrivals;
+mod batch;
 pub(crate) mod client;
 pub(crate) mod concurrency;
 pub(crate) mod delay;
@@ -11,6 +12,8 @@ mod overwrites;
 pub(crate) mod quorum;
 mod readable;
 pub(crate) mod replication;
+#[cfg(test)]
+mod replication_tests;
 mod stored;
 mod waiting;
 pub(crate) mod workload;

@@ -9,6 +9,7 @@ use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
+use super::batch;
 use super::leader::WRITES;
 use super::readable::followers_are_readable;
 use crate::finding::{Checked, Finding};
@@ -18,6 +19,8 @@ use crate::test_cluster::TestCluster;
 const LONE_WRITES: usize = 6;
 /// Their time to arrive, in addition to the longest delay.
 const LONE_MARGIN: Duration = Duration::from_secs(1);
+/// Nodes that need longer for the sequential writes receive no batch, which could exceed the check's time limit.
+const SEQUENTIAL_LIMIT: Duration = Duration::from_secs(15);
 const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
 pub(crate) const NEWEST_WRITE_RULE: &str = "a follower should keep the newest write even if writes arrive out of order";
 pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
@@ -26,7 +29,23 @@ pub(super) const OVERLAP: &str = "a write that is sent alone is stored, so overl
     keep one version for all keys and discard late writes, or the leader's writes share a variable, a task or a queue";
 
 pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
-    replicated_keys(cluster).await.map(drop)
+    let start = cluster.now();
+    replicated_keys(cluster).await?;
+    if cluster.now() - start > SEQUENTIAL_LIMIT {
+        return Ok(());
+    }
+    let lost = batch::lost_writes(cluster).await;
+    if lost.is_empty() {
+        return Ok(());
+    }
+    let sent = format!("{} concurrent writes to different keys at W = {}", batch::SIZE, cluster.quorum);
+    let limit_s = batch::ARRIVAL_LIMIT.as_secs();
+    let got = format!("successful writes that were still missing after {limit_s} s: {}", per_follower(&lost));
+    Err(Finding::suspected(sent, got, RULE).hint(OVERLAP))
+}
+
+fn per_follower(counts: &BTreeMap<NodeId, usize>) -> String {
+    list(counts.iter().map(|(node, count)| format!("{count} on {node}")))
 }
 
 /// Writes different keys, and returns the writes once every follower holds all of them.
@@ -50,8 +69,7 @@ pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<Pl
     if !cluster.has_shown.load(Ordering::Relaxed) {
         return Err(Finding::suspected(sent, "no follower returns any of the values", RULE).hint(NOTHING_ARRIVED));
     }
-    let counts: Vec<String> = missing.iter().map(|(node, count)| format!("{count} on {node}")).collect();
-    let got = format!("writes that were not stored: {}", counts.join(", "));
+    let got = format!("writes that were not stored: {}", per_follower(&missing));
     Err(Finding::suspected(sent, got, RULE).hint(&cause_of_loss(cluster, &missing).await))
 }
 

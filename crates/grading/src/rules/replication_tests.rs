@@ -1,0 +1,170 @@
+//! The verdicts of `replication` on scripted nodes, in virtual time.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, pending, ready};
+use labctl_core::config::Experiment;
+use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId, Quorum, StoreDump, WriteOutcome};
+use labctl_run::systems::{
+    Clock, Found, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer,
+};
+
+use super::leader::WRITES;
+use super::replication::replication;
+use crate::test_cluster::{NodeControl, TestCluster};
+
+type Response<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
+
+const NEVER: Duration = Duration::from_hours(1);
+
+#[derive(Clone, Copy)]
+enum Request {
+    Succeeds,
+    Fails,
+    Hangs,
+}
+
+/// The behaviour of a leader and two followers. All fields but the first apply only to the batch.
+#[derive(Clone, Copy)]
+struct Script {
+    sequential_latency: Duration,
+    /// The fate of each write, by its position in the batch.
+    write: fn(usize) -> Request,
+    /// The fate of each read, by the node and the position of the write.
+    read: fn(NodeId, usize) -> Request,
+    /// The time that a write takes to reach f2, by its position. It reaches f1 at once.
+    lag: fn(usize) -> Duration,
+}
+
+const SOUND: Script = Script {
+    sequential_latency: Duration::ZERO,
+    write: |_| Request::Succeeds,
+    read: |_, _| Request::Succeeds,
+    lag: |_| Duration::ZERO,
+};
+
+/// Loses the writes at positions 3 and 7.
+const LOSSY: Script = Script { lag: |position| if position % 4 == 3 { NEVER } else { Duration::ZERO }, ..SOUND };
+
+struct Received {
+    value: String,
+    position_in_batch: Option<usize>,
+    at_us: u64,
+}
+
+struct Nodes {
+    script: Script,
+    clock: Clock,
+    received: Mutex<BTreeMap<String, Received>>,
+}
+
+impl Session for Nodes {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        let mut received = self.received.lock().unwrap();
+        let position_in_batch = received.len().checked_sub(WRITES);
+        let entry = Received { value: write.value.clone(), position_in_batch, at_us: self.clock.now_us() };
+        assert!(received.insert(write.key.to_string(), entry).is_none(), "{} is overwritten", write.key);
+        match position_in_batch.map(self.script.write) {
+            None => self.clock.sleep(self.script.sequential_latency).map(|()| WriteAnswer::ok()).boxed(),
+            Some(Request::Succeeds) => ready(WriteAnswer::ok()).boxed(),
+            Some(Request::Fails) => ready(WriteAnswer { outcome: WriteOutcome::Failed, ..WriteAnswer::ok() }).boxed(),
+            Some(Request::Hangs) => pending().boxed(),
+        }
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> Response<'a, Option<Found>> {
+        let received = &self.received.lock().unwrap()[key];
+        let found = Some(Found { value: received.value.clone(), version: None });
+        let Some(position) = received.position_in_batch else { return ready(Ok(found)).boxed() };
+        let age = Duration::from_micros(self.clock.now_us() - received.at_us);
+        let is_missing = node == NodeId::Follower(1) && age < (self.script.lag)(position);
+        match (self.script.read)(node, position) {
+            Request::Succeeds => ready(Ok(if is_missing { None } else { found })).boxed(),
+            Request::Fails => ready(Err(SessionError::new(node, "read", "status 500"))).boxed(),
+            Request::Hangs => pending().boxed(),
+        }
+    }
+
+    fn dump(&self, node: NodeId) -> Response<'_, StoreDump> {
+        ready(Err(SessionError::new(node, "dump", "status 500"))).boxed()
+    }
+
+    fn ready(&self, _: NodeId) -> Response<'_, ()> {
+        pending().boxed()
+    }
+
+    fn in_flight(&self) -> Response<'_, PendingCopies> {
+        pending().boxed()
+    }
+
+    fn settle_limits(&self) -> SettleLimits {
+        SettleLimits { step: Duration::ZERO, notice: None }
+    }
+
+    fn redirect(&self, _: &Endpoints) {}
+}
+
+impl NodeControl for Nodes {
+    fn apply(&self, _: NodeId, _: NodeAction) -> BoxFuture<'_, Result<(), String>> {
+        pending().boxed()
+    }
+}
+
+/// The observation if the check fails, the number of writes, and the duration in whole seconds.
+fn run(script: Script) -> (Option<String>, usize, u64) {
+    let check = async |clock| {
+        let nodes = Nodes { script, clock, received: Mutex::default() };
+        let cluster = TestCluster {
+            session: &nodes,
+            experiment: &Experiment { followers: Followers::constant(2), ..Experiment::default() },
+            quorum: Quorum::constant(1),
+            power: &nodes,
+            clock,
+            acks_unseen: false,
+            seed: 0,
+            written: 0.into(),
+            has_shown: false.into(),
+        };
+        let failure = replication(&cluster).await.err().map(|finding| finding.observation().to_owned());
+        (failure, nodes.received.lock().unwrap().len(), cluster.now().as_secs())
+    };
+    Clock::simulate(check).unwrap()
+}
+
+fn lost_on_f2(count: usize) -> Option<String> {
+    Some(format!("successful writes that were still missing after 45 s: {count} on f2"))
+}
+
+#[test]
+fn an_acknowledged_concurrent_write_must_arrive_within_45_s() {
+    assert_eq!(run(SOUND), (None, 22, 0));
+    assert_eq!(run(Script { lag: |_| Duration::from_secs(44), ..SOUND }), (None, 22, 44));
+    assert_eq!(run(LOSSY), (lost_on_f2(2), 22, 45));
+}
+
+#[test]
+fn a_failed_or_unanswered_write_need_not_arrive() {
+    let fails = |position| if position % 4 == 3 { Request::Fails } else { Request::Succeeds };
+    assert_eq!(run(Script { write: fails, ..LOSSY }), (None, 22, 0));
+    assert_eq!(run(Script { write: |_| Request::Hangs, ..LOSSY }), (None, 22, 30));
+    let one_hangs = |position| if position == 3 { Request::Hangs } else { Request::Succeeds };
+    assert_eq!(run(Script { write: one_hangs, ..LOSSY }), (lost_on_f2(1), 22, 75));
+}
+
+#[test]
+fn only_a_successful_read_shows_a_loss() {
+    assert_eq!(run(Script { read: |_, _| Request::Fails, ..LOSSY }), (None, 22, 50));
+    assert_eq!(run(Script { read: |_, _| Request::Hangs, ..LOSSY }), (None, 22, 50));
+    let others_hang =
+        |node, position| if node == NodeId::Follower(1) && position < 5 { Request::Succeeds } else { Request::Hangs };
+    assert_eq!(run(Script { read: others_hang, ..LOSSY }), (lost_on_f2(1), 22, 50));
+}
+
+#[test]
+fn a_very_slow_leader_receives_no_batch() {
+    assert_eq!(run(Script { sequential_latency: Duration::from_millis(1_200), ..LOSSY }), (lost_on_f2(2), 22, 59));
+    assert_eq!(run(Script { sequential_latency: Duration::from_millis(1_300), ..LOSSY }), (None, 12, 15));
+}
