@@ -118,6 +118,26 @@ fn read_after_write_checks_only_the_acknowledged_values() {
 
 #[test]
 #[ignore = "needs python"]
+fn hang_up_fails_only_for_the_effects_of_a_disconnect() {
+    thread::scope(|scope| {
+        for (mode, expected) in [
+            ("sound", ""),
+            ("leader-unreadable", "read-after-write"),
+            ("disconnect-breaks-reads", "hang-up"),
+            ("leader-unreadable,disconnect-breaks-writes", "read-after-write, hang-up"),
+        ] {
+            scope.spawn(move || {
+                let lab = Lab::new(&format!("{CONFIG}{READ}"));
+                submit(&lab, "", mode);
+                let ended = conformance(&lab, "--only read-after-write,hang-up --write json=out");
+                assert_eq!(failed_checks(&json(&lab, "out")[0]), expected, "{mode}: {ended:?}");
+            });
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs python"]
 fn replication_runs_first_and_its_nodes_serve_no_other_check() {
     let lab = Lab::new(&format!("{CONFIG}{READ}"));
     submit(&lab, "", "jams");

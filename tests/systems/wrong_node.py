@@ -3,6 +3,7 @@ and lab.py of examples/shapes."""
 
 import itertools
 import os
+import select
 import sys
 import threading
 import time
@@ -94,6 +95,21 @@ if "jams" in MODES:
         return acks
 
     replaced["replicate"] = replicate_until_overlap
+if "disconnect-breaks-reads" in MODES or "disconnect-breaks-writes" in MODES:
+    disconnected = threading.Event()
+
+    class WatchedRequest(lab.Request):
+        def __init__(self, handler):
+            super().__init__(handler)
+            # A client that waits for its response sends nothing, so only a closed connection becomes readable.
+            if self.method == "PUT" and select.select([handler.connection], [], [], 0.2)[0]:
+                disconnected.set()
+
+    lab.Request = WatchedRequest
+    if "disconnect-breaks-reads" in MODES:
+        replaced["read"] = lambda key: None if disconnected.is_set() else honest.store.get(key)
+    else:
+        replaced["accepts"] = lambda: lab.LEADER and not disconnected.is_set()
 if "empty-dumps" in MODES or ("empty-follower-dumps" in MODES and not lab.LEADER):
     replaced["answer"] = lambda request, answer=honest.answer: (
         (200, {key: value for key, value in honest.store.copy().items() if not key.startswith("k")})

@@ -100,12 +100,21 @@ pub(crate) async fn unknown_key(cluster: &TestCluster<'_>) -> Checked {
 }
 
 pub(crate) async fn hang_up(cluster: &TestCluster<'_>) -> Checked {
+    // `read-after-write` reports a leader that does not return its values even without a disconnect.
+    let is_unreadable = match cluster.write_new_key().await {
+        Ok(write) => leader_stores(cluster, &write).await.is_err_and(|finding| finding.is_failure()),
+        Err(_) => false,
+    };
     for wait_ms in [1, 5, 20] {
         // Dropping the request closes its connection.
         let _ = cluster.clock.timeout(Duration::from_millis(wait_ms), cluster.write_new_key()).await;
     }
-    let stored = async { leader_stores(cluster, &cluster.write_new_key().await?).await };
-    stored.await.map_err(|finding| {
+    let served = match cluster.write_new_key().await {
+        Ok(_) if is_unreadable => Ok(()),
+        Ok(write) => leader_stores(cluster, &write).await,
+        Err(finding) => Err(finding),
+    };
+    served.map_err(|finding| {
         finding
             .in_state("after three clients disconnected mid-write")
             .with_rule("a disconnect must not affect other clients")
