@@ -7,10 +7,12 @@ shares-count  The leader counts the acknowledgements of all writes together.
 queues        A follower acknowledges at once, and stores one message per 150 ms.
 lists-late    The leader lists a message only when it responds.
 waking        The leader rejects every write in its first 2 s.
+resets-count  The leader has one count of acknowledgements, which each write resets. Only its last follower has a delay.
 capped        The leader lowers W to the number of followers.
 """
 
 import itertools
+import os
 import queue
 import sys
 import threading
@@ -48,11 +50,23 @@ def send(url, entry):
     return is_stored
 
 
+def replicate_with_one_count(entry, quorum):
+    with changed:
+        acknowledged.update(dict.fromkeys(FOLLOWERS, 0))
+    for url in FOLLOWERS:
+        delay_s = float(os.environ["MAX_DELAY_MS"]) / 2000 if url == FOLLOWERS[-1] else 0
+        threading.Timer(delay_s, send, (url, entry)).start()
+    with changed:
+        return changed.wait_for(lambda: sum(acknowledged.values()) >= quorum, 1)
+
+
 def append(message, quorum):
     with changed:
         position = len(messages)
         messages[position] = message
     entry = {"position": position, "message": message}
+    if "resets-count" in MODES:
+        return replicate_with_one_count(entry, quorum)
     if "shares-count" not in MODES:
         return lab.replicate(FOLLOWERS, DELAY, lambda url: send(url, entry), quorum) >= quorum
     threading.Thread(target=lab.replicate, args=(FOLLOWERS, DELAY, lambda url: send(url, entry), 0)).start()

@@ -80,6 +80,21 @@ fn an_impossible_quorum_is_tested_once_the_leader_accepts_writes() {
 }
 
 #[test]
+#[ignore = "needs python"]
+fn the_write_before_an_impossible_quorum_leaves_no_acknowledgement_in_flight() {
+    thread::scope(|scope| {
+        for (mode, code) in [("resets-count", 0), ("resets-count,capped", 1)] {
+            scope.spawn(move || {
+                let lab = log(mode);
+                lab.edit("experiments.toml", |text| text.replace("max_delay_ms = 20", "max_delay_ms = 200"));
+                let ended = conformance(&lab, "--only impossible-quorum");
+                assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
+            });
+        }
+    });
+}
+
+#[test]
 fn the_mapping_of_the_manual_is_valid() {
     let page = fs::read_to_string(format!("{ROOT}/docs/http.md")).unwrap();
     let (_, section) = page.split_once("\n## Append-only logs\n").unwrap();

@@ -14,7 +14,7 @@ use labctl_systems::{PlannedWrite, Session, System, WriteAnswer};
 const PREFIX: &str = "labctlwarmup";
 /// A node may drop a write whose ID it has seen, so these IDs are beyond those of any workload.
 const FIRST_BATCH_ID: u64 = 2_000_000_000;
-/// The longest wait for the replication messages of the warm-up batch.
+/// The longest wait for the replication messages of unmeasured writes.
 const DRAIN_LIMIT: Duration = Duration::from_secs(15);
 
 /// Whether the nodes are a user's own program that labctl has started, and their W is possible. No other program receives
@@ -88,6 +88,11 @@ pub(crate) async fn warm_up_write_path(session: &dyn Session, experiment: &Exper
     let (series, size) = (UnmeasuredWrites::new(), super::plan::connections(&experiment.workload) as u64);
     let batch: Vec<_> = (0..size).map(|n| series.write(FIRST_BATCH_ID + n, &format!("{PREFIX}{n}"))).collect();
     join_all(batch.iter().map(|write| send_unmeasured(session, write))).await;
+    await_replication(experiment).await;
+}
+
+/// Gives the unmeasured writes that have been sent time to reach the followers.
+pub(crate) async fn await_replication(experiment: &Experiment) {
     tokio::time::sleep(experiment.network.longest_delay(experiment.followers.get()).min(DRAIN_LIMIT)).await;
 }
 
@@ -107,6 +112,17 @@ mod tests {
         assert_eq!((recorded.writes.len(), recorded.held_before.len()), (100, 0));
         for dump in recorded.settled.values().chain(recorded.at_last_ack.values()) {
             assert_eq!(Vec::from_iter(dump.store.keys().map(|key| &key[..1])), ["k"; 10]);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn replication_gets_the_longest_delay_but_at_most_15_s() {
+        for (max_delay_ms, expected_s) in [(3_500, 3), (100_000, 15)] {
+            let mut experiment = Experiment::default();
+            experiment.network.delay = labctl_core::model::uniform_ms(0, max_delay_ms).unwrap();
+            let start = tokio::time::Instant::now();
+            await_replication(&experiment).await;
+            assert_eq!(start.elapsed().as_secs(), expected_s);
         }
     }
 }

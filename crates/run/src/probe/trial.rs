@@ -5,6 +5,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use tokio_util::sync::CancellationToken;
 
+use crate::load::unmeasured::await_replication;
 use crate::nodes::SharedCluster;
 use crate::start::formation::Formation;
 use crate::start::{self, StartAttempts, Starting};
@@ -72,6 +73,8 @@ impl Trial {
             self.system.connect(&self.endpoints().await?, &self.experiment, Quorum::constant(1), self.clock)?;
         let nodes = Starting { session: session.as_ref(), ..self.starting() };
         self.cancel.run_until_cancelled(Formation::default().wait(&nodes, &self.experiment)).await;
+        // A leader with one counter for all writes would count a late acknowledgement towards the impossible W.
+        self.cancel.run_until_cancelled(await_replication(&self.experiment)).await;
         // A node with a restart policy may have a new address.
         self.session.redirect(&self.endpoints().await?);
         Ok(())
