@@ -60,8 +60,8 @@ fn the_table_of_tests_has_only_the_delay_that_labctl_sets() {
 
 #[test]
 fn the_wait_is_named_only_if_values_are_missing_for_an_unknown_cause() {
-    const WAIT: &str = "had not changed for 5 s";
-    const REMEDY: &str = "`settle_quiet_s`";
+    const WAIT: &str = "had not changed for 5 s. The missing values were either lost or still on their way.";
+    const REMEDY: &str = "If the nodes sleep or retry for longer, increase `settle_quiet_s`";
     let mut missing = quiet_node("http");
     empty_followers(&mut missing, |_| 0);
     let rendered = report::render(&missing, &[]).unwrap();
@@ -93,15 +93,15 @@ fn a_prediction_for_several_runs_is_called_a_total() {
 
 #[test]
 fn version_checks_are_not_recommended_if_they_were_declared() {
-    const CONTRADICTION: &str = "the followers did not behave as declared";
+    const ADVICE: &str = "check that every node compares versions, and that every message arrives in time";
     let recommendations = ["would remove this cause", "removes the race"];
     let mut runs = own_node(ReplicationOrder::Arrival);
-    assert_states(&render(&runs, None), &recommendations, &[CONTRADICTION]);
+    assert_states(&render(&runs, None), &recommendations, &[ADVICE]);
 
     runs.iter_mut().for_each(|run| run.manifest.config.network.order = ReplicationOrder::Version);
     let text = render(&runs, None);
     for title in ["Consistency", "Conclusions"] {
-        assert_states(section(&text, title), &[CONTRADICTION], &recommendations);
+        assert_states(section(&text, title), &[ADVICE], &recommendations);
     }
 }
 
