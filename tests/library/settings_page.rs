@@ -52,12 +52,20 @@ const FAULT_KEYS: [[&str; 4]; 7] = [
     ["delay_ms", "For `slow`: the delay added to the leader's messages", "", "required for `slow`"],
 ];
 
+/// The error messages for a file in which `key` has this value.
+fn errors(table: &str, key: &str, value: &str) -> Vec<String> {
+    let table = table.replace("NAME", "a").replace("fN", "f1");
+    let input = format!("default = 'b'\n[experiment.b]\n[{table}]\n{key} = {value}\n");
+    match parse(&input, &|_| Err(std::io::ErrorKind::NotFound.into()), &KINDS) {
+        Ok(_) => Vec::new(),
+        Err(problems) => problems.iter().map(|problem| problem.message.clone()).collect(),
+    }
+}
+
 /// Sets `key` to a value that no setting accepts, and returns the part of the error message after `marker`.
 fn error_after(table: &str, key: &str, marker: &str) -> String {
-    let table = table.replace("NAME", "a").replace("fN", "f1");
-    let input = format!("default = 'b'\n[experiment.b]\n[{table}]\n{key} = -0.5\n");
-    let problems = parse(&input, &|_| Err(std::io::ErrorKind::NotFound.into()), &KINDS).unwrap_err();
-    let found = problems.iter().find_map(|problem| problem.message.split_once(marker));
+    let problems = errors(table, key, "-0.5");
+    let found = problems.iter().find_map(|problem| problem.split_once(marker));
     found.unwrap_or_else(|| panic!("no `{marker}` in {problems:?}")).1.to_owned()
 }
 
@@ -66,7 +74,10 @@ fn keys(table: &str) -> Vec<String> {
 }
 
 fn accepted(table: &str, key: &str) -> String {
-    let accepted = error_after(table, key, &format!("{key} must be "));
+    let mut accepted = error_after(table, key, &format!("{key} must be "));
+    if errors(table, key, "0").iter().any(|error| error.ends_with("must be above 0")) {
+        accepted = accepted.replace("from 0 to", "above 0 and up to");
+    }
     if accepted.starts_with("a table such as { kind") {
         return "a [distribution](#delay-distributions)".to_owned();
     }
