@@ -12,7 +12,6 @@ capped        The leader lowers W to the number of followers.
 """
 
 import itertools
-import os
 import queue
 import sys
 import threading
@@ -54,10 +53,10 @@ def replicate_with_one_count(entry, quorum):
     with changed:
         acknowledged.update(dict.fromkeys(FOLLOWERS, 0))
     for url in FOLLOWERS:
-        delay_s = float(os.environ["MAX_DELAY_MS"]) / 2000 if url == FOLLOWERS[-1] else 0
+        delay_s = 0.3 if url == FOLLOWERS[-1] else 0
         threading.Timer(delay_s, send, (url, entry)).start()
     with changed:
-        return changed.wait_for(lambda: sum(acknowledged.values()) >= quorum, 1)
+        return changed.wait_for(lambda: sum(acknowledged.values()) >= quorum, 2)
 
 
 def append(message, quorum):

@@ -86,7 +86,9 @@ fn the_write_before_an_impossible_quorum_leaves_no_acknowledgement_in_flight() {
         for (mode, code) in [("resets-count", 0), ("resets-count,capped", 1)] {
             scope.spawn(move || {
                 let lab = log(mode);
-                lab.edit("experiments.toml", |text| text.replace("max_delay_ms = 20", "max_delay_ms = 200"));
+                lab.edit("experiments.toml", |text| {
+                    text.replace("max_delay_ms = 20", "delay = { kind = 'constant', ms = 1500 }")
+                });
                 let ended = conformance(&lab, "--only impossible-quorum");
                 assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
             });
