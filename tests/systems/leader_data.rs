@@ -1,5 +1,6 @@
 //! Nodes that lose data or cannot return it fail the checks and integration tests of that fault, and no others.
 
+use std::collections::BTreeSet;
 use std::thread;
 
 use labctl_test_support::lab::Lab;
@@ -144,7 +145,10 @@ fn replication_runs_first_and_its_nodes_serve_no_other_check() {
     let ended = conformance(&lab, "--only read-after-write,replication");
     assert!(ended.code == Some(0) && !ended.stderr.contains("attempt 2"), "{ended:?}");
 
-    submit(&lab, "", "sound");
+    submit(&lab, "", "records-values");
     let progress = conformance(&lab, "--only one-key,replication").stderr;
     assert!(progress.find("replication: passes").unwrap() < progress.find("one-key: passes").unwrap(), "{progress}");
+    // The new nodes may find the data of the first ones on disk.
+    let values = lab.read("values");
+    assert_eq!(BTreeSet::from_iter(values.lines()).len(), values.lines().count(), "{values}");
 }

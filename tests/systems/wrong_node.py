@@ -81,6 +81,14 @@ if "fills-up" in MODES:
         return 0 if overwritten and write["key"] not in overwritten else replicate(write)
 
     replaced["replicate"] = replicate_until_full
+if "records-values" in MODES:
+
+    def record_and_replicate(write, replicate=honest.replicate):
+        with open("values", "a") as file:
+            file.write(write["value"] + "\n")
+        return replicate(write)
+
+    replaced["replicate"] = record_and_replicate
 if "jams" in MODES:
     writing, jammed = threading.Lock(), threading.Event()
 

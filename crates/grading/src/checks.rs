@@ -92,9 +92,6 @@ pub struct Check {
     pub at: CheckedQuorum,
     pub(crate) coverage: Coverage,
     pub(crate) impact: Impact,
-    /// Whether writes may still be queued after the check has passed, so that the next check needs new nodes. Unlike
-    /// `impact`, this does not affect the order of the checks.
-    pub(crate) leaves_backlog: bool,
     /// The delays at W = 1.
     pub(crate) delays: Delays,
     /// Whether the check begins by testing that the followers can be read, so that one such finding applies to it too.
@@ -182,7 +179,6 @@ pub(crate) const PRECONDITION: Check = Check {
     at: CheckedQuorum::One,
     coverage: Coverage::Main,
     impact: Impact::None,
-    leaves_backlog: false,
     delays: Delays::Short,
     reads_followers: false,
     needs: Scope::Requests,
@@ -208,11 +204,10 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::Replication,
         title: "Every write eventually reaches every follower",
-        leaves_backlog: true,
         delays: Delays::Long,
         reads_followers: true,
         needs: Scope::Everything,
-        parts: &[Part::Rule(|cluster| Box::pin(replication::replication(cluster)))],
+        parts: &[Part::Replication],
         ..PRECONDITION
     },
     Check {

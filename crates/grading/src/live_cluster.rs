@@ -35,7 +35,7 @@ pub(crate) struct LiveCluster {
     clock: Clock,
     acks_unseen: bool,
     /// Carried from one check to the next, so that no key is written twice.
-    written: u64,
+    pub(crate) written: u64,
     pub(crate) observed: Observed,
     /// Whether the nodes served discovery or a workload first. That may have damaged them, so only a pass counts.
     pub(crate) is_used: bool,

@@ -46,7 +46,7 @@ struct Setup {
 pub(super) struct Lane<'a> {
     run: &'a GradingRun<'a>,
     overlap: Overlap,
-    /// Reused for as long as checks pass and leave all nodes running.
+    /// Reused for as long as checks pass, leave all nodes running, and leave no backlog.
     cluster: Option<LiveCluster>,
     /// Whether followers of `cluster` were paused or restarted, which may have left the leader unable to use them.
     is_disturbed: bool,
@@ -216,7 +216,7 @@ impl<'a> Lane<'a> {
                 break;
             }
         }
-        if check.impact == Impact::Destroyed || check.leaves_backlog {
+        if check.impact == Impact::Destroyed {
             self.retire_cluster();
         }
         match result {
@@ -287,9 +287,12 @@ impl<'a> Lane<'a> {
         if let Some(failed @ Err(_)) = self.known_start(quorum, seed) {
             return Ok(failed);
         }
-        if self.cluster.as_ref().is_some_and(|cluster| cluster.matches(&experiment)) {
-            return Ok(Ok(()));
-        }
+        let written = match &self.cluster {
+            Some(cluster) if cluster.matches(&experiment) && !cluster.observed.may_have_backlog => return Ok(Ok(())),
+            // The replacement continues with new keys, because the nodes may keep their data on disk.
+            Some(cluster) if cluster.matches(&experiment) => cluster.written,
+            _ => 0,
+        };
         self.retire_cluster();
         let started = match self.retired.take() {
             Some(nodes) => {
@@ -298,6 +301,9 @@ impl<'a> Lane<'a> {
             }
             None => self.start_cluster(experiment, quorum).await,
         };
+        if let Some(cluster) = &mut self.cluster {
+            cluster.written = written;
+        }
         let started = match started {
             Ok(()) => Ok(()),
             Err(_) if stop.is_cancelled() => out_of_time(),

@@ -31,6 +31,7 @@ pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>
 pub(crate) enum Part {
     Rule(Rule),
     NotEarly(End),
+    Replication,
     /// Selects one result of the lab's workload.
     Workload(fn(Workload) -> Checked),
 }
@@ -42,6 +43,8 @@ pub(crate) struct Observed {
     workload: Option<Workload>,
     /// Whether the writes of `not-early` got no response.
     pub(crate) is_unanswered: bool,
+    /// Whether `replication` has sent its batch. Queued or rejected writes could then make another check fail.
+    pub(crate) may_have_backlog: bool,
 }
 
 impl Part {
@@ -51,6 +54,10 @@ impl Part {
             (Self::Rule(rule), _) => rule(cluster).await,
             (Self::NotEarly(end), _) => {
                 observed.is_unanswered |= quorum::not_early(cluster, end).await?;
+                Ok(())
+            }
+            (Self::Replication, _) => {
+                observed.may_have_backlog |= replication::replication(cluster).await?;
                 Ok(())
             }
             (Self::Workload(select), Some(workload)) => select(workload.clone()),

@@ -5,8 +5,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use labctl_core::model::{NodeAction, NodeId};
-use labctl_run::systems::PlannedWrite;
+use labctl_core::config::Experiment;
+use labctl_core::model::{Hosting, NodeAction, NodeId};
+use labctl_run::systems::{PlannedWrite, system_of};
 use labctl_text::list;
 
 use super::batch;
@@ -28,20 +29,26 @@ pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addr
 pub(super) const OVERLAP: &str = "a write that is sent alone is stored, so overlapping writes interfere: the followers \
     keep one version for all keys and discard late writes, or the leader's writes share a variable, a task or a queue";
 
-pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
+/// Returns whether the nodes received the batch.
+pub(super) async fn replication(cluster: &TestCluster<'_>) -> Checked<bool> {
     let start = cluster.now();
     replicated_keys(cluster).await?;
-    if cluster.now() - start > SEQUENTIAL_LIMIT {
-        return Ok(());
+    if cluster.now() - start > SEQUENTIAL_LIMIT || !can_replace_nodes(cluster.experiment) {
+        return Ok(false);
     }
     let lost = batch::lost_writes(cluster).await;
     if lost.is_empty() {
-        return Ok(());
+        return Ok(true);
     }
     let sent = format!("{} concurrent writes to different keys at W = {}", batch::SIZE, cluster.quorum);
     let limit_s = batch::ARRIVAL_LIMIT.as_secs();
     let got = format!("successful writes that were still missing after {limit_s} s: {}", per_follower(&lost));
     Err(Finding::suspected(sent, got, RULE).hint(OVERLAP))
+}
+
+/// Nodes that labctl did not start must also serve the later checks.
+fn can_replace_nodes(experiment: &Experiment) -> bool {
+    system_of(experiment).is_ok_and(|system| matches!(system.hosting(experiment), Hosting::Started { .. }))
 }
 
 fn per_follower(counts: &BTreeMap<NodeId, usize>) -> String {

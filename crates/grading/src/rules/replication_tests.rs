@@ -1,15 +1,16 @@
 //! The verdicts of `replication` on scripted nodes, in virtual time.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, pending, ready};
-use labctl_core::config::Experiment;
+use labctl_core::config::{Config, Experiment, SystemConfig};
 use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId, Quorum, StoreDump, WriteOutcome};
 use labctl_run::systems::{
-    Clock, Found, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer,
+    Clock, Found, KINDS, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer,
 };
 
 use super::leader::WRITES;
@@ -115,11 +116,15 @@ impl NodeControl for Nodes {
 
 /// The observation if the check fails, the number of writes, and the duration in whole seconds.
 fn run(script: Script) -> (Option<String>, usize, u64) {
+    run_on(SystemConfig::default(), script)
+}
+
+fn run_on(system: SystemConfig, script: Script) -> (Option<String>, usize, u64) {
     let check = async |clock| {
         let nodes = Nodes { script, clock, received: Mutex::default() };
         let cluster = TestCluster {
             session: &nodes,
-            experiment: &Experiment { followers: Followers::constant(2), ..Experiment::default() },
+            experiment: &Experiment { system, followers: Followers::constant(2), ..Experiment::default() },
             quorum: Quorum::constant(1),
             power: &nodes,
             clock,
@@ -167,4 +172,11 @@ fn only_a_successful_read_shows_a_loss() {
 fn a_very_slow_leader_receives_no_batch() {
     assert_eq!(run(Script { sequential_latency: Duration::from_millis(1_200), ..LOSSY }), (lost_on_f2(2), 22, 59));
     assert_eq!(run(Script { sequential_latency: Duration::from_millis(1_300), ..LOSSY }), (None, 12, 15));
+}
+
+#[test]
+fn nodes_that_labctl_did_not_start_receive_no_batch() {
+    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/adapter/experiments.toml");
+    let (_, experiment) = Config::read(&example, &KINDS).unwrap().experiments.into_iter().next().unwrap();
+    assert_eq!(run_on(experiment.system, LOSSY), (None, 12, 0));
 }
