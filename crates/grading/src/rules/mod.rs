@@ -43,7 +43,7 @@ pub(crate) struct Observed {
     workload: Option<Workload>,
     /// Whether the writes of `not-early` got no response.
     pub(crate) is_unanswered: bool,
-    /// Whether `replication` has sent its batch. Queued or rejected writes could then make another check fail.
+    /// Whether `replication` has passed after sending its batch. Queued or rejected writes could then make another check fail.
     pub(crate) may_have_backlog: bool,
 }
 
