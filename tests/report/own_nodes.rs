@@ -60,20 +60,21 @@ fn the_table_of_tests_has_only_the_delay_that_labctl_sets() {
 
 #[test]
 fn the_wait_is_named_only_if_values_are_missing_for_an_unknown_cause() {
-    const WAIT: &str = "had not changed for 5 s. The missing values were either lost or still on their way.";
+    const WAIT: &str = "had not changed for 5 s.";
+    const CAUSES: &str = "The missing values were either lost or still on their way.";
     const REMEDY: &str = "If the nodes sleep or retry for longer, increase `settle_quiet_s`";
     let mut missing = quiet_node("http");
     empty_followers(&mut missing, |_| 0);
     let rendered = report::render(&missing, &[]).unwrap();
     for text in [&rendered.terminal, &rendered.markdown] {
-        assert_states(text, &["by cause: unknown (150)", WAIT, REMEDY], &[]);
+        assert_states(text, &["by cause: unknown (150)", WAIT, CAUSES, REMEDY], &[]);
     }
     assert_states(&rendered.details_markdown, &["have not changed for 5 s."], &[]);
 
     // Cassandra has no such setting.
     let mut database = quiet_node("cassandra");
     empty_followers(&mut database, |_| 0);
-    assert_states(&render(&database, None), &[WAIT], &[REMEDY]);
+    assert_states(&render(&database, None), &[WAIT, CAUSES], &[REMEDY]);
 
     let mut cancelled = quiet_node("http");
     empty_followers(&mut cancelled, |quorum| quorum);
