@@ -6,7 +6,7 @@ mod config_file;
 mod config_network;
 mod corrupt_data;
 mod cross_check;
-mod former_names;
+mod documented;
 mod generated;
 mod reference_page;
 mod settings_page;

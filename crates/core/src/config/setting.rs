@@ -29,10 +29,6 @@ pub trait Setting: Sized {
 ///
 /// A new setting needs `#[serde(default, skip_serializing_if = "is_default")]`, so that old manifests remain readable
 /// and configurations that do not use it keep their SHA-256.
-///
-/// The fields of `Clients`, `Cover`, `Expect`, `Experiment`, `FollowerNetwork`, `Marking`, `Network`, `Reads`,
-/// `SwarmSettings` and `Workload` are frozen, because a new one would break programs that build these released types.
-/// The tables of the systems are private, and can gain settings. `CONTRIBUTING.md` says how to add a general setting.
 #[macro_export]
 macro_rules! settings {
     (

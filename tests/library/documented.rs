@@ -1,17 +1,19 @@
-//! The items of `docs/library.md` that releases since 0.3.0 added or moved. The generated modules cover the others.
+//! Uses the items of `docs/library.md` that `examples/library.rs` does not, so that a change to one stops the build.
+#![expect(dead_code, reason = "the compiler performs this check")]
 
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
 use labctl::clusters::Backend;
 use labctl::config::{Experiment, ExperimentName, SwarmSettings};
 use labctl::data::{DataFolder, IntegrationTests, RunData};
-use labctl::history::{Guarantee, HistoryBuilder, check};
 use labctl::model::Quorum;
-use labctl::{AssignmentTests, FinishedRun, Observer, Plan, Round, Schedule, run_experiment};
+use labctl::{AssignmentTests, FinishedRun, Observer, Plan, Round, Schedule};
 use labctl_run::execute::RunObserver;
+use tokio_util::sync::CancellationToken;
 
-pub fn Plan(name: ExperimentName, experiment: Experiment) -> Plan {
+fn plan(name: ExperimentName, experiment: Experiment) -> Plan {
     let mut plan = Plan::new(name, experiment);
     let _: (&ExperimentName, &Experiment, &Vec<Quorum>) = (&plan.name, &plan.experiment, &plan.quorums);
     let _: (u32, Option<NonZeroU32>, bool) = (plan.rounds, plan.jobs, plan.resume);
@@ -20,16 +22,16 @@ pub fn Plan(name: ExperimentName, experiment: Experiment) -> Plan {
     plan
 }
 
-pub async fn Schedule(plans: &[Plan]) -> Option<()> {
+async fn schedule(plans: &[Plan], interrupt: &CancellationToken) -> Option<()> {
     let schedule: Schedule = Schedule::new(plans).ok()?;
     let round: &Round = schedule.rounds().next()?;
     let _: (&Plan, u32, &Experiment, &Option<DataFolder>) = (&round.plan, round.number, &round.experiment, &round.data);
     round.check_saved_runs().ok()?;
-    schedule.run(&mut Vec::<RunData>::new(), crate::any()).await.ok()
+    schedule.run(&mut Vec::<RunData>::new(), interrupt).await.ok()
 }
 
 /// Implements only the required method.
-pub struct Minimal;
+struct Minimal;
 
 impl Observer for Minimal {
     fn run_finished(&mut self, _: &Round, run: FinishedRun) {
@@ -37,7 +39,7 @@ impl Observer for Minimal {
     }
 }
 
-pub fn Observer() {
+fn observer() {
     let _: [fn(&str); 2] = [Minimal::note, Minimal::backend_note];
     let _: fn(&mut Minimal, &'static str) = Minimal::activity;
     let _: fn(&mut Minimal, &Round, &dyn Backend) = Minimal::round_begins;
@@ -46,4 +48,4 @@ pub fn Observer() {
     let _: fn(&mut Minimal, &Round, Option<IntegrationTests>) = Minimal::round_finished;
 }
 
-pub const MAIN: fn() -> std::process::ExitCode = labctl::commands::main;
+const MAIN: fn() -> ExitCode = labctl::commands::main;
