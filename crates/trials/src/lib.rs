@@ -129,8 +129,8 @@ impl Model {
                 LinkOrder::Independent => Links::Independent(links.into_iter().map(DrawnLink::new).collect()),
                 LinkOrder::Ordered => Links::Ordered(links, network.coherence_ms.map(Coherence::duration)),
             },
-            replication_timeout_us: network.replication_timeout_s.span(),
-            request_timeout_us: network.global_request_timeout_s.span(),
+            replication_timeout_us: experiment.replication_timeout().span(),
+            request_timeout_us: experiment.request_timeout().span(),
         }
     }
 

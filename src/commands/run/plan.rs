@@ -11,7 +11,7 @@ use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
 use crate::commands::container;
 use crate::commands::experiments::{self, network_in_words};
 use crate::commands::output::{self, note};
-use crate::config::{Config, Overrides, SystemConfig};
+use crate::config::{Config, Experiment, Overrides, SystemConfig};
 use crate::conformance::AssignmentTests;
 use crate::data::DataFolder;
 use crate::systems::KINDS;
@@ -35,6 +35,7 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
                 note!("warning: experiment {name}: {warning}");
             }
         }
+        warn_of_unused_timeouts(&overrides, &experiment);
         experiment.seed = args.seed.unwrap_or(experiment.seed);
         experiment.backend = args.backend.unwrap_or(experiment.backend);
         let mut plan = Plan::new(name, experiment);
@@ -56,6 +57,20 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
         plans.push(plan);
     }
     Ok(plans)
+}
+
+fn warn_of_unused_timeouts(overrides: &Overrides, experiment: &Experiment) {
+    let system = &experiment.system.name;
+    if overrides.replication_timeout.is_some() && !experiment.passes_replication_timeout() {
+        note!("--replication-timeout-s does not reach the nodes, because no variable of system {system} carries it");
+    }
+    if overrides.request_timeout.is_some() && !experiment.passes_request_timeout() {
+        note!(
+            "--request-timeout-s does not reach the nodes, because no variable of system {system} carries it; it only \
+             makes labctl wait up to {} s for a response",
+            experiment.request_timeout()
+        );
+    }
 }
 
 /// Names a project after the configuration's directory if that contains the `nodes`, which may be in a subdirectory such as

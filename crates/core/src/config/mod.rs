@@ -60,4 +60,5 @@ pub use system::{SystemConfig, SystemSettings};
 pub use system_tables::{
     ConfigurableKind, SystemKinds, UnsupportedSetting, UnsupportedSettings, default_experiment, default_settings,
 };
+pub use timeouts::RESPONSE_MARGIN;
 pub use workload::{Arrivals, Concurrency, KeyCount, KeyOrder, Pacing, Rate, Workload, WriteCount, ZipfExponent};

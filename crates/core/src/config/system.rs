@@ -127,6 +127,12 @@ impl SystemSettings {
         ["start", "session"].iter().any(|key| self.settings.contains_key(*key))
     }
 
+    /// Whether any setting contains a placeholder, which is given with its braces.
+    pub(super) fn has_placeholder(&self, placeholder: &str) -> bool {
+        // `{{` is a literal brace.
+        serde_json::to_string(&self.settings).is_ok_and(|text| text.replace("{{", "").contains(placeholder))
+    }
+
     /// Changes the base directory for relative paths.
     pub fn set_folder(&mut self, folder: PathBuf) {
         self.folder = folder;

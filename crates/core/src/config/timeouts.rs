@@ -1,4 +1,6 @@
-//! Compares an experiment's delays with its timeouts.
+//! The timeouts that are in force in an experiment, and how its delays compare with them.
+
+use std::time::Duration;
 
 use super::experiment::Experiment;
 use super::network::{Timeout, round_trip_quantile_ms};
@@ -7,6 +9,40 @@ use crate::model::{LinkDelays, NodeId, Quorum};
 
 /// A long tail causes a warning if a run is expected to have at least this many delays above a timeout.
 const NOTABLE_PER_RUN: f64 = 0.1;
+
+/// How long labctl keeps waiting for a user's HTTP node after the request timeout has expired.
+pub const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
+
+impl Experiment {
+    /// Whether the nodes receive `replication_timeout_s`.
+    pub fn passes_replication_timeout(&self) -> bool {
+        self.passes("{replication_timeout_s}")
+    }
+
+    /// Whether the nodes receive `global_request_timeout_s`.
+    pub fn passes_request_timeout(&self) -> bool {
+        self.passes("{request_timeout_s}")
+    }
+
+    /// A user's HTTP node receives a setting only through a placeholder of its mapping.
+    fn passes(&self, placeholder: &str) -> bool {
+        self.system.kind.as_str() != "http" || self.system.settings.has_placeholder(placeholder)
+    }
+
+    /// The time after which a replication message is known to be abandoned.
+    pub fn replication_timeout(&self) -> Timeout {
+        if self.passes_replication_timeout() { self.network.replication_timeout_s } else { Timeout::MAX }
+    }
+
+    /// The time after which a write is known to end. If the nodes do not receive the timeout, labctl's own wait ends it.
+    pub fn request_timeout(&self) -> Timeout {
+        let configured = self.network.global_request_timeout_s;
+        if self.passes_request_timeout() {
+            return configured;
+        }
+        Timeout::try_from(configured.secs() + RESPONSE_MARGIN.as_secs_f64()).unwrap_or(Timeout::MAX)
+    }
+}
 
 /// The links to the followers, and the timeouts that apply to them.
 pub(super) struct Links<'a> {
@@ -27,12 +63,12 @@ impl<'a> Links<'a> {
             experiment,
             min_ms: links.iter().map(|link| round_trip_quantile_ms(link, 0.0)).collect(),
             links,
-            replication_timeout_ms: if can_time_out {
+            replication_timeout_ms: if can_time_out && experiment.passes_replication_timeout() {
                 network.replication_timeout_s.secs() * 1000.0
             } else {
                 f64::INFINITY
             },
-            request_timeout_ms: network.global_request_timeout_s.secs() * 1000.0,
+            request_timeout_ms: experiment.request_timeout().secs() * 1000.0,
         }
     }
 
@@ -62,7 +98,7 @@ impl<'a> Links<'a> {
             }
             Some(min_ms) if *min_ms >= self.request_timeout_ms => Some(format!(
                 "reaching the quorum takes at least {min_ms} ms, and global_request_timeout_s is {}",
-                self.request_timeout_ms / 1000.0
+                self.experiment.network.global_request_timeout_s
             )),
             _ => None,
         }
@@ -84,11 +120,12 @@ impl<'a> Links<'a> {
             warnings.push(("network.replication_timeout_s", message));
         }
         let waits_for_followers = self.experiment.quorums.iter().any(|quorum| quorum.get() > 0);
-        if waits_for_followers && let Some(share) = self.share_above(network.global_request_timeout_s) {
+        let timeout = self.experiment.request_timeout();
+        if waits_for_followers && let Some(share) = self.share_above(timeout) {
+            let limit = if self.experiment.passes_request_timeout() { "" } else { "labctl's wait, which follows " };
             let message = format!(
-                "{share} of the delays exceed global_request_timeout_s ({} s), so writes can time out; raise it, or \
-                 pass --request-timeout-s",
-                network.global_request_timeout_s
+                "{share} of the delays exceed {limit}global_request_timeout_s ({timeout} s), so writes can time out; raise it, or \
+                 pass --request-timeout-s"
             );
             warnings.push(("network.global_request_timeout_s", message));
         }
@@ -98,8 +135,7 @@ impl<'a> Links<'a> {
     /// A user's node has the replication timeout only if its mapping passes the value on.
     fn system_uses_replication_timeout(&self) -> bool {
         let system = &self.experiment.system;
-        is_default(system)
-            || serde_json::to_string(&system.settings).is_ok_and(|text| text.contains("{replication_timeout_s}"))
+        is_default(system) || system.settings.has_placeholder("{replication_timeout_s}")
     }
 
     /// The share of all messages whose round trip exceeds `timeout`, in words, or `None` if it is negligible. Links on

@@ -146,7 +146,7 @@ fn cause(run: &RunData, write: &WriteRow, faults: &[Span<'_>], lost: LostMessage
         FailureCause::LeaderFault
     } else if unavailable.len() > spare as usize {
         FailureCause::FollowerFaults
-    } else if may_be_timeout && waited_us >= config.network.global_request_timeout_s.span() {
+    } else if may_be_timeout && waited_us >= config.request_timeout().span() {
         FailureCause::RequestTimeout
     } else if is_quorum_lost && lost.timed_out > 0 {
         FailureCause::ReplicationTimeout

@@ -69,8 +69,8 @@ impl Setup {
                 request: config.reads.request_delay.clone(),
                 response: config.reads.response_delay.clone(),
             },
-            replication_limit_us: network.replication_timeout_s.span(),
-            request_limit_us: network.global_request_timeout_s.span(),
+            replication_limit_us: config.replication_timeout().span(),
+            request_limit_us: config.request_timeout().span(),
         };
         // Cap R at the number of followers.
         let followers = config.followers.get();

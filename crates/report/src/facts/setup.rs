@@ -165,7 +165,7 @@ fn uniform_step_ms(run: &RunReport) -> Option<f64> {
     let config = &run.manifest.config;
     let followers = run.followers();
     let (min, max) = as_uniform_ms(&config.network.delay)?;
-    let timeout_s = config.network.replication_timeout_s.secs().min(config.network.global_request_timeout_s.secs());
+    let timeout_s = config.replication_timeout().secs().min(config.request_timeout().secs());
     let applies = min < max
         && f64::from(max) < timeout_s * 1_000.0
         && run.latency.predicted.is_some()

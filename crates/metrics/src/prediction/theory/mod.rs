@@ -172,11 +172,11 @@ impl Prediction {
             return Err(NotPredicted::QuorumBeyondFollowers);
         }
         if let Some(constants) = constant_round_trips_ms(network, followers.get()) {
-            return Self::from_constants(constants, quorum, network).ok_or(NotPredicted::Truncated);
+            return Self::from_constants(constants, quorum, experiment).ok_or(NotPredicted::Truncated);
         }
         let is_ordered = experiment.link_order() == LinkOrder::Ordered;
         let prediction = match network.common_delay(followers.get()).filter(|_| !is_ordered) {
-            Some(delay) => Self::nth_smallest(delay, quorum.get(), followers.get(), limit_ms(network)),
+            Some(delay) => Self::nth_smallest(delay, quorum.get(), followers.get(), limit_ms(experiment)),
             None => {
                 let latency =
                     Simulated::new(experiment, quorum, |write| Some(write.acknowledged_us?.since(write.started_us)));
@@ -188,11 +188,11 @@ impl Prediction {
 
     /// The W-th smallest constant round-trip time. Link order is irrelevant, because a constant delay causes no
     /// head-of-line blocking.
-    fn from_constants(mut round_trips_ms: Vec<f64>, quorum: Quorum, network: &Network) -> Option<Self> {
-        round_trips_ms.retain(|round_trip_ms| *round_trip_ms < network.replication_timeout_s.secs() * 1000.0);
+    fn from_constants(mut round_trips_ms: Vec<f64>, quorum: Quorum, experiment: &Experiment) -> Option<Self> {
+        round_trips_ms.retain(|round_trip_ms| *round_trip_ms < experiment.replication_timeout().secs() * 1000.0);
         round_trips_ms.sort_by(f64::total_cmp);
         let latency_ms = round_trips_ms.get((quorum.get() as usize).checked_sub(1)?).copied()?;
-        (latency_ms < limit_ms(network)).then_some(Self::Constant(latency_ms))
+        (latency_ms < limit_ms(experiment)).then_some(Self::Constant(latency_ms))
     }
 
     /// The `rank`-th smallest of `count` delays, conditional on being below `limit_ms`. `None` if that is impossible.
@@ -260,8 +260,8 @@ fn constant_round_trips_ms(network: &Network, followers: u32) -> Option<Vec<f64>
 }
 
 /// The smaller of the replication and request timeouts, in milliseconds.
-fn limit_ms(network: &Network) -> f64 {
-    network.replication_timeout_s.secs().min(network.global_request_timeout_s.secs()) * 1000.0
+fn limit_ms(experiment: &Experiment) -> f64 {
+    experiment.replication_timeout().secs().min(experiment.request_timeout().secs()) * 1000.0
 }
 
 impl PredictedLag {
@@ -285,7 +285,7 @@ impl PredictedLag {
         let is_constant = common.as_ref().is_some_and(|delay| delay.as_constant_ms().is_some());
         let has_formula = is_constant || experiment.link_order() == LinkOrder::Independent;
         if let Some(lag) =
-            common.filter(|_| has_formula).and_then(|delay| exact(&delay, waited_for, followers.get(), network))
+            common.filter(|_| has_formula).and_then(|delay| exact(&delay, waited_for, followers.get(), experiment))
         {
             // If all copies of a write arrive together, either no follower is behind or all are.
             return Self { lag: Ok(lag), everywhere: 1.0, behind: (!is_constant).then_some(share_of_rest) };
@@ -296,7 +296,7 @@ impl PredictedLag {
     }
 
     fn simulated(experiment: &Experiment, quorum: Quorum) -> Self {
-        let limit_us = experiment.network.replication_timeout_s.span();
+        let limit_us = experiment.replication_timeout().span();
         let (mut acknowledged, mut everywhere, mut copies, mut behind) = (0_u64, 0_u64, 0_u64, 0_u64);
         let lag = Simulated::new(experiment, quorum, |write| {
             let acknowledged_us = write.acknowledged_us?;
@@ -324,10 +324,10 @@ fn reaches_exactly_w(network: &Network, followers: u32) -> bool {
 }
 
 /// The closed form for lag, which requires constant or uniform delays below the timeouts.
-fn exact(delay: &Distribution, waited_for: u32, followers: u32, network: &Network) -> Option<Prediction> {
+fn exact(delay: &Distribution, waited_for: u32, followers: u32, experiment: &Experiment) -> Option<Prediction> {
     let constant = delay.as_constant_ms().map(|ms| (ms, ms));
     let (min_ms, max_ms) = delay.as_uniform_ms().or(constant)?;
-    let limit_ms = limit_ms(network);
+    let limit_ms = limit_ms(experiment);
     if max_ms >= limit_ms {
         return None;
     }
