@@ -30,6 +30,11 @@ const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// If `idle` is zero, each request opens exactly one connection. A pooling client may open extra connections that it
 /// never uses.
 pub(super) fn plain_client(idle: Duration) -> reqwest::Result<reqwest::Client> {
+    plain_builder(idle).build()
+}
+
+/// The settings of a [`plain_client`].
+pub(super) fn plain_builder(idle: Duration) -> reqwest::ClientBuilder {
     reqwest::Client::builder()
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())
@@ -41,7 +46,6 @@ pub(super) fn plain_client(idle: Duration) -> reqwest::Result<reqwest::Client> {
         .pool_idle_timeout(idle)
         // A server may listen on either address, and not every hosts file lists both. Port 0 means the URL's port.
         .resolve_to_addrs("localhost", &[(Ipv4Addr::LOCALHOST, 0).into(), (Ipv6Addr::LOCALHOST, 0).into()])
-        .build()
 }
 
 /// Formats an error with its sources, which is where reqwest puts the cause.

@@ -68,10 +68,11 @@ pub trait Session: Send + Sync {
     /// Checks whether a node has the value of `write`. Falls back to a dump if the read fails.
     fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Result<bool, SessionError>> {
         let holds = async move {
-            if let Ok(found) = self.read(node, &write.key).await {
-                return Ok(found.is_some_and(|found| found.value == write.value));
+            match self.read(node, &write.key).await {
+                Ok(found) => Ok(found.is_some_and(|found| found.value == write.value)),
+                Err(error) if !self.can_dump(node) => Err(error),
+                Err(_) => Ok(self.dump(node).await?.store.values().any(|value| *value == write.value)),
             }
-            Ok(self.dump(node).await?.store.values().any(|value| *value == write.value))
         };
         holds.boxed()
     }

@@ -11,14 +11,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hyper_util::client::legacy::connect::HttpInfo;
-use reqwest::header::{CONNECTION, HeaderName, HeaderValue, LOCATION};
+use reqwest::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue, LOCATION};
 use reqwest::{Method, Url};
 use serde_json::Value;
 
 use super::filter;
 use super::request::FilledRequest;
 use crate::Clock;
-use crate::connections::{NodeUrls, chain, plain_client};
+use crate::connections::{NodeUrls, chain, plain_builder, plain_client};
 use labctl_core::model::{Endpoints, Micros, NodeId, ignore_poison};
 
 /// How long an idle connection may be reused. Common servers close idle connections after 2 s or more.
@@ -136,28 +136,27 @@ impl HttpClient {
         })
     }
 
-    /// Opens `connections` connections to the leader with a harmless `request`. From then on, reuses the connections to
-    /// `nodes` if the leader has shown that this is safe.
+    /// Opens `connections` connections to a node with a harmless `request`. From then on, keeps at most that many idle
+    /// connections to the node, if it has shown that this is safe.
     pub(super) async fn keep_connections(
         &self,
-        nodes: impl Iterator<Item = NodeId>,
+        node: NodeId,
         connections: usize,
         request: &FilledRequest,
         limits: Limits,
     ) {
-        let Ok(pool) = plain_client(IDLE_LIMIT) else { return };
-        let opened =
-            join_all((0..connections).map(|_| self.send_on(Some(&pool), NodeId::Leader, request, limits))).await;
+        let Ok(pool) = plain_builder(IDLE_LIMIT).pool_max_idle_per_host(connections).build() else { return };
+        let opened = join_all((0..connections).map(|_| self.send_on(Some(&pool), node, request, limits))).await;
         if opened.iter().any(|sent| sent.response.is_err()) {
             return;
         }
         // If a server handles one connection at a time, an idle connection blocks all other clients.
-        if self.send_on(None, NodeId::Leader, request, limits).await.response.is_err() {
+        if self.send_on(None, node, request, limits).await.response.is_err() {
             return;
         }
-        let again = self.send_on(Some(&pool), NodeId::Leader, request, limits).await.connection();
+        let again = self.send_on(Some(&pool), node, request, limits).await.connection();
         if again.is_some() && opened.iter().any(|sent| sent.connection() == again) {
-            ignore_poison(self.pools.lock()).extend(nodes.map(|node| (node, pool.clone())));
+            ignore_poison(self.pools.lock()).insert(node, pool);
         }
     }
 
@@ -228,6 +227,10 @@ impl HttpClient {
         }
         if !keeps_alive {
             built.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
+        // hyper sends no length without a body, and some servers then respond with 411 (RFC 9110, section 8.6).
+        if request.body.is_none() && [Method::POST, Method::PUT, Method::PATCH].contains(built.method()) {
+            built.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from(0));
         }
         *built.body_mut() = request.body.clone().map(reqwest::Body::from);
         Ok(built)

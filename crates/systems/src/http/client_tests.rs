@@ -40,11 +40,10 @@ fn serve(server: Server, stream: &TcpStream, ports: &Ports) {
     }
 }
 
-/// Sends ten writes in sequence. Returns the numbers of acknowledged writes, processed writes and their connections.
-async fn write_to(server: Server) -> (usize, usize, usize) {
+/// Returns the server's address.
+fn start(server: Server, ports: &Ports) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let endpoints = Endpoints { leader: listener.local_addr().unwrap().to_string(), followers: Vec::new() };
-    let ports = Ports::default();
+    let address = listener.local_addr().unwrap().to_string();
     let shared = ports.clone();
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
@@ -55,10 +54,17 @@ async fn write_to(server: Server) -> (usize, usize, usize) {
             }
         }
     });
+    address
+}
+
+/// Sends ten writes in sequence. Returns the numbers of acknowledged writes, processed writes and their connections.
+async fn write_to(server: Server) -> (usize, usize, usize) {
+    let ports = Ports::default();
+    let endpoints = Endpoints { leader: start(server, &ports), followers: Vec::new() };
     let client = HttpClient::new(&endpoints, Clock::monotonic()).unwrap();
     let [ready, write] = ["GET /", "PUT /"].map(|line| Exchange::constant(line, None).fill(&RequestValues::default()));
     let time = if server == Server::OneConnectionAtATime { Duration::from_millis(200) } else { SMALL.time };
-    client.keep_connections([NodeId::Leader].into_iter(), 1, &ready, Limits { time, ..SMALL }).await;
+    client.keep_connections(NodeId::Leader, 1, &ready, Limits { time, ..SMALL }).await;
     let mut acknowledged = 0;
     for _ in 0..10 {
         acknowledged += usize::from(client.send(NodeId::Leader, &write, SMALL).await.response.is_ok());
@@ -81,4 +87,45 @@ async fn connections_are_reused_only_if_the_server_keeps_them() {
 async fn a_write_on_a_closed_connection_is_not_repeated_and_ends_the_reuse() {
     let (acknowledged, processed, _) = write_to(Server::ClosesAfterWrites).await;
     assert!(acknowledged >= 9 && processed == acknowledged, "{acknowledged} {processed}");
+}
+
+#[tokio::test]
+async fn no_connection_is_kept_to_a_follower_that_serves_one_at_a_time() {
+    let [leader, follower] =
+        [Server::KeepsConnections, Server::OneConnectionAtATime].map(|server| start(server, &Ports::default()));
+    let endpoints = Endpoints { leader, followers: vec![follower] };
+    let [client, other] = [(); 2].map(|()| HttpClient::new(&endpoints, Clock::monotonic()).unwrap());
+    let read = Exchange::constant("GET /", None).fill(&RequestValues::default());
+    let (follower, short) = (NodeId::Follower(0), Limits { time: Duration::from_millis(200), ..SMALL });
+    client.keep_connections(follower, 2, &read, short).await;
+    client.keep_connections(NodeId::Leader, 2, &read, SMALL).await;
+    // The reads would keep a pooled connection open for as long as the other client waits.
+    let poll = async {
+        loop {
+            client.send(follower, &read, SMALL).await.response.unwrap();
+        }
+    };
+    tokio::select! {
+        biased;
+        () = poll => {}
+        sent = other.send(follower, &read, SMALL) => assert!(sent.response.is_ok()),
+    }
+}
+
+#[tokio::test]
+async fn a_write_without_a_body_has_a_length_and_a_byte_order_mark_is_skipped() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoints = Endpoints { leader: listener.local_addr().unwrap().to_string(), followers: Vec::new() };
+    thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let head = BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+            let lengths = head.filter(|line| line == "Content-Length: 0").count();
+            write!(stream, "HTTP/1.0 200 OK\r\n\r\n\u{feff}{lengths}").unwrap();
+        }
+    });
+    let client = HttpClient::new(&endpoints, Clock::monotonic()).unwrap();
+    for (line, lengths) in [("POST /", 1), ("PUT /", 1), ("PATCH /", 1), ("GET /", 0)] {
+        let request = Exchange::constant(line, None).fill(&RequestValues::default());
+        assert_eq!(client.send(NodeId::Leader, &request, SMALL).await.response.unwrap().parsed(), lengths, "{line}");
+    }
 }

@@ -208,6 +208,7 @@ impl Evaluator {
 
 /// Parses a body as JSON. Any other body becomes a string, without its trailing line break.
 pub(super) fn input(body: &[u8]) -> Val {
+    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     serde_json::from_slice(body).unwrap_or_else(|_| {
         let text = String::from_utf8_lossy(body);
         Val::from(text.trim_end_matches(['\r', '\n']).to_owned())

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
+use futures_util::future::join_all;
+
 use super::client::{ExchangeResult, HttpClient, HttpResponse, Limits, NoResponse};
 use super::filter::{Filter, Outputs, Take, shortened};
 use super::filter_process::FilterPool;
@@ -15,7 +17,7 @@ use crate::Clock;
 use crate::delays::Quiet;
 use crate::explained::{Explained, Rule};
 use crate::session::{Found, PlannedWrite, SessionError, WriteAnswer};
-use labctl_core::config::{Experiment, SystemSettings};
+use labctl_core::config::{Experiment, RESPONSE_MARGIN, SystemSettings};
 use labctl_core::input::is_secret_name;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, WriteOutcome, ignore_poison};
 
@@ -25,8 +27,8 @@ const READY: Limits = Limits { time: Duration::from_secs(2), bytes: MAX_RESPONSE
 pub(super) const DUMP: Limits = Limits { time: Duration::from_secs(60), bytes: 32 << 20 };
 /// The maximum size of any response other than a dump.
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
-/// How long the client keeps waiting after the leader's write timeout has expired.
-const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
+/// The idle connections that are kept to a follower. Each may occupy one of its threads, which replication needs.
+const FOLLOWER_CONNECTIONS: usize = 2;
 
 /// A session with the nodes of an `http` system.
 #[derive(Debug)]
@@ -276,10 +278,13 @@ impl HttpSession {
         self.exchange_status(node, &self.ready_exchange(), READY, "ready.status", "the node is ready").await
     }
 
-    /// Opens connections to the leader in advance, if it keeps them open.
+    /// Opens connections in advance to each node that keeps them open. The leader is last, because a follower that
+    /// blocks takes longer to test than the leader's connections may stay idle.
     pub(super) async fn open_connections(&self, connections: usize) -> Result<(), SessionError> {
         let request = self.ready_exchange().fill(&self.values());
-        self.client.keep_connections(NodeId::all(self.followers), connections, &request, READY).await;
+        let followers = NodeId::followers(self.followers);
+        join_all(followers.map(|node| self.client.keep_connections(node, FOLLOWER_CONNECTIONS, &request, READY))).await;
+        self.client.keep_connections(NodeId::Leader, connections, &request, READY).await;
         self.send_ready(NodeId::Leader).await.into_result()
     }
 
