@@ -240,6 +240,6 @@ fn probe_accepts_per_key_versions_and_rejects_constant_ones() {
     let wrong = probe();
     assert_eq!(wrong.code, Some(2), "{}", wrong.stderr);
     let reported =
-        "problem: write.version: for key probe-b, version 7 came after version 7, but the version must increase";
+        "problem: write.version: for key labctlprobe-b, version 7 came after version 7, but the version must increase";
     assert!(wrong.stdout.contains(reported), "{}", wrong.stdout);
 }

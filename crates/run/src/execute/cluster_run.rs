@@ -139,7 +139,8 @@ impl ClusterRun<'_> {
             turn.may_measure().await;
         };
         let Some(driver) = cluster.with(|cluster| cluster.remote_driver()).await? else {
-            let nodes = RunNodes { system: self.system, cluster, formation: &turn.turns().formation };
+            let uses_own_files = self.backend.name() != "compose";
+            let nodes = RunNodes { system: self.system, cluster, formation: &turn.turns().formation, uses_own_files };
             return run.measure_on(nodes, Box::pin(may_measure), cancel, observer, self.warn);
         };
         let begin = Box::pin(async {

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::watch::{Gaps, RunWatch};
+use crate::load::foreign_data::refuse_overwriting;
 use crate::load::unmeasured::{accepts_unmeasured_writes, warm_up_write_path};
 use crate::load::{Progress, RunRecord, record, record_across_machines};
 use crate::machine;
@@ -58,6 +59,8 @@ pub(super) struct RunNodes<'a> {
     pub(super) system: &'a dyn System,
     pub(super) cluster: &'a SharedCluster,
     pub(super) formation: &'a Formation,
+    /// Whether the nodes are outside containers, and can therefore store their data in the user's own files.
+    pub(super) uses_own_files: bool,
 }
 
 impl MeasuredRun {
@@ -71,7 +74,7 @@ impl MeasuredRun {
         progress: &dyn Progress,
         warn: fn(&str),
     ) -> anyhow::Result<Measurement> {
-        let nodes = RunNodes { system, cluster, formation: &Formation::default() };
+        let nodes = RunNodes { system, cluster, formation: &Formation::default(), uses_own_files: false };
         self.measure_on(nodes, may_measure, cancel, progress, warn)
     }
 
@@ -97,7 +100,7 @@ impl MeasuredRun {
 
     async fn record_when_ready(
         &self,
-        RunNodes { system, cluster, formation }: RunNodes<'_>,
+        RunNodes { system, cluster, formation, uses_own_files }: RunNodes<'_>,
         may_measure: LocalBoxFuture<'_, ()>,
         cancel: &CancellationToken,
         progress: &dyn Progress,
@@ -108,6 +111,9 @@ impl MeasuredRun {
         let session = system.connect(endpoints, experiment, quorum, clock)?;
         let starting = Starting { system, experiment, session: session.as_ref(), clock: &clock, cluster, cancel };
         starting.ready().await?;
+        if uses_own_files && session.may_hold_earlier_data() && !system.capabilities().append_log {
+            refuse_overwriting(session.as_ref(), experiment).await?;
+        }
         starting.form(formation).await;
         if accepts_unmeasured_writes(system, experiment) {
             warm_up_write_path(session.as_ref(), experiment).await;

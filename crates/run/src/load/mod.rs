@@ -4,6 +4,7 @@ mod clients;
 mod driver;
 mod failover;
 mod faults;
+pub(crate) mod foreign_data;
 mod gate;
 #[cfg(test)]
 mod kill_tests;

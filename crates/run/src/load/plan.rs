@@ -48,7 +48,7 @@ impl Plan {
         let write = |(id, key): (u64, u32)| {
             let mut value = format!("v{id}{}", token.as_deref().unwrap_or_default());
             value.extend(repeat_n('.', (workload.value_bytes.get() as usize).saturating_sub(value.len())));
-            PlannedWrite { id: WriteId::new(id), key: keys.share(&format!("k{key}")), value }
+            PlannedWrite { id: WriteId::new(id), key: keys.share(&key_name(key)), value }
         };
         Self {
             writes: (0..).zip(workload.key_numbers(seed)).map(write).collect(),
@@ -77,6 +77,16 @@ impl Plan {
         let token = number_and_token(value).map(|(_, token)| token);
         self.token.is_some() && token.is_some_and(|token| self.token() != Some(token) && is_token(token))
     }
+}
+
+pub(super) fn key_name(number: u32) -> String {
+    format!("k{number}")
+}
+
+/// Whether `value` contains a value with the token of some run. A node may have added its own text, such as a time.
+pub(super) fn is_tagged_value(value: &str) -> bool {
+    let mut words = value.split(|c: char| !c.is_ascii_alphanumeric()).filter_map(number_and_token);
+    words.any(|(_, token)| !token.is_empty() && is_token(token))
 }
 
 /// How many connections to open before the workload.

@@ -57,7 +57,11 @@ impl<'a> Leftovers<'a> {
     pub(super) async fn find(session: &dyn Session, plan: &'a Plan, followers: Followers, is_log: bool) -> Self {
         let mut leftovers = Self { plan, is_log, existing: BTreeMap::new() };
         if plan.token().is_some() {
-            let all = NodeId::all(followers).map(|node| async move { (node, store(session, plan, node).await) });
+            let keys: BTreeSet<&str> =
+                plan.writes.iter().map(|write| write.key.as_str()).take(MAX_KEYS_READ).collect_btree();
+            let keys = &keys;
+            let all = NodeId::all(followers)
+                .map(|node| async move { (node, stored_values(session, node, Vec::from_iter(keys.clone())).await) });
             for (node, store) in join_all(all).await {
                 let existing = leftovers.existing.entry(node).or_default();
                 for (key, value) in store.into_iter().filter(|(key, value)| !is_unmeasured(key, value)) {
@@ -109,16 +113,13 @@ impl<'a> Leftovers<'a> {
     }
 }
 
-/// Returns as much of a node's contents as can be retrieved.
-async fn store(session: &dyn Session, plan: &Plan, node: NodeId) -> BTreeMap<String, String> {
-    let mut store = match session.can_dump(node) {
-        true => session.dump(node).await.map_or_else(|_| BTreeMap::new(), |dump| dump.store),
-        false => BTreeMap::new(),
-    };
-    if session.dumps_by_reads() {
-        // A dump assembled from reads covers only the keys written so far, so read the planned keys explicitly.
-        let keys: BTreeSet<&str> =
-            plan.writes.iter().map(|write| write.key.as_str()).take(MAX_KEYS_READ).collect_btree();
+/// Returns as much of a node's contents as can be retrieved. `keys` are read unless the node has a dump of its own.
+pub(super) async fn stored_values(session: &dyn Session, node: NodeId, keys: Vec<&str>) -> BTreeMap<String, String> {
+    let dumped = if session.can_dump(node) { session.dump(node).await.ok() } else { None };
+    // A dump assembled from reads covers only the keys written so far.
+    let is_complete = dumped.is_some() && !session.dumps_by_reads();
+    let mut store = dumped.map(|dump| dump.store).unwrap_or_default();
+    if !is_complete {
         for key in keys {
             match session.read(node, key).await {
                 Ok(Some(found)) => drop(store.insert(key.to_owned(), found.value)),

@@ -19,9 +19,9 @@ use labctl_text::without_controls;
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(2);
 const ARRIVAL_POLL: Duration = Duration::from_millis(20);
 /// The key that is written and read.
-const KEY: &str = "probe-a";
+const KEY: &str = "labctlprobe-a";
 /// The key that is written twice, to check that its version increases.
-const VERSIONED_KEY: &str = "probe-b";
+const VERSIONED_KEY: &str = "labctlprobe-b";
 
 /// The requests of a probe and the problems that they revealed.
 #[derive(Debug, Default)]

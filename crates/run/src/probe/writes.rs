@@ -19,6 +19,6 @@ pub(crate) struct Writes(AtomicU64);
 impl Writes {
     pub(crate) fn next(&self) -> PlannedWrite {
         let id = self.0.fetch_add(1, Ordering::Relaxed);
-        planned(id, &format!("probe{id}"))
+        planned(id, &format!("labctlprobe{id}"))
     }
 }
