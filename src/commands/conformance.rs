@@ -11,12 +11,12 @@ use labctl_run::discovery::NAME;
 use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat};
+use super::{experiments, heartbeat, own_nodes};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
 use crate::config::{BackendChoice, Config, Marking};
 use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
-use crate::model::{Hosting, SystemName};
+use crate::model::Hosting;
 use crate::systems::{KINDS, system_of};
 
 const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv --write 'markdown=feedback/{node}.md'";
@@ -24,7 +24,7 @@ const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv
 pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Result<Exit> {
     let names: Vec<&str> = args.names.iter().chain(&args.experiment).map(String::as_str).collect();
     let is_submitted = args.class.is_some() || args.folder.is_some();
-    let lab = if is_submitted { None } else { experiments::lab_to_check(paths, &names, args.backend)? };
+    let lab = if is_submitted { None } else { own_nodes::lab_to_check(paths, &names, args)? };
     let config =
         if is_submitted || lab.is_some() { assignment_config(paths, &names)? } else { experiments::read(paths)? };
     let outputs = args.write.iter().map(|request| request.parse()).collect::<anyhow::Result<Vec<OutputFile>>>()?;
@@ -36,13 +36,6 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
         check_output(output.path(), [&paths.config]).context("--write")?;
     }
     let assignments = assignments(&config, paths, &names, args.backend)?;
-    let is_default_node = !is_submitted && lab.is_none() && names.is_empty() && args.mapping.is_none();
-    if is_default_node && !experiments::is_configured(paths) && args.backend != Some(BackendChoice::Sim) {
-        note!(
-            "no Compose file with your nodes was found, so this checks labctl's built-in node; to set up your own node \
-             without a Compose file, run `labctl init --command COMMAND`, where COMMAND starts one node"
-        );
-    }
     let grader = Grader {
         only: &args.only,
         seed: args.seed.unwrap_or_else(seed_from_clock),
@@ -133,8 +126,7 @@ async fn check_each(
             grade.set_version(checkout);
         }
         if args.format == Format::Text {
-            let is_own = lab.is_some() || args.folder.is_some() || args.mapping.is_some();
-            print_node(&grade, marking, !is_own && assignment.experiment.system.kind.as_str() == SystemName::LABNODE);
+            print_node(&grade, marking, candidate.is_built_in());
         }
         grades.push(grade);
         if grader.cancel.is_cancelled() {

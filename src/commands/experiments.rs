@@ -1,21 +1,20 @@
-//! Loads or discovers the configuration and resolves experiment names, falling back to the built-in catalog.
+//! Loads the configuration and resolves experiment names, falling back to the built-in catalog.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use anyhow::{anyhow, bail, ensure};
+use anyhow::{anyhow, bail};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
-use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located};
+use labctl_run::discovery;
 use labctl_text::count;
-use tokio_util::sync::CancellationToken;
 
-use super::output::{self, note, note_once, say};
+use super::output::{self, note, say};
 use crate::catalog;
 use crate::commands::cli::{Exit, ExperimentSelection, Paths};
-use crate::config::{BackendChoice, Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
+use crate::config::{Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
 use crate::metrics::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, quantile_ranks};
 use crate::model::LinkOrder;
 use crate::systems::{KINDS, system_of};
@@ -76,60 +75,6 @@ pub(super) fn parent_lab(paths: &Paths) -> Option<PathBuf> {
 /// Whether the user has a configuration file, or evidently meant to have one.
 pub(super) fn is_configured(paths: &Paths) -> bool {
     paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new("."), FILE).is_some()
-}
-
-/// The Compose files that a command may use instead of the built-in experiments. `names` are the experiments and
-/// `backend` is the backend that the command line selects.
-pub(super) fn candidates(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> Located {
-    if is_configured(paths) || names.iter().any(|name| *name != discovery::NAME) || backend == Some(BackendChoice::Sim)
-    {
-        return Located::default();
-    }
-    discovery::locate(Path::new("."))
-}
-
-/// The Compose file whose nodes a command uses, if the [`candidates`] have exactly one lab.
-pub(super) fn lab(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> anyhow::Result<Option<PathBuf>> {
-    only_lab(&candidates(paths, names, backend), backend)
-}
-
-/// Like [`lab`], but fails if the directory may have a lab. A verdict on the built-in node would be misleading there.
-pub(super) fn lab_to_check(
-    paths: &Paths,
-    names: &[&str],
-    backend: Option<BackendChoice>,
-) -> anyhow::Result<Option<PathBuf>> {
-    let located = candidates(paths, names, backend);
-    if located != Located::default()
-        && let Err(unclear) = located.clone().into_lab(Path::new("this directory"))
-    {
-        bail!("{unclear}\nto check labctl's built-in node instead, run `labctl conformance quorum`");
-    }
-    only_lab(&located, backend)
-}
-
-pub(super) fn only_lab(located: &Located, backend: Option<BackendChoice>) -> anyhow::Result<Option<PathBuf>> {
-    let [file] = &located.labs[..] else { return Ok(None) };
-    let backend = backend.unwrap_or(BackendChoice::Auto);
-    ensure!(
-        matches!(backend, BackendChoice::Auto | BackendChoice::Compose),
-        "the nodes of {} run with Docker Compose, not with --backend {backend}; remove that flag, describe a local \
-         process with `labctl init --command COMMAND`, or name the experiment `quorum` to use labctl's own node",
-        file.display()
-    );
-    Ok(Some(file.clone()))
-}
-
-/// Discovers the mapping of the nodes in a Compose file, and prints it.
-pub(super) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
-    note_unused_mapping(file);
-    let found = match discovery::discover(file, hints, note_once, cancel).await {
-        Ok(found) => found,
-        Err(DiscoveryError::Start { source, .. }) => return Err(source.context(file.display().to_string())),
-        Err(incomplete) => bail!("{}: {incomplete}", file.display()),
-    };
-    note!("found in {}:\n  {}", file.display(), found.summary.join("\n  "));
-    Ok(found)
 }
 
 /// Points out the configuration of a lab in a subdirectory, which applies only to commands that run there.

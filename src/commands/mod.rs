@@ -21,6 +21,7 @@ mod lab;
 mod measure;
 mod nodes;
 mod output;
+mod own_nodes;
 mod own_text;
 mod probe;
 mod report;

@@ -1,6 +1,7 @@
 //! `labctl probe`: shows how each configured rule interprets a write, a read and a dump, and tests the settings.
 
 use anyhow::{Context, bail};
+use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::Hints;
 use labctl_run::probe::{Effect, Effects, Probed, Trial, Verdict, probe_session, test_effects};
 use serde::Serialize;
@@ -8,7 +9,7 @@ use serde::Serialize;
 use super::nodes::choose_backend;
 use super::output::{note, say, say_json};
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat};
+use super::{experiments, heartbeat, own_nodes};
 use crate::commands::cli::{Exit, Format, Paths, Probe};
 use crate::config::{Config, Experiment, ExperimentName, default_experiment};
 use crate::model::{Quorum, TimeSpan};
@@ -19,9 +20,13 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let given = args.experiment.as_deref().or(Some(args.name.as_str()).filter(|name| !name.is_empty()));
     let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
     let _heartbeat = heartbeat::start();
-    let (config, known_effects) = match experiments::lab(paths, given.as_slice(), args.backend)? {
+    let lab = match own_nodes::candidates(paths, given.as_slice(), args.backend) {
+        Some(located) => own_nodes::lab(paths, &located, args.backend, &Suggestion::new("probe").arg("quorum"))?,
+        None => None,
+    };
+    let (config, known_effects) = match lab {
         Some(file) => {
-            let found = experiments::discover(&file, &Hints::default(), &cancel).await?;
+            let found = own_nodes::discover(&file, &Hints::default(), &cancel).await?;
             (found.config, Some(found.effects))
         }
         None => (experiments::read(paths)?, None),

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 use anyhow::{Context, ensure};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Marking, Network, SystemConfig};
-use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, uniform_ms};
+use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, SystemName, uniform_ms};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Leftover, find_lab};
 use labctl_run::start::formation::Formation;
@@ -54,6 +54,11 @@ pub struct Candidate {
 }
 
 impl Candidate {
+    /// Whether the checks run labnode instead of a user's code.
+    pub fn is_built_in(&self) -> bool {
+        self.obstacle.is_none() && self.experiment.system.kind.as_str() == SystemName::LABNODE
+    }
+
     pub(crate) const fn is_discovered(&self) -> bool {
         !self.discovered.is_empty()
     }
@@ -98,6 +103,10 @@ impl Assignment<'_> {
         }
         let root = root(&experiment.system);
         experiment.system.settings.set_folder(root);
+        if candidate.is_built_in() {
+            ensure!(mapping.is_none(), "--mapping {}: no such file or system", mapping.unwrap_or_default());
+            candidate.notes.push("this is the grade of labctl's built-in node".to_owned());
+        }
         Ok(candidate)
     }
 

@@ -11,7 +11,7 @@ use super::questions;
 use crate::commands::cli::{DelayedBy, Init, QuorumTold};
 use crate::commands::output::note;
 use crate::commands::signals::{self, Activity};
-use crate::commands::{experiments, heartbeat};
+use crate::commands::{heartbeat, own_nodes};
 
 /// The Compose file from which to discover the mapping, or `None` if the flags or prompts describe the system.
 pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
@@ -52,7 +52,7 @@ pub(super) async fn describe(file: &Path, config: &Path, args: &Init) -> anyhow:
     let hints = hints(args)?;
     let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
     let _heartbeat = heartbeat::start();
-    let found = experiments::discover(file, &hints, &cancel).await?;
+    let found = own_nodes::discover(file, &hints, &cancel).await?;
     // The warnings assume the discovered rules, which these flags replace.
     if !args.counts_leader && args.ok.is_none() && args.status.is_empty() {
         found.warnings.iter().for_each(|warning| note!("warning: {warning}"));

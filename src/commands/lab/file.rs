@@ -6,8 +6,8 @@ use std::sync::Mutex;
 use crate::catalog;
 use crate::commands::cli::Paths;
 use crate::commands::exit::NextSteps;
-use crate::commands::experiments;
 use crate::commands::output::note;
+use crate::commands::{experiments, own_nodes};
 use crate::config::{Config, Experiment, ExperimentName};
 use crate::data::DataFolder;
 use crate::lab::Definition;
@@ -59,7 +59,8 @@ impl Lab {
     ) -> Option<Definition> {
         let (experiment, is_default) = if self.is_invalid {
             return None;
-        } else if experiments::lab(&self.paths, &[name.as_str()], None).ok()?.is_some() {
+        } else if own_nodes::candidates(&self.paths, &[name.as_str()], None).is_some_and(|found| found.labs.len() == 1)
+        {
             // Discovery would start the nodes. It finds the same cluster again, and leaves all else at the defaults.
             let Experiment { system, quorums, followers, backend, .. } = run.clone();
             (Experiment { system, quorums, followers, backend, ..Experiment::default() }, true)

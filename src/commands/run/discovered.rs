@@ -3,30 +3,33 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
+use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Hints, Located, SAVE_ADVICE};
 use tokio_util::sync::CancellationToken;
 
 use crate::commands::cli::{Exit, ExperimentSelection, Paths, Run};
-use crate::commands::experiments;
 use crate::commands::output::{note, say};
+use crate::commands::own_nodes;
 use crate::commands::signals::Activity;
 use crate::config::{Config, Overrides};
 use crate::report::number::list_of_choices;
 
 /// The Compose files that the command may use instead of the configuration or the catalog.
-pub(super) fn candidates(paths: &Paths, args: &Run) -> Located {
+pub(super) fn candidates(paths: &Paths, args: &Run) -> Option<Located> {
     let names: Vec<&str> = match &args.experiment {
-        _ if args.list => return Located::default(),
-        Some(ExperimentSelection::All) => return Located::default(),
+        _ if args.list => return None,
+        Some(ExperimentSelection::All) => return None,
         Some(ExperimentSelection::Some(names)) => names.iter().map(|name| name.as_str()).collect(),
         None => Vec::new(),
     };
-    experiments::candidates(paths, &names, args.backend)
+    own_nodes::candidates(paths, &names, args.backend)
 }
 
 /// The Compose file whose nodes to measure, or `None` if the configuration or the catalog applies.
-pub(super) fn lab(candidates: &Located, args: &Run) -> anyhow::Result<Option<PathBuf>> {
-    let Some(file) = experiments::only_lab(candidates, args.backend)? else { return Ok(None) };
+pub(super) fn lab(paths: &Paths, candidates: Option<&Located>, args: &Run) -> anyhow::Result<Option<PathBuf>> {
+    let Some(candidates) = candidates else { return Ok(None) };
+    let built_in = paths.suggest(Suggestion::new("run").arg("all").option("-e", "quorum"));
+    let Some(file) = own_nodes::lab(paths, candidates, args.backend, &built_in)? else { return Ok(None) };
     ensure!(
         Overrides::from(args.overrides).followers.is_none(),
         "{} determines the number of followers; change that file instead of using --followers",
@@ -35,10 +38,10 @@ pub(super) fn lab(candidates: &Located, args: &Run) -> anyhow::Result<Option<Pat
     Ok(Some(file))
 }
 
-/// Says whose node the command uses, if the user may have expected one of the `candidates`.
-pub(super) fn built_in_node(candidates: &Located) -> Option<String> {
-    let files = if candidates.labs.is_empty() { &candidates.others } else { &candidates.labs };
-    if candidates.labs.len() == 1 || files.is_empty() {
+/// Says whose node the command uses, if other applications are built nearby.
+pub(super) fn built_in_node(candidates: Option<&Located>) -> Option<String> {
+    let Located { labs, others: files, .. } = candidates?;
+    if !labs.is_empty() || files.is_empty() {
         return None;
     }
     Some(format!(
@@ -57,7 +60,7 @@ pub(super) fn describe(file: &Path) -> Exit {
 
 pub(super) async fn config(file: &Path, activity: &Activity, cancel: &CancellationToken) -> anyhow::Result<Config> {
     activity.set("stopping the nodes");
-    let found = experiments::discover(file, &Hints::default(), cancel).await?;
+    let found = own_nodes::discover(file, &Hints::default(), cancel).await?;
     found.warnings.iter().for_each(|warning| note!("warning: {warning}"));
     ensure!(
         !found.ignores_delays(),

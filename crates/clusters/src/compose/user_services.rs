@@ -17,6 +17,8 @@ pub struct Service {
     pub env_files: Vec<String>,
     /// The container ports in `ports`, followed by those in `expose`.
     pub ports: Vec<u16>,
+    /// Empty if the service names none.
+    pub image: String,
     /// The command, as one line.
     pub command: String,
     /// Whether the image is built from source.
@@ -52,6 +54,7 @@ impl Service {
             environment,
             env_files,
             ports: ports.filter_map(container_port).collect(),
+            image: text(&service["image"]),
             command: text(&service["command"]),
             is_built: !service["build"].is_null(),
             replicas: service["deploy"]["replicas"].as_u64().or(service["scale"].as_u64()).unwrap_or(1),

@@ -17,6 +17,7 @@ mod outcome;
 mod requests;
 mod search;
 mod services;
+mod signs;
 #[cfg(test)]
 mod tests;
 mod variables;
