@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
-use labctl_run::discovery::NAME;
+use labctl_run::discovery::{ComposeValues, NAME};
 
 use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
@@ -80,7 +80,11 @@ fn assignments<'a>(
 ) -> anyhow::Result<Vec<Assignment<'a>>> {
     let mut assignments = Vec::new();
     for label in names.iter().copied().chain(names.is_empty().then(|| config.default.as_str())) {
-        let (name, experiment) = find(config, label)?;
+        let (name, mut experiment) = find(config, label)?;
+        // The settings that `init` has copied from the nodes' Compose file are not those of the assignment.
+        if let Some(values) = ComposeValues::of(&experiment) {
+            values.restore_defaults(&mut experiment.network);
+        }
         assignments.push(Assignment { config, config_path: &paths.config, label, name, experiment, backend });
     }
     Ok(assignments)

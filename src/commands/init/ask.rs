@@ -6,7 +6,7 @@ use anyhow::Context;
 use labctl_run::discovery::nodes_in;
 use labctl_run::mapping::{
     self, Api, Compose, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment, QuorumSetting,
-    Read, Start,
+    Read, Start, Timeouts, concurrency_for,
 };
 
 use super::questions::{self, Questions};
@@ -66,6 +66,8 @@ pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Res
         counts_leader,
         delays,
         bounds_ms: (shortest, longest),
+        concurrency: concurrency_for(longest),
+        timeouts: Timeouts::default(),
     })
 }
 

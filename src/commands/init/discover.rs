@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
 use labctl_run::discovery::{Hints, compose_file_in, locate};
-use labctl_run::mapping::{Description, Dump, RequestText, Start};
+use labctl_run::mapping::{Description, Dump, RequestText, Start, concurrency_for};
 
 use super::ask::{delay_unit, delay_variables};
 use super::questions;
@@ -15,10 +15,7 @@ use crate::commands::{heartbeat, own_nodes};
 
 /// The Compose file from which to discover the mapping, or `None` if the flags or prompts describe the system.
 pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
-    let is_described = args.command.is_some()
-        || !args.urls.is_empty()
-        || args.interface.is_some()
-        || args.compose.is_some() && args.write.is_some() && args.read.is_some();
+    let is_described = args.command.is_some() || !args.urls.is_empty() || args.interface.is_some();
     // Discovery leaves these settings to the Compose file.
     let configures_nodes = args.followers.is_some()
         || args.node_variables.is_some()
@@ -54,12 +51,12 @@ pub(super) async fn describe(file: &Path, config: &Path, args: &Init) -> anyhow:
     let _heartbeat = heartbeat::start();
     let found = own_nodes::discover(file, &hints, &cancel).await?;
     // The warnings assume the discovered rules, which these flags replace.
-    if !args.counts_leader && args.ok.is_none() && args.status.is_empty() {
+    if args.ok.is_none() && args.status.is_empty() {
         found.warnings.iter().for_each(|warning| note!("warning: {warning}"));
     }
     let mut system = found.description;
     system.name = args.name.clone().unwrap_or(system.name);
-    system.counts_leader = args.counts_leader;
+    system.concurrency = args.max_delay_ms.map_or(system.concurrency, concurrency_for);
     system.bounds_ms =
         (args.min_delay_ms.unwrap_or(system.bounds_ms.0), args.max_delay_ms.unwrap_or(system.bounds_ms.1));
     if let Start::Started { compose: Some(compose), .. } = &mut system.start {
@@ -99,6 +96,7 @@ fn hints(args: &Init) -> anyhow::Result<Hints> {
         port: args.container_port,
         quorum_variable: args.quorum_variable.clone(),
         set_quorum: request("--set-quorum", args.set_quorum.as_deref())?,
+        counts_leader: args.counts_leader,
         delay_variables: delay_variables.map_err(|why| anyhow!("--delay-variables: {why}"))?,
         delay_unit: args.delay_unit.map(delay_unit),
         write: request("--write", args.write.as_deref())?,

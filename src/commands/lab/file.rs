@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::sync::Mutex;
 
+use labctl_run::discovery::ComposeValues;
+
 use crate::catalog;
 use crate::commands::cli::Paths;
 use crate::commands::exit::NextSteps;
@@ -59,11 +61,10 @@ impl Lab {
     ) -> Option<Definition> {
         let (experiment, is_default) = if self.is_invalid {
             return None;
-        } else if own_nodes::candidates(&self.paths, &[name.as_str()], None).is_some_and(|found| found.labs.len() == 1)
+        } else if let Some(located) = own_nodes::candidates(&self.paths, &[name.as_str()], None)
+            && let [file] = &located.labs[..]
         {
-            // Discovery would start the nodes. It finds the same cluster again, and leaves all else at the defaults.
-            let Experiment { system, quorums, followers, backend, .. } = run.clone();
-            (Experiment { system, quorums, followers, backend, ..Experiment::default() }, true)
+            (rediscovered(run, file), true)
         } else {
             let config = self.file.clone().or_else(|| catalog::config().ok())?;
             (experiments::lookup(&config, name).ok()??, *name == config.default)
@@ -104,4 +105,12 @@ impl Lab {
             }
         }
     }
+}
+
+/// The experiment that discovery would find in `file`, without starting the nodes. Their mapping is that of the `run`.
+fn rediscovered(run: &Experiment, file: &Path) -> Experiment {
+    let Experiment { mut system, quorums, followers, backend, .. } = run.clone();
+    system.settings.set_folder(file.parent().unwrap_or(file).to_owned());
+    let experiment = Experiment { system, quorums, followers, backend, ..Experiment::default() };
+    Experiment { network: ComposeValues::of(&experiment).unwrap_or_default().network(), ..experiment }
 }

@@ -64,6 +64,9 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
         output::hide(plan.experiment.system.settings.secrets());
         plan::warn_of_impossible_quorums(plan);
         lab.remark_on_similar_names(&plan.name);
+        if let Some(line) = lab.experiment(&plan.name).and_then(|file| unused_compose::overridden(paths, &file, plan)) {
+            lab.remark(line);
+        }
     }
     let presentation = report::presentation(lab, &args.presentation)?;
     let default_plan = plans.iter().find(|plan| plan.name == config.default);

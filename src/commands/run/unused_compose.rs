@@ -1,14 +1,15 @@
-//! Points out Compose files that `labctl run` does not read: an edit of the repository's own, or a user's project.
+//! Points out what `labctl run` ignores in Compose files: an edit of the repository's own, a user's project, or its values.
 
 use std::fs;
 use std::path::Path;
 
 use labctl_core::model::{SystemName, sha256};
 use labctl_core::suggestion::Suggestion;
-use labctl_run::discovery;
+use labctl_run::discovery::{self, ComposeValues};
 use labctl_run::execute::Plan;
 
 use crate::commands::cli::Paths;
+use crate::config::{BackendChoice, Experiment};
 
 /// Only the repository's own file contains this variable.
 const MARKER: &str = "LABNODE_IMAGE";
@@ -50,6 +51,18 @@ pub(super) fn own_project(paths: &Paths, lab: Option<&Plan>) -> Option<String> {
         file.display(),
         paths.suggest(Suggestion::new("init").flag("--force").path("--compose", &file))
     ))
+}
+
+/// Names the values of the nodes' Compose file that the `configured` experiment overrides.
+pub(super) fn overridden(paths: &Paths, configured: &Experiment, plan: &Plan) -> Option<String> {
+    if !matches!(plan.experiment.backend, BackendChoice::Auto | BackendChoice::Compose) {
+        return None;
+    }
+    let values = ComposeValues::of(&plan.experiment)?.overridden(&configured.network, &plan.experiment.network);
+    if values.is_empty() {
+        return None;
+    }
+    Some(format!("{} overrides the Compose file: the nodes get {}", paths.config.display(), values.join(", ")))
 }
 
 fn is_edited(text: &str) -> bool {

@@ -48,7 +48,7 @@ pub use packed::pack_fields;
 pub use packed::{Pack, Packed};
 #[doc(hidden)]
 pub use project::{Fingerprint, Project, file_list};
-pub(crate) use replication::uniform_between;
+pub use replication::uniform_between;
 pub use replication::{
     CatchUp, Delays, Distribution, FAMILIES, Family, LinkDelays, LinkOrder, Millis, Number, OrderedDirection,
     OrderedLink, Parameters, Part, ProxyOrder, ReadOutcome, ReplicationOrder, ReplicationOutcome, Role, StoreDump,

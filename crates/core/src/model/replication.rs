@@ -31,7 +31,7 @@ pub fn uniform_ms(min_ms: u32, max_ms: u32) -> Result<Distribution, String> {
 }
 
 /// Like [`uniform_ms`], for bounds that may have a fraction. They are rounded to microseconds.
-pub(crate) fn uniform_between(min_ms: f64, max_ms: f64) -> Result<Distribution, String> {
+pub fn uniform_between(min_ms: f64, max_ms: f64) -> Result<Distribution, String> {
     Uniform::from_us(Millis::try_from(min_ms)?.micros(), Millis::try_from(max_ms)?.micros())
         .map(Distribution::from)
         .ok_or_else(|| format!("min_delay_ms ({min_ms}) must not exceed max_delay_ms ({max_ms})"))

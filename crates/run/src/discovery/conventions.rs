@@ -53,6 +53,12 @@ pub(super) const NOT_QUORUM: &[&str] = &["read", "timeout", "ms", "url", "test",
 /// A delay variable has one of `DELAY`, none of `NOT_DELAY`, and one of `MINIMUM` or `MAXIMUM`.
 pub(super) const DELAY: &[&str] = &["delay", "lag", "latency"];
 pub(super) const NOT_DELAY: &[&str] = &["retry", "backoff", "startup"];
+/// A timeout variable has one of `TIMEOUT`, and one of `REPLICATION` or `WHOLE_WRITE`. A plain `REQUEST_TIMEOUT` can be either.
+pub(super) const TIMEOUT: &[&str] = &["timeout"];
+pub(super) const REPLICATION: &[&str] = &["replication", "replicate", "repl"];
+pub(super) const WHOLE_WRITE: &[&str] = &["global", "quorum"];
+/// If its name has no unit, a timeout up to this value is in seconds.
+pub(super) const MAX_TIMEOUT_SECONDS: f64 = 60.0;
 pub(super) const MINIMUM: &[&str] = &["min", "minimum", "low"];
 pub(super) const MAXIMUM: &[&str] = &["max", "maximum", "high"];
 pub(super) const MILLISECONDS: &[&str] = &["ms", "millis", "milliseconds"];

@@ -7,6 +7,7 @@ use serde_json::json;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
+use super::compose_values::ComposeValues;
 use super::conventions::NAME;
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
@@ -14,11 +15,11 @@ use super::requests::LAB_WRITE;
 use super::services::Nodes;
 use super::variables::Variables;
 use crate::mapping::{
-    Api, Compose, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, render,
+    Api, Compose, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, Timeouts, render,
 };
 use crate::start::formation::Formation;
 use labctl_clusters::{ProjectReader, Service};
-use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Workload};
 use labctl_core::model::{Followers, Millis};
 use labctl_systems::KINDS;
 
@@ -39,6 +40,7 @@ pub(super) struct Discovery<'a> {
 pub(super) struct Draft {
     pub(super) description: Description,
     pub(super) other_unit: Option<Delays>,
+    pub(super) variables: Variables,
     /// The line of the summary that names the nodes.
     pub(super) nodes: String,
     pub(super) formation: Formation,
@@ -76,9 +78,10 @@ impl Discovery<'_> {
             variables.quorum(self.hints).map_err(|error| error.after(&found))?
         };
         let (delays, other_unit) = variables.delays(self.hints).map_err(|error| error.after(&found))?;
-        let description = self.description(nodes.compose(&self.file_name()), followers, quorum, delays)?;
+        let mut description = self.description(nodes.compose(&self.file_name()), followers, quorum, delays)?;
+        description.timeouts = variables.timeouts();
         let [nodes] = found;
-        Ok(Draft { description, other_unit, nodes, formation: Formation::default() })
+        Ok(Draft { description, other_unit, variables, nodes, formation: Formation::default() })
     }
 
     /// A description with a provisional write request, which is sufficient to start the nodes.
@@ -98,13 +101,31 @@ impl Discovery<'_> {
             node_environment: None,
             paths: Some(Api { write, status: vec![200], ok: None, read: None, dump: Dump::Nothing }),
             quorum,
-            counts_leader: false,
+            counts_leader: self.hints.counts_leader,
             delays,
             bounds_ms: (
                 Millis::ZERO,
                 Millis::try_from(MAX_DELAY_MS).map_err(|why| Incomplete::needs(why, "--max-delay-ms MS"))?,
             ),
+            concurrency: Workload::default().concurrency,
+            timeouts: Timeouts::default(),
         })
+    }
+
+    /// Gives a description the delays and timeouts of the Compose file. The unit of the delay must be known by now.
+    pub(super) fn with_file_values(
+        &self,
+        mut description: Description,
+        variables: &Variables,
+    ) -> Result<Description, Incomplete> {
+        let network = ComposeValues::new(&self.configure(&description)?.2, variables).network();
+        if let Some((min_ms, max_ms)) = network.delay.as_uniform_ms() {
+            description.bounds_ms =
+                (Millis::try_from(min_ms).map_err(invalid)?, Millis::try_from(max_ms).map_err(invalid)?);
+        }
+        description.timeouts.replication = network.replication_timeout_s;
+        description.timeouts.request = network.global_request_timeout_s;
+        Ok(description)
     }
 
     /// The error for a file that Compose cannot resolve, with an experiment that refers to the file.

@@ -12,6 +12,8 @@ pub struct Hints {
     pub quorum_variable: Option<String>,
     /// A request that sets W, for nodes without a quorum variable.
     pub set_quorum: Option<RequestText>,
+    /// Whether the nodes' quorum includes the leader, so that they receive W + 1.
+    pub counts_leader: bool,
     pub delay_variables: Option<(String, String)>,
     pub delay_unit: Option<DelayUnit>,
     pub write: Option<RequestText>,

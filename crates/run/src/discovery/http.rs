@@ -8,8 +8,8 @@ use serde_json::Value;
 use crate::mapping::RequestText;
 use crate::probe::Trial;
 use labctl_core::model::{Followers, NodeId};
-use labctl_systems::PlannedWrite;
 use labctl_systems::http::{Exchange, HttpClient, Limits, NoResponse, RequestValues, SMALL, shortened};
+use labctl_systems::{PlannedWrite, system_of};
 
 /// A leader may wait for its own timeouts before it reports a missed quorum.
 const WRITE: Limits = Limits { time: Duration::from_secs(20), ..SMALL };
@@ -42,7 +42,8 @@ pub(super) struct Http {
 
 impl Http {
     pub(super) async fn new(trial: &Trial) -> anyhow::Result<Self> {
-        let quorum = trial.experiment.quorums.first().map_or(1, |quorum| quorum.get());
+        let counts_leader = system_of(&trial.experiment)?.capabilities().counts_leader;
+        let quorum = trial.experiment.quorums.first().map_or(1, |quorum| quorum.as_counted(counts_leader));
         Ok(Self {
             client: HttpClient::new(&trial.endpoints().await?, trial.clock)?,
             followers: trial.followers,

@@ -4,6 +4,7 @@
 //! tries the conventional requests, and tests that the variables have an effect (`search.rs`). `conventions.rs` lists every
 //! name that is tried.
 
+mod compose_values;
 mod conventions;
 mod draft;
 mod error;
@@ -26,6 +27,7 @@ use std::path::Path;
 
 use tokio_util::sync::CancellationToken;
 
+pub use self::compose_values::ComposeValues;
 pub use self::conventions::NAME;
 use self::draft::Discovery;
 pub use self::error::{DiscoveryError, Incomplete};

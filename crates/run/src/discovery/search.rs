@@ -12,7 +12,7 @@ use super::http::Http;
 use super::outcome::{Learner, Outcomes};
 use super::requests::{Requests, Search};
 use crate::control::Control;
-use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting};
+use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting, Timeouts};
 use crate::nodes::{are_independent, choose_backend};
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
 use crate::probe::writes::Writes;
@@ -176,6 +176,7 @@ impl Discovery<'_> {
     ) -> Result<Discovered, Incomplete> {
         let summary = describe_draft(draft).into_iter().chain(describe_api(&api)).collect();
         let description = Description { paths: Some(api), ..draft.description.clone() };
+        let description = self.with_file_values(description, &draft.variables)?;
         let (text, config, experiment) = self.configure(&description)?;
         Ok(Discovered {
             config,
@@ -231,7 +232,10 @@ pub(super) fn describe_draft(Draft { description, nodes, .. }: &Draft) -> [Strin
         Delays::Own { variables: (min, max), unit: DelayUnit::S } => format!("{min} and {max} in seconds"),
         Delays::Fixed | Delays::Proxies => "no delay variables".to_owned(),
     };
-    [nodes.clone(), format!("settings  {quorum}; {delay}")]
+    let Timeouts { replication_variable, request_variable, .. } = &description.timeouts;
+    let timeouts: String =
+        replication_variable.iter().chain(request_variable).map(|name| format!("; {name}")).collect();
+    [nodes.clone(), format!("settings  {quorum}; {delay}{timeouts}")]
 }
 
 fn describe_api(api: &Api) -> [String; 3] {

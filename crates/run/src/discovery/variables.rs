@@ -1,14 +1,15 @@
-//! Finds the variables that set the quorum and the delay.
+//! Finds the variables that set the quorum, the delay and the timeouts.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::conventions::{
-    DELAY, MAX_SECONDS, MAXIMUM, MILLISECONDS, MINIMUM, NOT_DELAY, NOT_QUORUM, QUORUM, SECONDS, has_word,
+    DELAY, MAX_SECONDS, MAX_TIMEOUT_SECONDS, MAXIMUM, MILLISECONDS, MINIMUM, NOT_DELAY, NOT_QUORUM, QUORUM,
+    REPLICATION, SECONDS, TIMEOUT, WHOLE_WRITE, has_word,
 };
 use super::error::Incomplete;
 use super::hints::Hints;
-use crate::mapping::{DelayUnit, Delays, QuorumSetting};
+use crate::mapping::{DelayUnit, Delays, QuorumSetting, Timeouts};
 use labctl_clusters::{ProjectReader, Service, dotenv};
 use labctl_core::input::text_of;
 
@@ -18,7 +19,7 @@ const PER_WRITE_ADVICE: &str = "a node that receives W with each write instead n
 type Scope = BTreeMap<String, String>;
 
 /// The variables that can configure the nodes. The first scope with a matching name decides.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Variables(Vec<Scope>);
 
 /// The names in `${NAME}` and `${NAME:-default}`, with their defaults.
@@ -77,6 +78,34 @@ impl Variables {
         Vec::new()
     }
 
+    pub(super) fn number(&self, name: &str) -> Option<f64> {
+        self.0.iter().find_map(|scope| scope.get(name)?.trim().parse().ok()).filter(|number: &f64| number.is_finite())
+    }
+
+    /// The timeout variables. Their values remain the defaults.
+    pub(super) fn timeouts(&self) -> Timeouts {
+        Timeouts {
+            replication_variable: self.timeout_variable(REPLICATION),
+            request_variable: self.timeout_variable(WHOLE_WRITE),
+            ..Timeouts::default()
+        }
+    }
+
+    /// A variable is replaced only if it is the only candidate, and is known to take a number of seconds.
+    fn timeout_variable(&self, kind: &[&str]) -> Option<String> {
+        let is_replication = kind == REPLICATION;
+        let names = self.matching(|name| {
+            has_word(name, TIMEOUT) && has_word(name, kind) && has_word(name, WHOLE_WRITE) != is_replication
+        });
+        let [name] = names[..] else { return None };
+        let is_in_seconds = match (unit_in(name), self.number(name)) {
+            (Some(unit), Some(_)) => unit == DelayUnit::S,
+            (None, Some(value)) => value <= MAX_TIMEOUT_SECONDS,
+            (_, None) => false,
+        };
+        if is_in_seconds { Some(name.to_owned()) } else { None }
+    }
+
     pub(super) fn has_quorum(&self) -> bool {
         !self.matching(is_quorum).is_empty()
     }
@@ -122,7 +151,7 @@ impl Variables {
             }
         };
         let max = &variables.1;
-        let value = self.0.iter().find_map(|scope| scope.get(max)?.parse::<f64>().ok());
+        let value = self.number(max);
         let (unit, alternative) = match hints.delay_unit.or(unit_in(max)) {
             Some(unit) => (unit, None),
             None if value.is_some_and(|value| value > MAX_SECONDS) => (DelayUnit::Ms, None),
@@ -130,5 +159,37 @@ impl Variables {
             None => (DelayUnit::S, Some(Delays::Own { variables: variables.clone(), unit: DelayUnit::Ms })),
         };
         Ok((Delays::Own { variables, unit }, alternative))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unambiguous_timeout_in_seconds_is_replaced() {
+        for (environment, replication, request) in [
+            (
+                "REPLICATION_TIMEOUT_S=2, GLOBAL_REQUEST_TIMEOUT_S=90",
+                Some("REPLICATION_TIMEOUT_S"),
+                Some("GLOBAL_REQUEST_TIMEOUT_S"),
+            ),
+            (
+                "REPL_TIMEOUT=1.5, REPLICATION_QUORUM_TIMEOUT=9",
+                Some("REPL_TIMEOUT"),
+                Some("REPLICATION_QUORUM_TIMEOUT"),
+            ),
+            ("REPLICATION_TIMEOUT_MS=20, QUORUM_TIMEOUT=5000", None, None),
+            ("REPLICATION_TIMEOUT=2s, REQUEST_TIMEOUT=5", None, None),
+            ("REPLICATION_READ_TIMEOUT=2, REPLICATION_CONNECT_TIMEOUT=1", None, None),
+        ] {
+            let services =
+                Service::parse_all(&format!("services: {{leader: {{environment: [{environment}]}}}}")).unwrap();
+            let found = Variables(vec![services[0].environment.clone()]).timeouts();
+            assert_eq!(
+                (found.replication_variable.as_deref(), found.request_variable.as_deref()),
+                (replication, request)
+            );
+        }
     }
 }

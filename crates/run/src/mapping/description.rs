@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use labctl_core::config::ExperimentName;
+use labctl_core::config::{Concurrency, ExperimentName, Network, Timeout, Workload};
 use labctl_core::model::{Followers, Millis};
 
 /// A system with an HTTP API, and the experiment that measures it.
@@ -21,6 +21,33 @@ pub struct Description {
     pub delays: Delays,
     /// The minimum and maximum replication delay.
     pub bounds_ms: (Millis, Millis),
+    /// The number of writes in flight.
+    pub concurrency: Concurrency,
+    pub timeouts: Timeouts,
+}
+
+/// With a maximum delay of at least this much, ten concurrent writes put little load on the CPU.
+const LONG_DELAY_MS: f64 = 500.0;
+
+/// A concurrency suitable for small machines. With short delays, more concurrent writes would saturate the CPU.
+pub fn concurrency_for(max_delay: Millis) -> Concurrency {
+    if max_delay.get() >= LONG_DELAY_MS { Workload::default().concurrency } else { Concurrency::constant(2) }
+}
+
+/// The timeouts, and the variables that carry them to the nodes.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Timeouts {
+    pub replication: Timeout,
+    pub replication_variable: Option<String>,
+    pub request: Timeout,
+    pub request_variable: Option<String>,
+}
+
+impl Default for Timeouts {
+    fn default() -> Self {
+        let Network { replication_timeout_s: replication, global_request_timeout_s: request, .. } = Network::default();
+        Self { replication, replication_variable: None, request, request_variable: None }
+    }
 }
 
 /// The environment variables that configure a node at startup.

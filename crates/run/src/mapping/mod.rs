@@ -5,6 +5,6 @@ mod render;
 
 pub use self::description::{
     Api, Compose, DelayUnit, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment,
-    QuorumSetting, Read, RequestText, Start,
+    QuorumSetting, Read, RequestText, Start, Timeouts, concurrency_for,
 };
 pub use self::render::render;

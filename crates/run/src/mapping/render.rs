@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use super::description::{
     Api, Compose, DelayUnit, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment,
-    QuorumSetting, Read, RequestText, Start,
+    QuorumSetting, Read, RequestText, Start, Timeouts,
 };
-use labctl_core::model::Millis;
+use labctl_core::config::{Concurrency, Workload};
 
 /// The `lab` preset already sets these variables, so the generated file omits them.
 const LAB_QUORUM: &str = "WRITE_QUORUM";
@@ -33,7 +33,7 @@ followers = {followers}
 [experiment.{name}.network]
 min_delay_ms = {shortest}
 max_delay_ms = {longest}
-
+{timeouts}
 [experiment.{name}.workload]
 writes = 100                         # at each W
 {concurrency}
@@ -47,7 +47,8 @@ kind = "http"
         followers = system.followers,
         shortest = system.bounds_ms.0,
         longest = system.bounds_ms.1,
-        concurrency = concurrency(system.bounds_ms.1),
+        timeouts = timeouts(&system.timeouts),
+        concurrency = concurrency(system.concurrency),
     );
     head(&mut text, system);
     start(&mut text, name, system);
@@ -74,16 +75,22 @@ fn push(text: &mut String, setting: &str, comment: &str) {
     let _ = writeln!(text, "{}", commented(setting, comment));
 }
 
-/// With a maximum delay of at least this much, ten concurrent writes put little load on the CPU.
-const LONG_MS: f64 = 500.0;
+fn concurrency(concurrency: Concurrency) -> String {
+    let is_reduced = concurrency < Workload::default().concurrency;
+    let advice = if is_reduced { "; increase this if the CPU is mostly idle" } else { "" };
+    commented(&format!("concurrency = {concurrency}"), &format!("writes in flight{advice}"))
+}
 
-/// A concurrency suitable for small machines. With short delays, more concurrent writes would saturate the CPU.
-fn concurrency(longest: Millis) -> String {
-    if longest.get() >= LONG_MS {
-        commented("concurrency = 10", "writes in flight")
-    } else {
-        commented("concurrency = 2", "writes in flight; increase this if the CPU is mostly idle")
+/// A line for each timeout that reaches the nodes.
+fn timeouts(timeouts: &Timeouts) -> String {
+    let mut text = String::new();
+    if timeouts.replication_variable.is_some() {
+        push(&mut text, &format!("replication_timeout_s = {}", timeouts.replication), "for one replication message");
     }
+    if timeouts.request_variable.is_some() {
+        push(&mut text, &format!("global_request_timeout_s = {}", timeouts.request), "for one write");
+    }
+    text
 }
 
 /// The quorums to run: 1 to the follower count, provided that labctl can set W.
@@ -195,6 +202,8 @@ fn environment(text: &mut String, name: &str, system: &Description) {
         };
         variables.extend([(shortest.as_str(), min), (longest.as_str(), max)]);
     }
+    variables.extend(system.timeouts.replication_variable.as_deref().map(|name| (name, "{replication_timeout_s}")));
+    variables.extend(system.timeouts.request_variable.as_deref().map(|name| (name, "{request_timeout_s}")));
     if variables.is_empty() {
         return;
     }
