@@ -244,7 +244,7 @@ impl Rendered {
     /// Draws the figures and writes all files to `folder`, creating it if necessary.
     ///
     /// # Errors
-    /// After an error, each file is either complete or unchanged.
+    /// After an error, the files are those of one report.
     pub fn write(&self, folder: &Path) -> Result<ReportFiles, ReportError> {
         let pictures = self.figures.draw()?;
         let texts = [
@@ -279,7 +279,7 @@ impl Rendered {
 /// Renders a report with [`render`] and writes it to `folder`.
 ///
 /// # Errors
-/// After an error, each file is either complete or unchanged.
+/// After an error, the files are those of one report.
 pub fn write(
     runs: &[RunData],
     others: &[(ExperimentName, Vec<RunData>)],

@@ -32,6 +32,22 @@ enum Method {
     InPlace,
 }
 
+/// A regular file before its replacement. `content` is `None` if it did not exist.
+pub(super) struct PreviousContent {
+    path: PathBuf,
+    content: Option<Vec<u8>>,
+}
+
+impl PreviousContent {
+    /// Errors are ignored, because the one that made this necessary is reported.
+    pub(super) fn restore(self) {
+        match self.content {
+            Some(content) => drop(StagedFile::new(&self.path, &content).and_then(StagedFile::commit)),
+            None => drop(fs::remove_file(&self.path)),
+        }
+    }
+}
+
 impl<'a> StagedFile<'a> {
     /// Prepares to write `content` to `path`, or to the file that `path` links to.
     ///
@@ -50,6 +66,20 @@ impl<'a> StagedFile<'a> {
     pub fn after_move(path: &Path, content: &'a [u8]) -> Result<Self, OutputError> {
         let method = write_next_to(path.to_owned(), content).map_err(|source| OutputError::io(path, source))?;
         Ok(Self { path: path.to_owned(), content, method })
+    }
+
+    /// `None` for a stream, and for a file that cannot be read.
+    pub(super) fn previous_content(&self) -> Option<PreviousContent> {
+        let path = match &self.method {
+            Method::StandardOutput | Method::Stream => return None,
+            Method::Rename { target, .. } => target.clone(),
+            Method::InPlace => self.path.clone(),
+        };
+        match fs::read(&path) {
+            Ok(content) => Some(PreviousContent { path, content: Some(content) }),
+            Err(error) if error.kind() == ErrorKind::NotFound => Some(PreviousContent { path, content: None }),
+            Err(_) => None,
+        }
     }
 
     /// Puts the content in place.

@@ -111,3 +111,15 @@ fn a_file_that_appears_during_the_check_is_not_taken_for_its_directory() {
     assert_eq!(nearest_existing_folder(&file), folder.path());
     assert_eq!(nearest_existing_folder(&folder.path().join("feedback/class/anna.md")), folder.path());
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn files_are_replaced_all_or_not_at_all() {
+    let folder = tempfile::tempdir().unwrap();
+    let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
+    write(&old, b"old").unwrap();
+    // The device accepts no content, which shows only after the other files have been replaced.
+    assert!(write_all([&old, &new, Path::new("/dev/full")].map(|path| (path, &b"new"[..]))).is_err());
+    assert_eq!(fs::read(&old).unwrap(), b"old");
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+}
