@@ -44,6 +44,7 @@ use self::output::note;
 pub use self::output::usage;
 use crate::clusters::{Supervision, supervise, supervise_session};
 use crate::commands::cli::{Additions, Cli, Command, Exit, Paths};
+use crate::data::DataFolder;
 use crate::systems::{program, run_filters};
 
 /// Parses the arguments of this process, runs the command and prints any error.
@@ -113,6 +114,12 @@ fn prepare(paths: &Paths, uses_files: bool) -> anyhow::Result<()> {
     if uses_files {
         for folder in [Path::new("."), &paths.data, &paths.report] {
             container::check_mounted(folder)?;
+        }
+        for archive in DataFolder::recover(&paths.data)? {
+            note!(
+                "finished archiving the earlier results in {}, which a killed labctl process had begun",
+                archive.data.display()
+            );
         }
     }
     let colour = std::io::stderr().is_terminal() && env::var_os("NO_COLOR").is_none();

@@ -1,12 +1,14 @@
 //! Reads the facts about saved runs on which the state of the lab depends.
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use labctl_core::input::{MIB, read_file};
 use labctl_core::model::VIRTUAL_TIME;
 use labctl_core::output;
+use labctl_core::paths::resolve;
 use labctl_run::execute::{Plan, Schedule};
 
 use super::flags::Planned;
@@ -37,6 +39,8 @@ pub(crate) struct Results {
     pub rerun: Option<(Definition, Planned)>,
     /// Whether `--resume` would keep the runs.
     pub can_resume: bool,
+    /// The files of the user's node that have changed since any of the runs was made.
+    pub changed_files: BTreeSet<String>,
     given_flags: Vec<String>,
 }
 
@@ -60,7 +64,9 @@ impl Results {
             let planned = Planned::new(&first.experiment, &defined.experiment, &first.config, first.quorum);
             (defined, planned)
         });
-        let can_resume = rerun.as_ref().is_some_and(|(_, planned)| can_resume(&first, planned, folder, rounds));
+        let schedule = rerun.as_ref().and_then(|(_, planned)| resumption(&first, planned, folder, rounds));
+        let can_resume = schedule.as_ref().is_some_and(|schedule| can_resume(&first, schedule));
+        let changed_files = schedule.as_ref().map(changed_files).unwrap_or_default();
         // Runs of labctl 0.5.1 and earlier have only their command line.
         let given_flags = match read_file(&folder.path().join(DataFolder::FLAGS_FILE), MIB) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect(),
@@ -75,6 +81,7 @@ impl Results {
             has_tests,
             rerun,
             can_resume,
+            changed_files,
             given_flags,
         })
     }
@@ -123,14 +130,38 @@ impl Results {
     }
 }
 
-fn can_resume(first: &Manifest, planned: &Planned, folder: &DataFolder, rounds: u32) -> bool {
+/// The schedule of a `labctl run all --resume`.
+fn resumption(first: &Manifest, planned: &Planned, folder: &DataFolder, rounds: u32) -> Option<Schedule> {
     let mut plan = Plan::new(first.experiment.clone(), planned.experiment.clone());
     plan.data = Some(folder.clone());
     plan.rounds = rounds;
     plan.resume = true;
+    Schedule::new(&[plan]).ok()
+}
+
+fn can_resume(first: &Manifest, schedule: &Schedule) -> bool {
     // The executable of another release is another node.
     (first.node_sha256.is_none() || first.labctl_version == env!("CARGO_PKG_VERSION"))
-        && Schedule::new(&[plan]).is_ok_and(|all| all.rounds().all(|round| round.check_saved_runs().is_ok()))
+        && schedule.rounds().all(|round| round.check_saved_runs().is_ok())
+}
+
+fn changed_files(schedule: &Schedule) -> BTreeSet<String> {
+    let mut changed = BTreeSet::new();
+    for round in schedule.rounds() {
+        let Some(data) = &round.data else { continue };
+        for run in data.manifests() {
+            if is_from_project(&run, data, round.experiment.system.settings.folder()) {
+                changed.extend(round.changes_since(&run));
+            }
+        }
+    }
+    changed
+}
+
+/// An archive, or the data of another project, is not expected to match the present code.
+fn is_from_project(run: &Manifest, data: &DataFolder, project: &Path) -> bool {
+    let directory = run.project().and_then(|project| project.directory.as_ref());
+    directory.is_none_or(|directory| resolve(&data.run(run.quorum).join(directory)) == resolve(project))
 }
 
 /// Records the flags of a command that has saved a run in `folder`.

@@ -79,7 +79,9 @@ pub(crate) struct Gaps {
     /// Whether the file expects consistency at one of the `missing` runs.
     pub lacks_expected_run: bool,
     pub damaged: Option<Quorum>,
-    /// The runs that measured earlier code, as in `W = 1, 2`.
+    /// The files of the user's node that have changed since it was measured.
+    pub changed_files: BTreeSet<String>,
+    /// The runs that measured earlier code than the newest run, as in `W = 1, 2`.
     pub outdated: Option<String>,
     pub round: Option<u32>,
     pub tests: bool,
@@ -142,6 +144,7 @@ impl Gaps {
             lacks_expected_run: planned
                 .is_some_and(|planned| planned.expect.consistent_at.iter().any(|w| missing.contains(w))),
             missing,
+            changed_files: results.changed_files.clone(),
             outdated: OutdatedRuns::among(runs).map(|outdated| outdated.quorums()),
             round: results.incomplete_round(&wanted),
             tests: !results.has_tests && planned.is_some_and(has_integration_tests),
@@ -152,7 +155,8 @@ impl Gaps {
 
 fn is_replaced_lab(old: &Results, now: &Results) -> bool {
     // Later rounds are an addition to a complete lab.
-    Gaps { round: None, ..Gaps::of(old) } == Gaps::default() && Conditions::of(&old.first) != Conditions::of(&now.first)
+    Gaps { round: None, changed_files: BTreeSet::new(), ..Gaps::of(old) } == Gaps::default()
+        && Conditions::of(&old.first) != Conditions::of(&now.first)
 }
 
 /// How the runs differ from the file's default experiment. Backends with real nodes are interchangeable.
@@ -179,7 +183,7 @@ fn restore(old: &Results) -> Option<Remedy> {
 fn complete(results: &Results, gaps: &Gaps) -> Option<Remedy> {
     let (definition, planned) = results.rerun.as_ref()?;
     let mut remedy = Remedy::all(definition, planned.flags.clone(), results.rounds.max(gaps.round.unwrap_or(1)));
-    if results.lost_settings().is_none() && gaps.outdated.is_none() {
+    if results.lost_settings().is_none() && gaps.outdated.is_none() && gaps.changed_files.is_empty() {
         remedy.resume = results.can_resume && gaps.damaged.is_none();
         if !gaps.tests && gaps.missing.iter().all(|missing| gaps.damaged == Some(*missing)) {
             remedy.quorum = gaps.damaged;

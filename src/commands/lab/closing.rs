@@ -1,5 +1,6 @@
 //! Words the state of the lab as the last line of a command.
 
+use labctl_core::model::file_list;
 use labctl_core::suggestion::Suggestion;
 
 use crate::commands::cli::Paths;
@@ -11,7 +12,7 @@ pub(super) fn line(paths: &Paths, state: &State, advises: bool) -> String {
     let folder = state.folder.display();
     let file = paths.config.display();
     let lacks = lacks(&state.gaps);
-    let (finding, purpose) = match &state.situation {
+    let (mut finding, mut purpose) = match &state.situation {
         Situation::Replaced { backend } => {
             let backend = backend.as_ref().map(|name| format!(" that ran on the {name} backend")).unwrap_or_default();
             (format!("this run replaced a complete lab{backend}, and {folder} now {lacks}"), "for a complete lab")
@@ -26,6 +27,14 @@ pub(super) fn line(paths: &Paths, state: &State, advises: bool) -> String {
             (format!("{folder} {lacks}, and its runs have {settings}"), "to archive them and start again")
         }
     };
+    if !state.gaps.changed_files.is_empty() {
+        let change = format!("the node has changed since it was measured ({})", file_list(&state.gaps.changed_files));
+        if matches!(state.situation, Situation::Incomplete { lost_settings: None }) {
+            (finding, purpose) = (change, "to archive the results and measure its present version");
+        } else {
+            finding = format!("{change}, and {finding}");
+        }
+    }
     match &state.remedy {
         Some(remedy) if advises => format!("{finding}; {purpose}, run `{}`", command(paths, remedy)),
         _ => finding,

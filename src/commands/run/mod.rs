@@ -109,7 +109,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     };
 
     let earlier = default_plan.and_then(|_| lab::results(lab, &DataFolder::at(&paths.data)));
-    let mut terminal = Terminal::new(lab, args, &activity);
+    let mut terminal = Terminal::new(lab, args, &config, &activity);
     let result = schedule.run(&mut terminal, &cancel).await;
     let mut outcome = terminal.into_outcome();
     let result = result.and(plans.iter().try_for_each(drawn_seed::remember));

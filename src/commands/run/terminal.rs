@@ -9,16 +9,18 @@ use labctl_run::machine;
 use serde::Serialize;
 
 use super::progress::{Bar, result_line};
-use super::{expectations, plan, quick_build};
+use super::{expectations, plan, quick_build, report_folder};
 use crate::clusters::Backend;
 use crate::commands::cli::{Exit, Format, Run};
 use crate::commands::lab::Lab;
 use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
-use crate::config::ExperimentName;
-use crate::data::{BuildProfile, IntegrationTests, LEADER, Manifest, RunData, TestOutcome};
+use crate::commands::{own_text, report};
+use crate::config::{Config, ExperimentName};
+use crate::data::{BuildProfile, IntegrationTests, LEADER, Lock, Manifest, RunData, TestOutcome};
 use crate::metrics::{MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, WriteFailures, faults_left_out};
 use crate::model::{NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
+use crate::report::files::shows_any;
 use crate::report::number::listed;
 
 /// The result of one round of an experiment, as printed by `--format json`.
@@ -74,14 +76,17 @@ pub(super) struct Archived {
 pub(super) struct Terminal<'a> {
     lab: &'a Lab,
     args: &'a Run,
+    config: &'a Config,
+    /// With `--no-report`, the report directory is locked only once its report has to be archived.
+    report_lock: Option<Lock>,
     activity: &'a Activity,
     current: Option<RoundResult>,
     outcome: Outcome,
 }
 
 impl<'a> Terminal<'a> {
-    pub(super) fn new(lab: &'a Lab, args: &'a Run, activity: &'a Activity) -> Self {
-        Self { lab, args, activity, current: None, outcome: Outcome::default() }
+    pub(super) fn new(lab: &'a Lab, args: &'a Run, config: &'a Config, activity: &'a Activity) -> Self {
+        Self { lab, args, config, report_lock: None, activity, current: None, outcome: Outcome::default() }
     }
 
     pub(super) fn into_outcome(self) -> Outcome {
@@ -146,6 +151,30 @@ impl Observer for Terminal<'_> {
     fn progress(&mut self, round: &Round, quorum: Quorum) -> Box<dyn RunObserver> {
         let writes = round.experiment.at(quorum).workload.writes.get();
         Box::new(Bar::new(quorum, u64::from(writes), self.probe(round)))
+    }
+
+    fn report_to_archive(&mut self, round: &Round, runs: &[Manifest]) -> anyhow::Result<Option<PathBuf>> {
+        let folder = report_folder(&round.plan.name, self.config, &self.lab.paths);
+        if self.args.no_report {
+            // The report may belong to another data directory.
+            if !shows_any(&folder, runs) {
+                return Ok(None);
+            }
+            if self.report_lock.is_none() {
+                self.report_lock = Some(report::lock(&self.lab.paths)?);
+            }
+        }
+        Ok(Some(folder))
+    }
+
+    fn report_archived(&mut self, round: &Round, archive: &Path) {
+        let paths = &self.lab.paths;
+        if round.plan.name == self.config.default
+            && !own_text::is_recipe(paths)
+            && let Some(page) = own_text::edited_page(archive)
+        {
+            self.lab.remark(own_text::explain_archived_edits(paths, &archive.join(page)));
+        }
     }
 
     fn archived(&mut self, difference: &str, archive: &Path) {

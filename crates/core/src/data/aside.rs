@@ -12,6 +12,7 @@ use super::own_files::{foreign_in_run, is_file_manager_metadata};
 use super::{ARCHIVE_PREFIX, Checksums, DataError, entries, read};
 use crate::config::ExperimentName;
 use crate::output::sync_folder;
+use crate::paths::resolve;
 
 /// The archive's metadata file. A directory without this file was not created by labctl.
 const METADATA_FILE: &str = "aside.json";
@@ -34,6 +35,12 @@ struct Metadata {
     written_by_labctl: Vec<PathBuf>,
 }
 
+impl Metadata {
+    fn read(archive: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(archive.join(METADATA_FILE)).ok()?).ok()
+    }
+}
+
 /// Files and directories to archive.
 #[derive(Debug, Clone, Copy)]
 pub struct ArchiveRequest<'a> {
@@ -48,26 +55,30 @@ pub struct ArchiveRequest<'a> {
 impl ArchiveRequest<'_> {
     /// Moves the files into a new archive and returns its path. If a move fails, the earlier moves are rolled back.
     pub fn set_aside(self) -> Result<PathBuf, DataError> {
-        self.set_aside_except(&[])
-    }
-
-    /// Like [`Self::set_aside`], but records the names in `edited` as the user's files.
-    pub fn set_aside_except(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
-        let to = self.create(edited)?;
-        self.transfer(&to, |from, to| fs::rename(from, to)).inspect_err(|_| self.put_back(&to))?;
+        let to = next_archive_path(self.folder, None);
+        self.move_to(&to, &[]).inspect_err(|_| self.put_back(&to))?;
         Ok(to)
     }
 
-    /// Like [`Self::set_aside_except`], but copies regular files, so that they and any links to them stay in place.
-    #[doc(hidden)]
+    /// Moves the files that `archive` still lacks, so that it also completes an interrupted move. The names in `edited` are
+    /// recorded as the user's files.
+    pub(super) fn move_to(self, archive: &Path, edited: &[PathBuf]) -> Result<(), DataError> {
+        if Metadata::read(archive).is_none() {
+            self.create(archive, edited)?;
+        }
+        self.transfer(archive, relocate)
+    }
+
+    /// Copies regular files into a new archive, so that they and any links to them stay in place.
     pub fn copy_aside(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
-        let to = self.create(edited)?;
+        let to = next_archive_path(self.folder, None);
+        self.create(&to, edited)?;
         self.transfer(&to, copy).inspect_err(|_| drop(fs::remove_dir_all(&to)))?;
         Ok(to)
     }
 
     /// Creates an archive that contains only the metadata and the checksums of labctl's own files.
-    fn create(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
+    fn create(self, to: &Path, edited: &[PathBuf]) -> Result<(), DataError> {
         let own = self.names.iter().filter(|name| self.is_own && !edited.contains(name));
         let metadata = Metadata {
             set_aside: Timestamp::now().strftime("%FT%TZ").to_string(),
@@ -78,16 +89,15 @@ impl ArchiveRequest<'_> {
         for name in &metadata.written_by_labctl {
             checksums.add_existing(self.folder, name).map_err(DataError::io(&self.folder.join(name), ACTION))?;
         }
-        let to = next_archive_path(self.folder);
-        let io = DataError::io(&to, ACTION);
+        let io = DataError::io(to, ACTION);
         let text = serde_json::to_vec_pretty(&metadata).map_err(|error| io(error.into()))?;
-        fs::create_dir(&to).map_err(io)?;
-        fs::write(to.join(METADATA_FILE), text)
+        fs::create_dir_all(to).map_err(io)?;
+        // The metadata comes last, because it marks the archive as ready for its files.
+        fs::write(to.join(GIT_IGNORE_FILE), "*\n")
             .and_then(|()| fs::write(to.join(Checksums::FILE), checksums.text()))
-            .and_then(|()| fs::write(to.join(GIT_IGNORE_FILE), "*\n"))
-            .inspect_err(|_| drop(fs::remove_dir_all(&to)))
-            .map_err(io)?;
-        Ok(to)
+            .and_then(|()| fs::write(to.join(METADATA_FILE), text))
+            .inspect_err(|_| drop(fs::remove_dir_all(to)))
+            .map_err(io)
     }
 
     fn transfer(self, archive: &Path, method: fn(&Path, &Path) -> io::Result<()>) -> Result<(), DataError> {
@@ -104,12 +114,34 @@ impl ArchiveRequest<'_> {
     /// Rolls back [`Self::set_aside`]. Files that cannot be restored remain in the archive, along with its metadata.
     pub(super) fn put_back(self, from: &Path) {
         for name in self.names {
-            let _ = fs::rename(from.join(name), self.folder.join(name));
+            // A file that was copied, or not moved yet, is still in place.
+            if !exists(&self.folder.join(name)) {
+                let _ = fs::rename(from.join(name), self.folder.join(name));
+            }
         }
-        if self.names.iter().all(|name| !from.join(name).exists()) {
+        if self.names.iter().all(|name| exists(&self.folder.join(name)) || !exists(&from.join(name))) {
             // A leftover empty directory is harmless.
             let _ = fs::remove_dir_all(from);
         }
+    }
+}
+
+fn exists(path: &Path) -> bool {
+    fs::symlink_metadata(path).is_ok()
+}
+
+/// Moves a file, unless that has been done. A link to a file and a file that is mounted into a container are copied, because
+/// the user has chosen their place.
+fn relocate(from: &Path, to: &Path) -> io::Result<()> {
+    if !exists(from) {
+        return Ok(());
+    }
+    if from.is_symlink() && from.is_file() {
+        return copy(from, to);
+    }
+    match fs::rename(from, to) {
+        Err(error) if error.kind() == io::ErrorKind::ResourceBusy && from.is_file() => copy(from, to),
+        moved => moved,
     }
 }
 
@@ -119,10 +151,11 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     fs::File::open(to)?.sync_all()
 }
 
-/// The first unused archive path in `folder`.
-pub(super) fn next_archive_path(folder: &Path) -> PathBuf {
-    let named = |i: u32| folder.join(format!("{ARCHIVE_PREFIX}{i}"));
-    (1..).map(named).find(|path| fs::symlink_metadata(path).is_err()).unwrap_or_else(|| named(0))
+/// The first archive path in `folder` that is unused, and is not `reserved` for another archive.
+pub(super) fn next_archive_path(folder: &Path, reserved: Option<&Path>) -> PathBuf {
+    let reserved = reserved.and_then(resolve);
+    let mut paths = (1_u32..).map(|number| folder.join(format!("{ARCHIVE_PREFIX}{number}")));
+    paths.find(|path| !exists(path) && (reserved.is_none() || resolve(path) != reserved)).unwrap_or_default()
 }
 
 #[derive(Debug, Serialize)]
@@ -172,9 +205,7 @@ impl Archive {
 
     /// Returns `None` if labctl did not create the directory.
     fn read(path: &Path) -> Result<Option<Self>, DataError> {
-        let metadata =
-            fs::read(path.join(METADATA_FILE)).ok().and_then(|text| serde_json::from_slice::<Metadata>(&text).ok());
-        let Some(metadata) = metadata else { return Ok(None) };
+        let Some(metadata) = Metadata::read(path) else { return Ok(None) };
         let io = DataError::io(path, "list");
         let mut foreign_files = Vec::new();
         for entry in fs::read_dir(path).map_err(io)? {

@@ -56,6 +56,12 @@ impl Checksums {
         sha256_of_text(&path).as_ref() == Some(sum) || sha256_of_file(&path, None).as_ref() == Some(sum)
     }
 
+    /// The listed files that are directly in `folder`.
+    pub(super) fn files(&self, folder: &Path) -> Vec<PathBuf> {
+        let names = self.0.keys().filter(|name| name.file_name() == Some(name.as_os_str()));
+        names.filter(|name| folder.join(name).is_file()).cloned().collect()
+    }
+
     /// The listed files that still exist, but with other content.
     pub(super) fn edited(&self, folder: &Path) -> impl Iterator<Item = &PathBuf> {
         self.0.keys().filter(|name| folder.join(name).exists() && !self.matches(folder, name))

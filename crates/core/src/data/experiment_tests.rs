@@ -8,7 +8,7 @@ use super::files::read_json;
 use super::own_files::TESTS_FILE;
 use super::versions::without_added_files;
 use super::{Checksums, Conditions, DataError, DataFolder, IntegrationTests, Manifest, read, save_integration_tests};
-use crate::model::{Fingerprint, Quorum};
+use crate::model::{Fingerprint, Project, Quorum};
 use crate::output;
 
 /// The result of the `one-key` check on a user's node: several concurrent writes to one key at W = 1. The assignment does
@@ -32,7 +32,7 @@ pub struct ExperimentTests {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub one_key: Option<OneKey>,
     /// The run that preceded the tests. The results apply to every run with the same conditions and code.
-    pub(super) after_run: Manifest,
+    after_run: Manifest,
     /// The user's code that was tested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<Fingerprint>,
@@ -47,6 +47,13 @@ impl ExperimentTests {
     pub fn read(folder: &DataFolder) -> Result<Option<Self>, DataError> {
         let path = Self::path(folder);
         if path.exists() { read_json(&path).map(Some) } else { Ok(None) }
+    }
+
+    /// The run that preceded the tests, with the fingerprint of the tested code.
+    pub fn tested_run(&self) -> Manifest {
+        let mut run = self.after_run.clone();
+        run.set_project(Some(Project { fingerprint: self.fingerprint.clone(), ..Project::default() }));
+        run
     }
 
     pub fn apply_to(&self, conditions: &Conditions) -> bool {

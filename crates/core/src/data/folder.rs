@@ -5,7 +5,7 @@ use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
 use super::own_files::{TESTS_FILE, is_file_manager_metadata};
-use super::{ARCHIVE_PREFIX, DataError, Lock, Manifest, entries, read, staging};
+use super::{ARCHIVE_PREFIX, DataError, LabArchive, Lock, Manifest, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 use crate::programs::shell_word;
@@ -118,6 +118,35 @@ impl DataFolder {
     /// Removes unfinished runs left by a killed labctl and returns their paths. The caller must hold the lock.
     pub fn clear_unfinished(&self) -> Result<Vec<PathBuf>, DataError> {
         staging::clear(&self.path)
+    }
+
+    /// Completes the archiving that a killed labctl began here or in a later round. The caller must hold the lock.
+    pub fn complete_archiving(&self) -> Result<Vec<LabArchive>, DataError> {
+        let mut archives = Vec::new();
+        for folder in self.with_rounds() {
+            archives.extend(LabArchive::complete(&folder.path)?);
+        }
+        Ok(archives)
+    }
+
+    /// Like [`Self::complete_archiving`], for every experiment in `root`. It locks the directory only if there is work, and
+    /// leaves the work of a running labctl alone.
+    pub fn recover(root: &Path) -> Result<Vec<LabArchive>, DataError> {
+        let mut unfinished: Vec<Self> = folders_in(root).into_iter().chain([root.to_owned()]).map(Self::at).collect();
+        unfinished.retain(|folder| folder.with_rounds().iter().any(|round| LabArchive::is_unfinished(&round.path)));
+        let mut archives = Vec::new();
+        for folder in unfinished {
+            match Self::lock(root) {
+                Ok(_lock) => archives.extend(folder.complete_archiving()?),
+                Err(DataError::Locked { .. }) => break,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(archives)
+    }
+
+    fn with_rounds(&self) -> Vec<Self> {
+        [vec![self.clone()], self.rounds().unwrap_or_default()].concat()
     }
 
     /// Creates and locks the directory, so that two labctl processes never write the same runs.

@@ -9,6 +9,7 @@ mod files;
 mod folder;
 mod history;
 mod integration;
+mod lab_archive;
 mod lock;
 mod manifest;
 mod own_files;
@@ -42,12 +43,13 @@ pub use experiment_tests::{ExperimentTests, OneKey};
 pub use folder::DataFolder;
 pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
 pub use integration::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
+pub use lab_archive::LabArchive;
 pub use lock::{Lock, command_line};
 pub use manifest::{
     BuildProfile, GapFacts, GapKind, GitFacts, HostFacts, LeaderChangeFacts, LoadCost, Manifest, ReadingCost, SCHEMA,
     Unreadable, config_sha256,
 };
-pub use placement::Placement;
+pub use placement::{NewRuns, Placement};
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 #[doc(hidden)]
 pub use versions::{OutdatedRuns, without_added_files};

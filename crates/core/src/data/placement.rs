@@ -5,21 +5,51 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
-use super::aside::ArchiveRequest;
 use super::conditions::Conditions;
 use super::own_files::foreign_in_run;
 use super::write::archive_reason;
-use super::{DataError, DataFolder, ExperimentTests, Manifest, own_files, read};
+use super::{DataError, DataFolder, ExperimentTests, LabArchive, Manifest, own_files, read};
 use crate::collections::CollectBTree as _;
 use crate::config::{Experiment, ExperimentName};
-use crate::model::Quorum;
+use crate::model::{Quorum, file_list};
 use crate::paths::list;
+
+/// The facts about the planned runs with which existing runs are compared.
+#[derive(Clone, Copy)]
+pub struct NewRuns<'a> {
+    pub name: &'a ExperimentName,
+    pub conditions: &'a Conditions,
+    /// The files of the user's node that have changed since a run was made.
+    pub changes_since: &'a dyn Fn(&Manifest) -> BTreeSet<String>,
+}
+
+impl NewRuns<'_> {
+    /// How the saved run at `path` differs. An unreadable run has no difference, because the commands that read it report it.
+    fn difference_at(self, path: &Path, round: u32) -> Option<String> {
+        self.difference(&read::manifest(path).ok()?, round)
+    }
+
+    /// The new runs are in round 1 if `round` is a later one.
+    fn difference(self, run: &Manifest, round: u32) -> Option<String> {
+        if run.experiment != *self.name {
+            return Some(format!("experiment {} instead of {}", run.experiment, self.name));
+        }
+        let mut differences =
+            vec![Conditions::of(run).in_first_round(round, self.conditions).difference(self.conditions)];
+        let changed = (self.changes_since)(run);
+        if !changed.is_empty() {
+            differences.push(format!("another version of {}", file_list(&changed)));
+        }
+        differences.retain(|difference| !difference.is_empty());
+        if differences.is_empty() { None } else { Some(differences.join(", ")) }
+    }
+}
 
 /// The plan for existing runs in the output directory.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Placement {
     folder: PathBuf,
-    /// Runs with the same conditions, which the new runs replace.
+    /// Runs with the same conditions and code, which the new runs replace.
     replaced: Vec<PathBuf>,
     /// Runs to archive when their replacement finishes, each with the reason.
     kept: Vec<(PathBuf, String)>,
@@ -32,13 +62,7 @@ pub struct Placement {
 impl Placement {
     /// Inspects the directory in which the given runs will be saved. With `resume`, existing runs at these quorums are
     /// kept. Fails if a run's path is occupied by something else, or if an existing run cannot be moved.
-    pub fn survey(
-        folder: &DataFolder,
-        name: &ExperimentName,
-        quorums: &[Quorum],
-        conditions: &Conditions,
-        resume: bool,
-    ) -> Result<Self, DataError> {
+    pub fn survey(folder: &DataFolder, quorums: &[Quorum], new: NewRuns<'_>, resume: bool) -> Result<Self, DataError> {
         let mut found = Self {
             folder: folder.path().to_owned(),
             replaced: Vec::new(),
@@ -50,7 +74,7 @@ impl Placement {
             if foreign_in_run(&path)?.is_none() || resume {
                 continue;
             }
-            if let Some(difference) = difference(&path, 1, name, conditions) {
+            if let Some(difference) = new.difference_at(&path, 1) {
                 found.incompatible.push((path, difference));
             } else if let Some(why) = archive_reason(&path)? {
                 found.kept.push((path, why));
@@ -60,14 +84,14 @@ impl Placement {
         }
         let mut others = folder.runs()?;
         others.retain(|(quorum, _)| !quorums.contains(quorum));
-        found.add_incompatible(others, 1, name, conditions);
+        found.add_incompatible(others, 1, new);
         for round in folder.rounds()? {
-            found.add_incompatible(round.runs()?, round.round_number(), name, conditions);
+            found.add_incompatible(round.runs()?, round.round_number(), new);
         }
         found.incompatible.sort();
         match ExperimentTests::read(folder) {
             Ok(None) => {}
-            Ok(Some(tests)) => found.has_other_tests = difference_of(&tests.after_run, 1, name, conditions).is_some(),
+            Ok(Some(tests)) => found.has_other_tests = new.difference(&tests.tested_run(), 1).is_some(),
             Err(_) => found.incompatible.push((ExperimentTests::path(folder), "the file cannot be read".to_owned())),
         }
         found.check_permissions()?;
@@ -91,15 +115,9 @@ impl Placement {
         self.check_permissions()
     }
 
-    fn add_incompatible(
-        &mut self,
-        runs: Vec<(Quorum, PathBuf)>,
-        round: u32,
-        name: &ExperimentName,
-        conditions: &Conditions,
-    ) {
+    fn add_incompatible(&mut self, runs: Vec<(Quorum, PathBuf)>, round: u32, new: NewRuns<'_>) {
         for (_, path) in runs {
-            if let Some(difference) = difference(&path, round, name, conditions) {
+            if let Some(difference) = new.difference_at(&path, round) {
                 self.incompatible.push((path, difference));
             }
         }
@@ -139,15 +157,16 @@ impl Placement {
         distinct.into_iter().collect::<Vec<_>>().join("; ")
     }
 
-    /// Moves all runs with different conditions into one archive. Returns their former paths and the archive's path, or
-    /// `None` if there is nothing to move.
-    pub fn set_unlike_aside(&mut self) -> Result<Option<(String, PathBuf)>, DataError> {
-        if self.incompatible.is_empty() {
-            return Ok(None);
-        }
-        let paths: Vec<PathBuf> = self.incompatible.iter().map(|(path, _)| path.clone()).collect();
-        let mut names: Vec<PathBuf> =
-            paths.iter().filter_map(|path| Some(path.strip_prefix(&self.folder).ok()?.to_owned())).collect();
+    /// The manifests of the runs to archive, or `None` if there is nothing to archive.
+    pub fn unlike_runs(&self) -> Option<Vec<Manifest>> {
+        let manifests = self.incompatible.iter().filter_map(|(path, _)| read::manifest(path).ok());
+        if self.incompatible.is_empty() { None } else { Some(manifests.collect()) }
+    }
+
+    /// Moves all [unlike runs](Self::unlike_runs) into one archive, and their `report` into another.
+    pub fn set_unlike_aside(&mut self, report: Option<&Path>) -> Result<LabArchive, DataError> {
+        let paths = self.incompatible.iter().filter_map(|(path, _)| path.strip_prefix(&self.folder).ok());
+        let mut names: Vec<PathBuf> = paths.map(Path::to_owned).collect();
         let what = format!("{}: {}", list(&names), self.difference());
         if self.has_other_tests {
             names.push(own_files::TESTS_FILE.into());
@@ -155,22 +174,8 @@ impl Placement {
         if self.folder.join(DataFolder::FLAGS_FILE).is_file() {
             names.push(DataFolder::FLAGS_FILE.into());
         }
-        let to = ArchiveRequest { folder: &self.folder, names: &names, is_own: true, what: &what }.set_aside()?;
+        let archive = LabArchive::create(&self.folder, names, what, report)?;
         self.incompatible.clear();
-        Ok(Some((list(&paths), to)))
+        Ok(archive)
     }
-}
-
-/// How the saved run at `path` differs from the new runs, which are in round 1 if `round` is a later one. An unreadable
-/// run has no difference, because the commands that read it report it.
-fn difference(path: &Path, round: u32, name: &ExperimentName, conditions: &Conditions) -> Option<String> {
-    difference_of(&read::manifest(path).ok()?, round, name, conditions)
-}
-
-fn difference_of(manifest: &Manifest, round: u32, name: &ExperimentName, conditions: &Conditions) -> Option<String> {
-    if manifest.experiment != *name {
-        return Some(format!("experiment {} instead of {name}", manifest.experiment));
-    }
-    Some(Conditions::of(manifest).in_first_round(round, conditions).difference(conditions))
-        .filter(|difference| !difference.is_empty())
 }

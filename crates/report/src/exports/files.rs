@@ -19,7 +19,7 @@ const MAX_FILE_BYTES: u64 = 256 * MIB;
 /// Writes files to `folder`, creating it if necessary. No file is replaced until all new files have been written.
 ///
 /// # Errors
-/// Returns [`ReportError::Io`]. Each file is then either complete or unchanged.
+/// Returns [`ReportError::Io`]. The files are then unchanged.
 pub fn write_all(folder: &Path, files: &[(&str, &[u8])]) -> Result<(), ReportError> {
     Ok(output::write_all(files.iter().map(|(name, content)| (folder.join(name), *content)))?)
 }
@@ -138,11 +138,18 @@ struct SavedRun {
 }
 
 impl SavedSummary {
-    /// Returns the conditions of the runs, or `None` if an older labctl did not record them.
-    fn conditions(&self) -> Option<Conditions> {
+    fn read(folder: &Path) -> Option<Self> {
+        serde_json::from_slice(&read_file(&folder.join("summary.json"), MAX_FILE_BYTES).ok()?).ok()
+    }
+
+    /// Older releases recorded no manifests.
+    fn manifests(&self) -> impl Iterator<Item = Manifest> {
         // Going through text reuses the parser that loads manifests, where `from_value` would compile a second one.
-        let manifest = self.runs.first()?.manifest.to_string();
-        serde_json::from_str::<Manifest>(&manifest).ok().as_ref().map(Conditions::of)
+        self.runs.iter().filter_map(|run| serde_json::from_str(&run.manifest.to_string()).ok())
+    }
+
+    fn conditions(&self) -> Option<Conditions> {
+        self.manifests().next().as_ref().map(Conditions::of)
     }
 
     /// Describes how the conditions differ from another report's. Returns `None` if they are the same.
@@ -157,11 +164,19 @@ impl SavedSummary {
     }
 }
 
-/// Describes the report in `folder` if its experiment or conditions differ from those in `summary`. The data of such a
-/// report has been archived, so the report must be kept too.
+/// Describes the report in `folder` if its experiment or conditions differ from those in `summary`. Its data
+/// are elsewhere, or were archived without it.
 fn other_conditions(folder: &Path, summary: &str) -> Option<String> {
-    let earlier = read_file(&folder.join("summary.json"), MAX_FILE_BYTES).ok()?;
-    let earlier: SavedSummary = serde_json::from_slice(&earlier).ok()?;
+    let earlier = SavedSummary::read(folder)?;
     let difference = earlier.difference(&serde_json::from_str(summary).ok()?)?;
     Some(format!("report on {}: {difference}", earlier.experiment))
+}
+
+/// Whether the report in `folder` shows one of these runs.
+pub fn shows_any(folder: &Path, runs: &[Manifest]) -> bool {
+    let Some(summary) = SavedSummary::read(folder) else { return false };
+    let mut shown = summary.manifests();
+    shown.any(|shown| {
+        runs.iter().any(|run| run.started == shown.started && Conditions::of(run) == Conditions::of(&shown))
+    })
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use labctl_clusters::Backend;
-use labctl_core::data::{IntegrationTests, RunData, WriteRow};
+use labctl_core::data::{IntegrationTests, Manifest, RunData, WriteRow};
 use labctl_core::model::Quorum;
 
 use super::cluster_run::RunObserver;
@@ -44,6 +44,17 @@ pub trait Observer {
     fn progress(&mut self, _round: &Round, _quorum: Quorum) -> Box<dyn RunObserver> {
         Box::new(NoProgress)
     }
+
+    /// The directory of the report that must be archived together with these earlier `runs`, if there is one.
+    ///
+    /// # Errors
+    /// An error ends the schedule, and leaves the runs in place.
+    fn report_to_archive(&mut self, _round: &Round, _runs: &[Manifest]) -> anyhow::Result<Option<PathBuf>> {
+        Ok(None)
+    }
+
+    /// Called when that report has been moved to `archive`.
+    fn report_archived(&mut self, _round: &Round, _archive: &Path) {}
 
     /// Called when earlier results, which differ as `difference` describes, have been moved to `archive`.
     fn archived(&mut self, difference: &str, archive: &Path) {

@@ -24,7 +24,7 @@ pub struct Plan {
     /// The maximum number of runs that are measured in parallel. With `None`, all runs of a round are measured in parallel
     /// if their CPU load is low, and otherwise one at a time.
     pub jobs: Option<NonZeroU32>,
-    /// The directory in which the runs are saved. Earlier results with other settings are archived there. With `None`, only
+    /// The directory in which the runs are saved. Earlier results with other settings or code are archived there. With `None`, only
     /// the observer receives the runs.
     pub data: Option<DataFolder>,
     /// Whether to keep the results that `data` already contains. It is an error if they were made with other settings.

@@ -10,10 +10,8 @@ use std::thread;
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::data::{
-    Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round, without_added_files,
-};
-use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, ignore_poison};
+use labctl_core::data::{Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round};
+use labctl_core::model::{NodeAction, NodeId, Project, Quorum, ignore_poison};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::Prediction;
 use tokio_util::sync::CancellationToken;
@@ -98,10 +96,9 @@ impl Round {
         })
     }
 
-    /// The files that have changed since `earlier` was saved. Empty if either version is unknown.
-    pub(super) fn changes_since(&self, earlier: Option<&Fingerprint>) -> BTreeSet<String> {
-        let (Some(earlier), Some(sources)) = (earlier, &self.sources) else { return BTreeSet::new() };
-        without_added_files(earlier.outdated_files(&sources.fingerprint), earlier)
+    /// The files of the user's node that have changed since `run` was made. Empty if either version is unknown.
+    pub fn changes_since(&self, run: &Manifest) -> BTreeSet<String> {
+        self.sources.as_ref().map(|sources| sources.changes_since(run)).unwrap_or_default()
     }
 
     /// Fails if this machine cannot hold the largest cluster of the round.
@@ -233,7 +230,7 @@ impl Round {
         let Some(data) = &self.data else { return Ok(()) };
         let mut outdated = OutdatedRuns::default();
         for (quorum, path) in self.resumable_runs() {
-            outdated.add(quorum, self.changes_since(Manifest::load(&path)?.fingerprint()));
+            outdated.add(quorum, self.changes_since(&Manifest::load(&path)?));
         }
         let rounds = self.plan.rounds;
         let command = Suggestion::new("run").arg("all").optional("--rounds", (rounds > 1).then_some(rounds));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::{Context, bail};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment, ExperimentName};
-use labctl_core::data::{ExperimentTests, IntegrationTests, Placement, RunData};
+use labctl_core::data::{ExperimentTests, IntegrationTests, NewRuns, Placement, RunData};
 use labctl_core::model::{Quorum, file_list};
 use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -180,6 +180,7 @@ impl<O: Observer> Attempt<'_, O> {
     /// Cleans up after killed labctl processes.
     async fn remove_leftovers(&self) -> anyhow::Result<()> {
         if let Some(data) = &self.round.data {
+            data.complete_archiving()?;
             for path in data.clear_unfinished()? {
                 O::note(&format!("removed {}, an incomplete run left by a killed labctl process", path.display()));
             }
@@ -244,7 +245,9 @@ impl<O: Observer> Attempt<'_, O> {
         let Round { plan, experiment, data: Some(data), .. } = self.round.as_ref() else { return Ok(None) };
         ExperimentTests::adopt_from_runs(data)?;
         let conditions = self.round.conditions(self.backend.as_ref());
-        let mut placement = Placement::survey(data, &plan.name, &plan.quorums, &conditions, plan.resume)?;
+        let new =
+            NewRuns { name: &plan.name, conditions: &conditions, changes_since: &|run| self.round.changes_since(run) };
+        let mut placement = Placement::survey(data, &plan.quorums, new, plan.resume)?;
         // A plan without tests is a list of W, which keeps the other runs.
         if plan.tests.is_some() {
             placement.add_removed_quorums(experiment)?;
@@ -318,9 +321,9 @@ impl<O: Observer> Attempt<'_, O> {
         if let (Some(path), Some(placement)) = (&path, placement) {
             // Earlier results are archived only after the new run has been written completely.
             let staged = data.stage(path)?;
-            let difference = placement.difference();
-            if let Some((_, archive)) = placement.set_unlike_aside()? {
-                self.observer.archived(&difference, &archive);
+            self.archive_unlike_runs(placement)?;
+            if let Some(sources) = &self.round.sources {
+                sources.record_settings(&data.manifest);
             }
             if let Some(archive) = staged.put_in_place()? {
                 O::note(&format!("moved the previous {} to {}", path.display(), archive.display()));
@@ -328,6 +331,18 @@ impl<O: Observer> Attempt<'_, O> {
         }
         self.warn_about_edits(&data);
         self.observer.run_finished(self.round, FinishedRun { data, path, is_kept: false });
+        Ok(())
+    }
+
+    fn archive_unlike_runs(&mut self, placement: &mut Placement) -> anyhow::Result<()> {
+        let Some(runs) = placement.unlike_runs() else { return Ok(()) };
+        let difference = placement.difference();
+        let report = self.observer.report_to_archive(self.round, &runs)?;
+        let archive = placement.set_unlike_aside(report.as_deref())?;
+        self.observer.archived(&difference, &archive.data);
+        if let Some(report) = &archive.report {
+            self.observer.report_archived(self.round, report);
+        }
         Ok(())
     }
 
@@ -355,7 +370,7 @@ impl<O: Observer> Attempt<'_, O> {
             && let Some(data) = &round.data
             && let Ok(Some(saved)) = ExperimentTests::read(data)
             && saved.apply_to(&round.conditions(backend))
-            && round.changes_since(saved.fingerprint.as_ref()).is_empty()
+            && round.changes_since(&saved.tested_run()).is_empty()
         {
             return Ok(Some(saved.tests));
         }

@@ -4,6 +4,7 @@
 //! resolves. For other nodes, and if Compose rejects the project, it covers the whole directory.
 
 mod kinds;
+mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -14,12 +15,13 @@ use std::{env, fs};
 use labctl_clusters::{ProjectInputs, ProjectReader};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
-use labctl_core::data::sha256_of_text;
+use labctl_core::data::{Manifest, sha256_of_text, without_added_files};
 use labctl_core::model::{ContainerSpec, Fingerprint, Hosting, Quorum};
 use labctl_core::paths::{relative_path, resolve};
 use labctl_systems::System;
 
 use self::kinds::{is_build_file, is_setting, is_skipped, is_source, name_of, named_files};
+use self::settings::{Settings, record_file};
 
 /// Numbers the rules that select a submission's files. Increase it whenever they change.
 #[doc(hidden)]
@@ -35,6 +37,8 @@ const MAX_DIRECTORIES: usize = 20_000;
 pub struct Sources {
     search: Search,
     pub fingerprint: Fingerprint,
+    /// The settings that the fingerprint of a run omits.
+    settings: Settings,
 }
 
 /// All paths are absolute, and contain no symbolic links.
@@ -58,7 +62,7 @@ impl Sources {
         let mounts = inputs.mounts.iter().cloned();
         let files = within(&base, inputs.recipes.into_iter().chain(inputs.variables).chain(mounts).chain(mapping_file));
         let roots = within(&base, inputs.contexts.into_iter().chain(inputs.mounts));
-        Self::read(Search { base, files, roots, includes_settings: true })
+        Self::read(Search { base, files, roots, includes_settings: true }, BTreeSet::new())
     }
 
     /// Returns `None` unless labctl starts a user's own HTTP node.
@@ -83,11 +87,35 @@ impl Sources {
         let project = project_directory(if base.starts_with(folder) { folder } else { &base });
         let mut roots = within(project, inputs.mounts);
         roots.extend(inputs.contexts.iter().filter_map(|context| resolve(context)));
-        Self::read(Search { files: within(project, inputs.recipes), roots, includes_settings: false, base })
+        // A local process may load `.env` itself.
+        let settings =
+            inputs.variables.into_iter().chain([base.join(".env")]).filter_map(|file| resolve(&file)).collect_btree();
+        Self::read(Search { files: within(project, inputs.recipes), roots, includes_settings: false, base }, settings)
     }
 
-    fn read(search: Search) -> Self {
-        Self { fingerprint: search.fingerprint(), search }
+    fn read(search: Search, settings: BTreeSet<PathBuf>) -> Self {
+        Self { fingerprint: search.fingerprint(), settings: Settings::read(&search.base, settings), search }
+    }
+
+    /// Records the settings of a new run. Without a writable cache directory, a later edit of them is not noticed.
+    pub(crate) fn record_settings(&self, run: &Manifest) {
+        if let Some(file) = record_file(&self.search.base, run) {
+            let _ = self.settings.save(&file);
+        }
+    }
+
+    /// The sources and settings that have changed since `run` was made. Empty if its version is unknown.
+    pub(crate) fn changes_since(&self, run: &Manifest) -> BTreeSet<String> {
+        let Some(earlier) = run.fingerprint() else { return BTreeSet::new() };
+        let base = &self.search.base;
+        let recorded = record_file(base, run).and_then(|file| Settings::load(&file));
+        let mut changed = without_added_files(earlier.outdated_files(&self.fingerprint), earlier);
+        // A missing file was deleted only if the run was made in this directory. A clone lacks the files that Git ignores.
+        changed.retain(|name| self.fingerprint.has(name) || recorded.is_some() && !base.join(name).exists());
+        if let Some(recorded) = &recorded {
+            changed.extend(self.settings.changes_since(recorded));
+        }
+        changed
     }
 
     /// The fingerprint to save once the nodes have run. Isolated nodes cannot write to the project, and run the image that

@@ -132,13 +132,8 @@ fn files_and_symlinks_are_not_replaced() {
             fs::write(&path, "mine").unwrap();
         }
         let conditions = Conditions::of(&run().manifest);
-        let survey = Placement::survey(
-            &DataFolder::at(folder.path()),
-            &run().manifest.experiment,
-            &[quorum(3)],
-            &conditions,
-            false,
-        );
+        let new = NewRuns { name: &run().manifest.experiment, conditions: &conditions, changes_since: &|_| [].into() };
+        let survey = Placement::survey(&DataFolder::at(folder.path()), &[quorum(3)], new, false);
         for error in [survey.unwrap_err(), run().save(&path).unwrap_err()] {
             assert!(matches!(error, DataError::Occupied { .. }), "{error}");
         }
@@ -167,9 +162,8 @@ fn runs_with_different_conditions_are_archived() {
         run.save(&at(w)).unwrap();
     }
     let (conditions, name) = (Conditions::of(&run().manifest), run().manifest.experiment);
-    let survey = |quorums: &[Quorum]| {
-        Placement::survey(&DataFolder::at(folder.path()), &name, quorums, &conditions, false).unwrap()
-    };
+    let new = NewRuns { name: &name, conditions: &conditions, changes_since: &|_| [].into() };
+    let survey = |quorums: &[Quorum]| Placement::survey(&DataFolder::at(folder.path()), quorums, new, false).unwrap();
     let mut placement = survey(&[quorum(1), quorum(2), quorum(3)]);
     let notes = placement.notes().join("\n").replace(&format!("{}/", folder.path().display()), "");
     assert_eq!(notes, "W1 will be replaced as each new run finishes");
@@ -177,12 +171,12 @@ fn runs_with_different_conditions_are_archived() {
         placement.difference(),
         "another node binary; seed 7 instead of 42; workload.writes = 50 instead of 100"
     );
-    let (_, to) = placement.set_unlike_aside().unwrap().unwrap();
+    let to = placement.set_unlike_aside(None).unwrap().data;
     assert_eq!(to, folder.path().join("aside.1"));
     assert_eq!(names_in(folder.path()), ["W1", "W6", "aside.1", "rounds"]);
     assert!(at("rounds/3/W1").is_dir());
-    assert!(placement.set_unlike_aside().unwrap().is_none(), "once");
-    assert!(survey(&[quorum(1)]).set_unlike_aside().unwrap().is_none(), "nothing is left that differs");
+    assert!(placement.unlike_runs().is_none(), "once");
+    assert!(survey(&[quorum(1)]).unlike_runs().is_none(), "nothing is left that differs");
     // The archive is an ordinary data directory, and removing it leaves nothing behind.
     let runs = DataFolder::at(&to).runs().unwrap().len() + DataFolder::at(&to).rounds().unwrap().len();
     assert_eq!(runs, 4);
