@@ -40,6 +40,7 @@ fn output(lab: &Lab, script: &str, code: i32) -> String {
 #[ignore = "slow"]
 fn runs_of_different_code_are_never_combined_silently() {
     const WARNING: &str = "W = 1 measured an earlier version of `node.sh`. Repeat the experiment with the same options";
+    const CHANGED: &str = "the node has changed since it was measured (`node.sh`)";
     let lab = project();
     output(&lab, "labctl run 1,2 --no-report", 0);
     output(&lab, "echo notes >report-notes.md && touch node.sh plot.py && labctl run 1,2 --resume --no-report", 0);
@@ -51,14 +52,25 @@ fn runs_of_different_code_are_never_combined_silently() {
         assert!(refusal.contains("W = 1, 2 measured another version of `node.sh`; use `labctl run all`"), "{refusal}");
     }
     assert!(output(&lab, "labctl run 1,2 --resume --rounds 2", 2).contains("use `labctl run all --rounds 2`"));
-    let terminal = output(&lab, "labctl run 2", 0).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(terminal.contains(WARNING) && !terminal.contains("Pass `--rounds"), "{terminal}");
-    assert!(terminal.ends_with("to complete the report, run `labctl run all`"), "{terminal}");
-    assert!(lab.read("lab4/report/report.md").contains(WARNING));
-    assert!(output(&lab, "labctl staleness", 0).contains("`node.sh`"));
+    for command in ["labctl report", "labctl check-consistency"] {
+        let ended = lab.shell(&format!("cd lab4 && {command}"));
+        let last = ended.stderr.lines().last().unwrap();
+        assert!(ended.code == Some(0) && last.contains(CHANGED) && last.ends_with("run `labctl run all`"), "{ended:?}");
+    }
+    let earlier = files(&lab.path("lab4/data/W1"));
+    let terminal = output(&lab, "labctl run 2 --no-report", 0);
+    assert!(terminal.contains("(another version of `node.sh`) were archived in data/aside.1"), "{terminal}");
+    assert!(files(&lab.path("lab4/data/aside.1/W1")) == earlier && !lab.path("lab4/data/W1").exists());
+    assert!(lab.path("lab4/report/aside.1/report.md").exists() && !lab.path("lab4/report/report.md").exists());
 
     let repeated = output(&lab, "labctl run 1 --no-report && labctl staleness", 0);
-    assert!(!repeated.contains("node.sh") && !lab.path("lab4/data/aside.1").exists(), "{repeated}");
+    assert!(!repeated.contains("node.sh") && !lab.path("lab4/data/aside.2").exists(), "{repeated}");
+    let archived = output(&lab, "labctl check-consistency --data data/aside.1", 0);
+    assert!(!archived.contains("node.sh"), "{archived}");
+
+    // Runs of different code meet only if the user copies them.
+    let mixed = output(&lab, "rm -r data/W1 && cp -R data/aside.1/W1 data && labctl report", 0);
+    assert!(mixed.contains(CHANGED) && lab.read("lab4/report/report.md").contains(WARNING), "{mixed}");
 
     // Earlier releases saved no fingerprint.
     lab.edit("lab4/data/W1/manifest.json", |manifest| manifest.replace("\"project\"", "\"unknown\""));
@@ -71,9 +83,9 @@ fn rounds_of_different_code_cause_one_warning() {
     let lab = project();
     for (script, warnings) in [
         ("labctl run 1,2 --rounds 2 --no-report && cp -r data earlier", 0),
-        ("echo '# fixed' >>node.sh && labctl run 1 --no-report", 1),
+        ("echo '# fixed' >>node.sh && labctl run 1 --no-report && cp -R earlier/W2 earlier/rounds data", 1),
         // Now only the second round is outdated.
-        ("labctl run 2 --no-report", 1),
+        ("labctl run 2 --no-report && cp -R earlier/rounds data", 1),
         ("labctl run 1,2 --rounds 2 --no-report", 0),
     ] {
         output(&lab, script, 0);
@@ -139,17 +151,63 @@ fn a_node_in_a_subdirectory_keeps_the_projects_name_and_its_place_in_the_recipe(
 }
 
 #[test]
-fn conformance_says_that_it_found_no_node_unless_the_user_chose_one() {
+fn an_edit_of_the_settings_is_noticed_only_where_the_runs_were_made() {
+    let lab = project();
+    let cached = |script: &str, code| output(&lab, &format!("export XDG_CACHE_HOME=\"$1/../cache\" && {script}"), code);
+    cached("echo TOKEN=a >.env && touch unused.py && labctl run 1,2 --no-report && cp -R . ../clone", 0);
+    let hash = labctl::model::sha256(b"TOKEN=a\n");
+    assert_eq!(lab.shell(&format!("grep -rl {hash} . | cut -d/ -f2 | uniq")).stdout, "cache\n");
+    let clone = cached("cd ../clone && rm .env unused.py && labctl check-consistency", 0);
+    assert!(!clone.contains("changed"), "{clone}");
+
+    let refusal = cached("echo TOKEN=b >.env && rm unused.py && labctl run 1,2 --resume --no-report", 2);
+    assert!(refusal.contains("another version of `.env`, `unused.py`"), "{refusal}");
+    assert!(cached("labctl check-consistency", 0).contains("since it was measured (`.env`, `unused.py`)"));
+    assert!(!cached("rm -r ../cache && labctl check-consistency", 0).contains("changed"));
+}
+
+#[test]
+fn a_grade_is_of_the_built_in_node_only_if_the_user_chose_it() {
     let lab = Lab::new("default = 'lab'\n[experiment.lab]");
-    for (command, says_so) in [
-        ("labctl conformance", false),
-        ("mv experiments.toml app.py && labctl conformance quorum", false),
-        ("labctl conformance", true),
+    for (command, code, text) in [
+        ("labctl conformance", 0, "note: this is the grade of labctl's built-in node"),
+        (
+            "mv experiments.toml app.py && labctl conformance quorum",
+            0,
+            "note: this is the grade of labctl's built-in node",
+        ),
+        ("labctl conformance", 2, "labctl init --command"),
+        ("labctl conformance --mapping typo.toml", 2, "--mapping typo.toml: no such file or system"),
     ] {
-        let ended = lab.shell(&format!("{command} --backend process --only unknown-key"));
-        assert_eq!(ended.code, Some(0), "{ended:?}");
-        for part in ["no Compose file", "labctl init --command"] {
-            assert_eq!(ended.stderr.contains(part), says_so, "{ended:?}");
+        let ended = lab.shell(&format!("{command} --backend process --only unknown-key 2>&1"));
+        assert!(ended.code == Some(code) && ended.stdout.contains(text), "{ended:?}");
+    }
+}
+
+#[test]
+fn a_run_does_not_measure_the_built_in_node_beside_a_sign_of_the_users_nodes() {
+    const LAB: &str = "services: {leader: {build: .}, follower1: {build: .}}";
+    for (files, advice) in [
+        (
+            &[("src/compose.yml", "services: {master: {image: kv}, replica1: {image: kv}}")][..],
+            Some("init --compose compose.yml`"),
+        ),
+        (&[("src/a/compose.yml", LAB), ("src/b/compose.yml", LAB)], Some("init --compose b/compose.yml`")),
+        (&[("experiments.toml", "[system.mine]\nkind = 'http'")], Some("run labctl in ..")),
+        (&[("src/compose.yml", "services: {web: {build: .}, db-primary: {image: postgres}}")], None),
+        (&[], None),
+    ] {
+        let lab = Lab::new("default = 'lab'\n[experiment.lab]");
+        lab.shell("mkdir -p src/a src/b");
+        files.iter().for_each(|(name, text)| fs::write(lab.path(name), text).unwrap());
+        let ended = lab.shell("cd src && labctl run all --dry-run");
+        assert_eq!(ended.code, Some(if advice.is_some() { 2 } else { 0 }), "{ended:?}");
+        assert!(
+            advice.is_none_or(|advice| ended.stderr.contains(advice) && ended.stderr.contains("run all -e quorum`")),
+            "{ended:?}"
+        );
+        for flags in ["-e quorum", "--backend sim"] {
+            assert_eq!(lab.shell(&format!("cd src && labctl run all --dry-run {flags}")).code, Some(0), "{flags}");
         }
     }
 }

@@ -310,3 +310,18 @@ fn ordered_links_with_jitter_are_simulated_and_slower() {
     assert_eq!(lag.behind, Some(0.6));
     assert!(lag.lag.unwrap().mean_ms() > 0.0);
 }
+
+#[test]
+fn a_timeout_limits_the_prediction_only_if_the_mapping_passes_it() {
+    let mut experiment = Experiment::default();
+    experiment.system.kind = "http".to_owned().try_into().unwrap();
+    experiment.network.link = Some(LinkOrder::Independent);
+    experiment.network.replication_timeout_s = Timeout::constant(0.3);
+    experiment.network.global_request_timeout_s = Timeout::constant(0.6);
+    // The largest of five delays that are uniform up to a limit has a mean of 5/6 of that limit.
+    for (variable, mean_ms) in [("2", 833.0), ("{request_timeout_s}", 500.0), ("{replication_timeout_s}", 250.0)] {
+        let mapping = serde_json::json!({ "environment": { "TIMEOUT": variable } });
+        experiment.system.settings = labctl_core::config::SystemSettings::of(&mapping);
+        assert_eq!(predict(&experiment, 5).unwrap().mean_ms().round(), mean_ms, "{variable}");
+    }
+}
