@@ -15,6 +15,8 @@ const CONVERGED_MARGIN: Duration = Duration::from_secs(1);
 /// The margin used instead when a follower differs from the leader. It allows for retries, which nodes commonly send
 /// after a second or two.
 const DIFFERING_MARGIN: Duration = Duration::from_secs(4);
+/// The quiet period while a follower lacks an acknowledged write entirely. Some followers sleep before they store one.
+const LACKING_PERIOD: Duration = Duration::from_secs(45);
 
 /// Who injects the delays of the network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
@@ -50,15 +52,18 @@ pub struct Quiet {
     pub alike: Duration,
     /// The period when a follower differs, so that a message may still be in transit.
     pub differing: Duration,
+    /// The period when a follower has no value at all for an acknowledged key or message.
+    pub lacking: Duration,
 }
 
 impl Quiet {
     /// Uses the configured period if there is one, and otherwise derives it from the longest network delay.
     pub(super) fn new(setting: Option<Timeout>, experiment: &Experiment) -> Self {
         if let Some(quiet) = setting.map(Timeout::duration) {
-            return Self { alike: quiet, differing: quiet };
+            return Self { alike: quiet, differing: quiet, lacking: quiet };
         }
         let longest = experiment.network.longest_delay(experiment.followers.get());
-        Self { alike: longest + CONVERGED_MARGIN, differing: longest + DIFFERING_MARGIN }
+        let differing = longest + DIFFERING_MARGIN;
+        Self { alike: longest + CONVERGED_MARGIN, differing, lacking: differing.max(LACKING_PERIOD) }
     }
 }

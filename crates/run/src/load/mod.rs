@@ -8,6 +8,7 @@ pub(crate) mod foreign_data;
 mod gate;
 #[cfg(test)]
 mod kill_tests;
+mod owed;
 mod plan;
 mod read_back;
 mod readers;

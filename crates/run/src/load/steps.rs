@@ -10,6 +10,7 @@ use super::driver::{Client, LeaderWatchdog, Listeners, drive};
 use super::failover::Survivors;
 use super::faults::{FaultRun, LoadState};
 use super::gate::WriteGate;
+use super::owed::Owed;
 use super::plan::{Plan, connections};
 use super::readers::{Readers, SentWrites};
 use super::settle::{settle, settle_quietly};
@@ -210,8 +211,10 @@ impl<'a> RunSteps<'a> {
         let is_settled = match session.quiet() {
             _ if faults.is_unreachable(NodeId::Leader) && !survives_leader => false,
             Some(limits) => {
+                let owed = Owed::new(&loaded.writes, self.experiment, self.capabilities.append_log);
                 let stable_for =
-                    settle_quietly(session, &dumpable, limits, &self.leftovers, self.clock, self.progress).await?;
+                    settle_quietly(session, &dumpable, limits, &self.leftovers, &owed, self.clock, self.progress)
+                        .await?;
                 quiet = stable_for.or(quiet);
                 stable_for.is_some()
             }
