@@ -10,7 +10,7 @@ mod quick_build;
 mod terminal;
 mod unused_compose;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
@@ -20,6 +20,7 @@ use labctl_run::machine;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
+use self::plan::report_folder;
 use self::terminal::{Archived, Outcome, RoundResult, Terminal};
 use super::cover::ChosenCover;
 use super::lab::{self, Lab};
@@ -29,7 +30,7 @@ use super::signals::{self, Activity};
 use super::{experiments, heartbeat, own_text, report};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Exit, Format, Paths, Run};
-use crate::config::{Config, ExperimentName};
+use crate::config::Config;
 use crate::data::DataFolder;
 use crate::lab::Results;
 use crate::report::{AnalysedRun, Presentation};
@@ -161,10 +162,6 @@ fn print_schedule(schedule: &Schedule, config: &Config, paths: &Paths, args: &Ru
         }
     }
     Ok(())
-}
-
-fn report_folder(name: &ExperimentName, config: &Config, paths: &Paths) -> PathBuf {
-    if *name == config.default { paths.report.clone() } else { paths.report.join(name.as_str()) }
 }
 
 /// Checks that the output directories are writable, so that a permission error appears before the run instead of after it.

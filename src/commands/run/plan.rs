@@ -1,6 +1,6 @@
 //! Builds a plan for each selected experiment, and describes the plans.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use labctl_run::discovery;
@@ -11,7 +11,7 @@ use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
 use crate::commands::container;
 use crate::commands::experiments::{self, network_in_words};
 use crate::commands::output::{self, note};
-use crate::config::{Config, Experiment, Overrides, SystemConfig};
+use crate::config::{Config, Experiment, ExperimentName, Overrides, SystemConfig};
 use crate::conformance::AssignmentTests;
 use crate::data::DataFolder;
 use crate::systems::KINDS;
@@ -79,6 +79,10 @@ fn project_name(config: &Path, nodes: &Path) -> Option<String> {
     let top = Path::new(".").join(config.parent()?).canonicalize().ok()?;
     let nodes = Path::new(".").join(nodes).canonicalize().ok()?;
     container::directory_name(if nodes.starts_with(&top) { &top } else { &nodes })
+}
+
+pub(super) fn report_folder(name: &ExperimentName, config: &Config, paths: &Paths) -> PathBuf {
+    if *name == config.default { paths.report.clone() } else { paths.report.join(name.as_str()) }
 }
 
 /// Warns about quorums above the follower count. They are allowed, so that users can observe the failures.

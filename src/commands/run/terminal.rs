@@ -9,7 +9,7 @@ use labctl_run::machine;
 use serde::Serialize;
 
 use super::progress::{Bar, result_line};
-use super::{expectations, plan, quick_build, report_folder};
+use super::{expectations, plan, quick_build};
 use crate::clusters::Backend;
 use crate::commands::cli::{Exit, Format, Run};
 use crate::commands::lab::Lab;
@@ -154,7 +154,7 @@ impl Observer for Terminal<'_> {
     }
 
     fn report_to_archive(&mut self, round: &Round, runs: &[Manifest]) -> anyhow::Result<Option<PathBuf>> {
-        let folder = report_folder(&round.plan.name, self.config, &self.lab.paths);
+        let folder = plan::report_folder(&round.plan.name, self.config, &self.lab.paths);
         if self.args.no_report {
             // The report may belong to another data directory.
             if !shows_any(&folder, runs) {

@@ -19,7 +19,6 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
-use self::staged::PreviousContent;
 pub use self::staged::StagedFile;
 
 /// Linux's limit on the length of a chain of symbolic links.
@@ -90,22 +89,7 @@ pub fn write_all<'a>(files: impl IntoIterator<Item = (impl AsRef<Path>, &'a [u8]
         }
         staged.push(StagedFile::new(path.as_ref(), content)?);
     }
-    let Some(last) = staged.pop() else { return Ok(()) };
-    let mut replaced = Vec::new();
-    let result = commit_reversibly(staged, &mut replaced).and_then(|()| last.commit());
-    if result.is_err() {
-        replaced.into_iter().for_each(PreviousContent::restore);
-    }
-    result
-}
-
-fn commit_reversibly(staged: Vec<StagedFile<'_>>, replaced: &mut Vec<PreviousContent>) -> Result<(), OutputError> {
-    for file in staged {
-        let previous = file.previous_content();
-        file.commit()?;
-        replaced.extend(previous);
-    }
-    Ok(())
+    StagedFile::commit_all(staged)
 }
 
 /// Removes the temporary files that a killed labctl left in `folder`.

@@ -33,14 +33,14 @@ enum Method {
 }
 
 /// A regular file before its replacement. `content` is `None` if it did not exist.
-pub(super) struct PreviousContent {
+struct PreviousContent {
     path: PathBuf,
     content: Option<Vec<u8>>,
 }
 
 impl PreviousContent {
     /// Errors are ignored, because the one that made this necessary is reported.
-    pub(super) fn restore(self) {
+    fn restore(self) {
         match self.content {
             Some(content) => drop(StagedFile::new(&self.path, &content).and_then(StagedFile::commit)),
             None => drop(fs::remove_file(&self.path)),
@@ -68,8 +68,24 @@ impl<'a> StagedFile<'a> {
         Ok(Self { path: path.to_owned(), content, method })
     }
 
+    /// Commits the files in order. After an error, it restores those that it has replaced.
+    pub(super) fn commit_all(files: Vec<Self>) -> Result<(), OutputError> {
+        let mut replaced = Vec::new();
+        let count = files.len();
+        for (number, file) in (1..).zip(files) {
+            // Nothing can fail after the last file.
+            let previous = if number < count { file.previous_content() } else { None };
+            if let Err(error) = file.commit() {
+                replaced.into_iter().for_each(PreviousContent::restore);
+                return Err(error);
+            }
+            replaced.extend(previous);
+        }
+        Ok(())
+    }
+
     /// `None` for a stream, and for a file that cannot be read.
-    pub(super) fn previous_content(&self) -> Option<PreviousContent> {
+    fn previous_content(&self) -> Option<PreviousContent> {
         let path = match &self.method {
             Method::StandardOutput | Method::Stream => return None,
             Method::Rename { target, .. } => target.clone(),
