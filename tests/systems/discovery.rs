@@ -68,20 +68,19 @@ fn a_lab_in_a_subdirectory_is_used_unless_there_are_several() {
     let checked = lab.run(&["conformance"]);
     assert!(checked.code == Some(2) && checked.stderr.contains(&candidates.join(", ")), "{checked:?}");
     let planned = lab.run(&["run", "all", "--dry-run"]);
-    let expected = format!("labctl's built-in node, not the services of {}", candidates.join(" or "));
-    assert!(planned.code == Some(0) && planned.stderr.lines().last().unwrap().contains(&expected), "{planned:?}");
+    let expected = format!("`labctl init --compose {}`", candidates[1]);
+    assert!(planned.code == Some(2) && planned.stderr.contains(&expected), "{planned:?}");
 }
 
 #[test]
-fn the_built_in_node_is_checked_only_where_no_project_builds_services() {
+fn a_project_that_is_not_recognized_is_named_instead_of_graded() {
     let lab = repository("");
-    fs::write(lab.path("compose.yaml"), "services: {master: {build: .}, secondary1: {build: .}}").unwrap();
-    let check = ["conformance", "--only", "read-after-write", "--backend", "process"];
-    let refused = lab.run(&check);
-    assert!(refused.code == Some(2) && refused.stderr.contains("not recognized as a lab: compose.yaml"), "{refused:?}");
-    fs::remove_file(lab.path("compose.yaml")).unwrap();
-    let verdict = lab.ok(&check);
-    assert!(verdict.lines().last().unwrap().starts_with("labctl's built-in node, "), "{verdict}");
+    for services in ["master: {build: .}, secondary1: {build: .}", "web: {build: .}"] {
+        fs::write(lab.path("compose.yaml"), format!("services: {{{services}}}")).unwrap();
+        let refused = lab.run(&["conformance", "--only", "read-after-write", "--backend", "process"]);
+        let is_named = ["not recognized as a lab", "compose.yaml"].iter().all(|text| refused.stderr.contains(text));
+        assert!(refused.code == Some(2) && is_named, "{refused:?}");
+    }
 }
 
 #[test]
@@ -112,6 +111,14 @@ fn an_unusual_api_is_discovered_without_changing_the_repository() {
     after.retain(|(path, _)| !path.ends_with("experiments.toml"));
     assert!(after == before && !lab.path("state").exists());
     lab.ok(&["validate"]);
+    let written = lab.read("experiments.toml");
+    for setting in ["min_delay_ms = 100\n", "max_delay_ms = 500\n", "concurrency = 10 "] {
+        assert!(written.contains(setting), "{written}");
+    }
+    assert!(!lab.run(&["run", "--dry-run", "--max-delay-ms", "300"]).stderr.contains("overrides"));
+    lab.edit("settings.env", |settings| settings.replace("0.5", "0.2"));
+    let notice = "experiments.toml overrides the Compose file: the nodes get MAX_DELAY = 0.5 instead of 0.2";
+    assert_eq!(lab.run(&["run", "--dry-run", "--rounds", "2"]).stderr.matches(notice).count(), 1);
     assert_nothing_left(&folder_label(&lab.path("")));
 }
 
