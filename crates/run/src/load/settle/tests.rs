@@ -160,13 +160,14 @@ async fn stops_waiting_for_a_lost_write() {
 
 #[tokio::test(start_paused = true)]
 async fn a_follower_that_lacks_an_acknowledged_key_may_sleep_for_45_s() {
-    for (session, acknowledged, period_s, waited_s) in [
-        (Slow::new(2, 20_000), &["k0", "k1"][..], 1, 41),
+    for (every_ms, loses_one, acknowledged, period_s, waited_s) in [
+        (20_000, false, &["k0", "k1"][..], 1, 41),
         // The first arrival shows that the follower sleeps.
-        (Slow::new(2, 20_000), &["k0"], 1, 41),
-        (Slow { loses_one: true, ..Slow::new(2, 100) }, &["k0", "k1"], 45, 45),
-        (Slow { loses_one: true, ..Slow::new(2, 100) }, &["k0", "lost by the leader too"], 4, 4),
+        (20_000, false, &["k0"], 1, 41),
+        (100, true, &["k0", "k1"], 45, 45),
+        (100, true, &["k0", "lost by the leader too"], 4, 4),
     ] {
+        let session = Slow { loses_one, ..Slow::new(2, every_ms) };
         let expected = (Some(Duration::from_secs(period_s)), waited_s);
         assert_eq!(settled_with(session, &Owed::keys(acknowledged)).await, expected, "{acknowledged:?}");
     }
