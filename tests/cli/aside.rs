@@ -69,7 +69,7 @@ fn archives_are_listed_and_removed() {
     let lab = run_twice();
     let listed = lab.ok(&["aside"]);
     for expected in
-        ["data/aside.1", "W1, W3: seed 42 instead of 8", "report/aside.1", "report on small: seed 42", " in total"]
+        ["data/aside.1", "W1, W3: seed 42 instead of 8", "report/aside.1", "report on W1, W3: seed 42", " in total"]
     {
         assert!(listed.contains(expected), "{listed}");
     }

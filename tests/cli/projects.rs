@@ -73,7 +73,9 @@ fn runs_of_different_code_are_never_combined_silently() {
     assert!(mixed.contains(CHANGED) && lab.read("lab4/report/report.md").contains(WARNING), "{mixed}");
 
     // Earlier releases saved no fingerprint.
-    lab.edit("lab4/data/W1/manifest.json", |manifest| manifest.replace("\"project\"", "\"unknown\""));
+    for manifest in ["lab4/data/W1/manifest.json", "lab4/data/W2/manifest.json"] {
+        lab.edit(manifest, |manifest| manifest.replace("\"project\"", "\"unknown\""));
+    }
     assert!(!output(&lab, "echo >>node.sh && labctl run 1 --resume --no-report", 0).contains("node.sh"));
 }
 
