@@ -64,7 +64,7 @@ def is_compared(run: Run) -> bool:
 def verdict(run: Run) -> str:
     """Whether the followers ended as their leader did: unknown where something was in flight, or
     where a node could not be asked and no other differs."""
-    if not run.manifest["settled"] or LEADER not in run.settled:
+    if not run.manifest["settled"] or LEADER not in run.settled or not pairs(run, run.settled):
         return "unknown"
     if any(pair.state != "match" for pair in pairs(run, run.settled)):
         return "inconsistent"

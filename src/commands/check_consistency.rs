@@ -35,6 +35,9 @@ struct CheckedRun {
     contradictions: Vec<Contradiction>,
     /// The finding over all rounds.
     finding: Convergence,
+    /// The exit code for a missed expectation of consistency.
+    #[serde(skip)]
+    exit: Option<Exit>,
     #[serde(skip)]
     rounds: usize,
     /// A round whose files contradict each other.
@@ -63,10 +66,12 @@ impl CheckedRun {
         let consistency = RunConsistency::of(run);
         let survival = Survival::of(run);
         let expected = expect.consistent_at.contains(quorum);
+        let exit = if expected { exit_unless_consistent(&consistency) } else { None };
         Self {
             experiment: experiment.clone(),
             expected_consistent: expected,
-            expectation_held: !expected || consistency.verdict == Verdict::Consistent,
+            expectation_held: exit.is_none(),
+            exit,
             unmet_guarantees: UnmetGuarantee::among(run, &expect.guarantees),
             finding: Convergence::of_run(run, &consistency),
             rounds: 1,
@@ -88,6 +93,7 @@ impl CheckedRun {
             self.contradicted_round = self.contradicted_round.or(round.contradicted_round);
             self.keys.extend(&round.keys);
             self.expectation_held &= round.expectation_held;
+            self.exit = self.exit.into_iter().chain(round.exit).min();
             self.timed_out_messages += round.timed_out_messages;
             self.lost.lower += round.lost.lower;
             self.lost.upper += round.lost.upper;
@@ -100,6 +106,15 @@ impl CheckedRun {
         if let Some(finding) = Convergence::of_rounds(&findings) {
             self.finding = finding;
         }
+    }
+}
+
+/// A run in which no value was compared is inconclusive.
+pub(super) fn exit_unless_consistent(consistency: &RunConsistency) -> Option<Exit> {
+    match consistency.verdict {
+        Verdict::Consistent => None,
+        _ if consistency.settled.total.pairs() == 0 => Some(Exit::Incomplete),
+        _ => Some(Exit::Expectation),
     }
 }
 
@@ -163,8 +178,11 @@ pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
     }
     checked.iter().flat_map(|run| &run.unmet_guarantees).for_each(|unmet| note!("{}", describe_unmet(unmet)));
     let states = lab::compare(lab, &all);
-    if checked.iter().any(|run| !run.expectation_held || !run.unmet_guarantees.is_empty()) {
+    if checked.iter().any(|run| !run.unmet_guarantees.is_empty()) {
         return Ok(Exit::Expectation);
+    }
+    if let Some(exit) = checked.iter().filter_map(|run| run.exit).min() {
+        return Ok(exit);
     }
     let lacks_run = states.iter().any(|state| state.gaps.lacks_planned_run || state.gaps.lacks_expected_run);
     Ok(if lacks_run { Exit::Incomplete } else { Exit::Success })

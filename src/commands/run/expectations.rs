@@ -2,29 +2,43 @@
 
 use labctl_run::execute::Plan;
 
-use crate::commands::check_consistency::{missed_expectation, timed_out_messages};
+use crate::commands::check_consistency::{exit_unless_consistent, missed_expectation, timed_out_messages};
 use crate::commands::check_history::describe_unmet;
+use crate::commands::cli::Exit;
 use crate::config::Expect;
 use crate::data::RunData;
-use crate::metrics::{Convergence, RunConsistency, UnmetGuarantee, Verdict};
+use crate::metrics::{Convergence, RunConsistency, UnmetGuarantee};
 
-/// Describes each expectation that the run missed.
-pub(super) fn violations(run: &RunData, consistency: &RunConsistency, expect: &Expect) -> Vec<String> {
+/// An expectation that a run missed.
+pub(super) struct Violation {
+    pub(super) text: String,
+    pub(super) exit: Exit,
+}
+
+pub(super) fn violations(run: &RunData, consistency: &RunConsistency, expect: &Expect) -> Vec<Violation> {
     let quorum = run.manifest.quorum;
-    let mut lines = Vec::new();
-    if expect.consistent_at.contains(&quorum) && consistency.verdict != Verdict::Consistent {
+    let mut violations = Vec::new();
+    if expect.consistent_at.contains(&quorum)
+        && let Some(exit) = exit_unless_consistent(consistency)
+    {
         let outcome = missed_expectation(&Convergence::of_run(run, consistency), timed_out_messages(run));
-        lines.push(format!("the followers were expected to match the leader at W = {quorum}, but {outcome}"));
+        let text = format!("the followers were expected to match the leader at W = {quorum}, but {outcome}");
+        violations.push(Violation { text, exit });
     }
-    lines.extend(UnmetGuarantee::among(run, &expect.guarantees).iter().map(describe_unmet));
-    lines
+    for unmet in UnmetGuarantee::among(run, &expect.guarantees) {
+        violations.push(Violation { text: describe_unmet(&unmet), exit: Exit::Expectation });
+    }
+    violations
 }
 
 /// The violations of a run at one of the plan's quorums, if it belongs to a further round that an earlier command saved.
-pub(super) fn saved_violations(run: &RunData, consistency: &RunConsistency, plan: &Plan) -> Vec<String> {
+pub(super) fn saved_violations(run: &RunData, consistency: &RunConsistency, plan: &Plan) -> Vec<Violation> {
     if run.round <= plan.rounds || !plan.quorums.contains(&run.manifest.quorum) {
         return Vec::new();
     }
-    let lines = violations(run, consistency, &plan.experiment.expect);
-    lines.iter().map(|line| format!("saved round {}: {line}", run.round)).collect()
+    let mut violations = violations(run, consistency, &plan.experiment.expect);
+    for violation in &mut violations {
+        violation.text.insert_str(0, &format!("saved round {}: ", run.round));
+    }
+    violations
 }

@@ -144,10 +144,7 @@ fn conclude(rounds: &[RoundResult], plans: &[Plan], args: &Run, cancel: &Cancell
         let compare = folders.fold(Suggestion::new("compare"), |command, data| command.arg(data.path().display()));
         say!("\nCompare the experiments: {compare}");
     }
-    if rounds.iter().any(RoundResult::has_missed_expectations) {
-        return Ok(Exit::Expectation);
-    }
-    Ok(rounds.iter().filter_map(|round| round.report_exit).min().unwrap_or(Exit::Success))
+    Ok(rounds.iter().flat_map(|round| round.exits.iter().copied()).min().unwrap_or(Exit::Success))
 }
 
 /// The output of `--dry-run`.
@@ -207,13 +204,13 @@ async fn write_reports(
         let rendering = spawn_blocking(move || {
             let mut saved = saved::read(name, data, |run| AnalysedRun::of(&run))?;
             saved.warn_about_excluded();
-            let (rounds, violation) = later_rounds(&mut saved, &plan, &lab)?;
+            let (rounds, violations) = later_rounds(&mut saved, &plan, &lab)?;
             let written = report::write(&mut saved, rounds, &lab, &folder, presentation, has_archived)?;
-            anyhow::Ok((written, violation, saved.check_sound()))
+            anyhow::Ok((written, violations, saved.check_sound()))
         });
-        let reported = rendering.await.context("rendering the report")?.and_then(|(written, violation, integrity)| {
+        let reported = rendering.await.context("rendering the report")?.and_then(|(written, violations, integrity)| {
             done.written.extend(written.files);
-            done.report_exit = violation.or(written.limits);
+            done.exits.extend(violations.into_iter().chain(written.limits));
             if args.format == Format::Text {
                 say!("\n{}", written.summary);
             }
@@ -224,24 +221,24 @@ async fn write_reports(
     result
 }
 
-/// Analyses the later rounds for the report. Also returns an exit code if an earlier command's round missed an expectation.
+/// Analyses the later rounds for the report. Also returns an exit code for each expectation that an earlier command's round missed.
 fn later_rounds(
     saved: &mut SavedRuns<AnalysedRun>,
     plan: &Plan,
     lab: &Lab,
-) -> anyhow::Result<(Vec<AnalysedRun>, Option<Exit>)> {
+) -> anyhow::Result<(Vec<AnalysedRun>, Vec<Exit>)> {
     let checked = saved::rounds(saved, |run| {
         let analysed = AnalysedRun::of(run);
         (expectations::saved_violations(run, &analysed.figures.consistency, plan), analysed)
     })?;
     let mut rounds = Vec::new();
-    let mut exit = None;
+    let mut exits = Vec::new();
     for (violations, run) in checked {
         rounds.push(run);
         for violation in violations {
-            lab.remark(violation);
-            exit = Some(Exit::Expectation);
+            lab.remark(violation.text);
+            exits.push(violation.exit);
         }
     }
-    Ok((rounds, exit))
+    Ok((rounds, exits))
 }

@@ -42,19 +42,13 @@ pub(super) struct RoundResult {
     /// The results of the integration tests, if they were run.
     #[serde(skip_serializing_if = "Option::is_none")]
     integration_tests: Option<IntegrationTests>,
-    /// The exit code to use if the report includes a violation from an earlier command, or no W is known to meet the limits.
+    /// The exit codes that the runs and their report call for.
     #[serde(skip)]
-    pub(super) report_exit: Option<Exit>,
+    pub(super) exits: Vec<Exit>,
     #[serde(skip)]
     has_warned_about_load: bool,
     #[serde(skip)]
     has_named_log: bool,
-}
-
-impl RoundResult {
-    pub(super) fn has_missed_expectations(&self) -> bool {
-        !self.expectations_missed.is_empty() || !self.nothing_written.is_empty()
-    }
 }
 
 /// What the run loop has done, even if it failed.
@@ -142,7 +136,7 @@ impl Observer for Terminal<'_> {
             expectations_missed: Vec::new(),
             nothing_written: Vec::new(),
             integration_tests: None,
-            report_exit: None,
+            exits: Vec::new(),
             has_warned_about_load: false,
             has_named_log: false,
         });
@@ -208,12 +202,16 @@ impl Observer for Terminal<'_> {
         }
         if NothingWritten::of(&data).is_some() {
             result.nothing_written.push(quorum.get());
+            result.exits.push(Exit::Expectation);
         }
         let violations = expectations::violations(&data, &consistency, &data.manifest.config.expect);
         if !violations.is_empty() {
             result.expectations_missed.push(quorum.get());
         }
-        violations.into_iter().for_each(|violation| self.lab.remark(violation));
+        for violation in violations {
+            result.exits.push(violation.exit);
+            self.lab.remark(violation.text);
+        }
         if let Some(path) = run.path {
             explain_impossible_quorum(&data.manifest, &summary, &path);
             if !result.has_named_log {

@@ -36,7 +36,6 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
             if case.is_users_node { levels.iter().all(is_negligible) } else { overtaken == 0 }
         }
         " by chance" => overtaken > 0 && case.order == "arrival",
-        " because no node held any data at the end" => levels.iter().all(|level| level.divergence() == Some((0, 0))),
         _ if cause.contains("out-of-order arrival predicts") => check_prediction(results, &levels, cause),
         _ => {
             let [late, all] = fields(cause, CHANCE).unwrap_or_else(|| panic!("no check recognizes: {sentence}"));

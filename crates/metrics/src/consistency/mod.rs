@@ -102,8 +102,8 @@ pub enum Verdict {
     Consistent,
     /// Replication finished and at least one value differed.
     Inconsistent,
-    /// Replication did not finish, the run's files are inconsistent, or a node was unreachable while all others
-    /// matched.
+    /// Replication did not finish, the run's files are inconsistent, no value was compared, or a node was unreachable
+    /// while all others matched.
     Unknown,
 }
 
@@ -136,7 +136,7 @@ impl RunConsistency {
 
 /// An unreachable follower prevents a verdict of consistent, but does not hide divergence on other followers.
 fn verdict(run: &RunData, settled: &Consistency) -> Verdict {
-    if !run.contradictions.is_empty() || !run.manifest.settled || !settled.has_leader() {
+    if !run.contradictions.is_empty() || !run.manifest.settled || settled.total.pairs() == 0 {
         Verdict::Unknown
     } else if settled.total.differing() > 0 {
         Verdict::Inconsistent

@@ -33,6 +33,7 @@ pub enum MissingEvidence {
     Followers,
     EndOfReplication,
     SoundFiles,
+    Values,
 }
 
 impl MissingEvidence {
@@ -43,6 +44,7 @@ impl MissingEvidence {
             Self::Followers => "no follower's final values could be read",
             Self::EndOfReplication => "replication had not finished at the deadline",
             Self::SoundFiles => "the files of the run contradict each other",
+            Self::Values => "no node holds a value to compare",
         }
     }
 }
@@ -223,6 +225,8 @@ fn missing_evidence(manifest: &Manifest, consistency: &RunConsistency, is_sound:
         Some(MissingEvidence::SoundFiles)
     } else if settled.followers.iter().all(|follower| follower.counts.is_none()) {
         Some(MissingEvidence::Followers)
+    } else if settled.total.pairs() == 0 {
+        Some(MissingEvidence::Values)
     } else {
         None
     }

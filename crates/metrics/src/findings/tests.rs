@@ -98,6 +98,14 @@ fn one_divergent_round_decides_and_a_match_needs_every_round() {
 }
 
 #[test]
+fn an_empty_comparison_is_not_a_match() {
+    let mut run = versioned();
+    run.settled.values_mut().for_each(|dump| dump.store.clear());
+    assert_eq!(convergence(&run).missing, Some(MissingEvidence::Values));
+    assert_eq!(RunConsistency::of(&run).verdict, Verdict::Unknown);
+}
+
+#[test]
 fn the_other_followers_are_compared_if_one_is_down() {
     let mut run = versioned();
     run.settled.remove(&NodeId::Follower(2));

@@ -28,7 +28,8 @@ pub(crate) enum MatchCause {
     InOrder,
     /// Messages were overtaken, but no stale value remained at the end.
     Chance,
-    /// The nodes ended without data.
+    /// The nodes ended without data. Only labctl 0.5 and earlier call that a match.
+    #[expect(dead_code, reason = "the schema also describes the summaries of earlier releases")]
     Empty,
     /// The order of arrival was not recorded.
     Untraced,
@@ -49,9 +50,7 @@ impl MatchCause {
             return Some(Self::NoOverlap);
         }
         let has_ordered_links = run.manifest.config.link_order() == LinkOrder::Ordered;
-        let cause = if finding.compared == 0 {
-            Self::Empty
-        } else if report.ordering() == FollowerOrder::Log {
+        let cause = if report.ordering() == FollowerOrder::Log {
             Self::OrderedLinks
         } else if spacing.rewrites == 0 && !run.is_append_log() {
             Self::WrittenOnce
