@@ -46,7 +46,7 @@ fn a_failed_build_counts_only_if_the_machine_can_build() {
 
 #[test]
 #[ignore = "needs docker and python"]
-fn a_run_uses_copies_unless_an_older_mapping_is_given() {
+fn a_run_uses_copies_with_or_without_isolate() {
     build_base_image();
     let lab = repository("");
     lab.edit("compose.yaml", |text| format!("{text}  bench: {{image: {BASE}, command: [python3, -c, pass]}}\n"));
@@ -59,8 +59,8 @@ fn a_run_uses_copies_unless_an_older_mapping_is_given() {
     assert!(isolated.contains("no node depends on them: bench") && !lab.path("node.log").exists(), "{isolated}");
 
     lab.edit("experiments.toml", |text| text.replace(", isolate = true", ""));
-    let older = run(&lab);
-    assert!(older.contains("(bench), and to give each run copies") && lab.path("node.log").exists(), "{older}");
+    let whole = run(&lab);
+    assert!(whole.contains("(bench), add `isolate = true`") && !lab.path("node.log").exists(), "{whole}");
     assert_nothing_left(&folder_label(&lab.path("")));
 }
 

@@ -31,6 +31,9 @@ pub enum ClusterError {
         /// The last lines of output.
         stderr: String,
     },
+    /// A build failed through a fault of the user's project.
+    #[error(transparent)]
+    Build(Box<Self>),
     /// A command timed out and was killed.
     #[error("a Docker command did not finish within {} s{}\n    `{command}` was killed", .limit.as_secs(), indented(.stderr))]
     Deadline {
@@ -141,13 +144,12 @@ pub(super) fn status_text(status: ExitStatus) -> String {
 }
 
 /// Lowercase fragments of Docker error messages, and the advice for each.
-const ADVICE: [(&str, &str); 6] = [
+const ADVICE: [(&str, &str); 5] = [
     ("non-overlapping ipv4 address pool", ADDRESS_POOLS),
     ("address pools have been fully subnetted", ADDRESS_POOLS),
     ("pool overlaps with other one", SUBNET),
     ("minimum supported api version", OLD_CLIENT),
     ("lstat /tmp/dockerfile", PRIVATE_TMP),
-    ("read-only file system: unknown", MOUNT_POINT),
 ];
 
 /// Each cluster uses one network, and the default address pools allow about 30. A VPN's routes may overlap them all.
@@ -166,9 +168,6 @@ const OLD_CLIENT: &str =
 /// The snap's client has its own /tmp and cannot read hidden directories in the home directory.
 const PRIVATE_TMP: &str = "Docker cannot read labctl's files in /tmp, which happens if it was installed as a snap: run \
                            `mkdir -p ~/tmp && export TMPDIR=~/tmp`, and then repeat the command";
-
-/// Compose would create the directory as a side effect, but labctl does not change the user's files.
-const MOUNT_POINT: &str = "if one mount is inside a read-only one, create its directory in the project";
 
 fn advice(output: &str) -> Option<&'static str> {
     let output = output.to_lowercase();

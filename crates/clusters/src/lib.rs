@@ -168,6 +168,8 @@ pub enum NodeFailure {
     KeepsExiting,
     #[error("a health check runs a program that its image lacks")]
     BrokenHealthCheck,
+    #[error("a node listens on no port")]
+    NotListening,
     #[error("a node listens on the wrong address")]
     WrongPort,
     /// The port that labctl expects may be a wrong guess, or the node may open it later.
@@ -193,9 +195,8 @@ pub trait Cluster: Send {
     /// If a node fails to start, or `cancel` is cancelled. [`Self::down`] removes the nodes that did start.
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
 
-    /// Starts only the nodes of a user's project and their dependencies, on copies of the files that they can write. Call
-    /// it before `up`.
-    fn copy_mounts(&mut self) {}
+    /// Starts only the nodes of a user's project and their dependencies. Call it before `up`.
+    fn isolate(&mut self) {}
 
     /// Applies actions to a node in order, and returns the current addresses. A restarted node may have a new address,
     /// and may not be ready for requests yet.

@@ -37,7 +37,7 @@ pub fn choose(
     choose_among(BACKENDS, choice, hosting, request)
 }
 
-/// Like [`choose`], but a user's Compose project runs only its nodes and their dependencies, on copies of their mounts.
+/// Like [`choose`], but a user's Compose project runs only its nodes and their dependencies.
 #[doc(hidden)]
 pub fn choose_isolated(
     choice: BackendChoice,

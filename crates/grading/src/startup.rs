@@ -36,7 +36,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         Some(_) => Finding::proven(START_REQUEST, got, START_RULE),
         None => Finding::suspected(START_REQUEST, got, START_RULE),
     };
-    let is_docker = matches!(error.downcast_ref(), Some(ClusterError::Failed { .. }));
+    let is_docker = matches!(error.downcast_ref(), Some(ClusterError::Failed { .. } | ClusterError::Build(_)));
     let is_unusable = matches!(error.downcast_ref(), Some(ClusterError::Unusable { .. }));
     let text = |key| setting(&experiment.system, key).as_str().map(PathBuf::from);
     let root = Path::new(".").join(experiment.system.settings.folder());
@@ -68,7 +68,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
     let is_submission = match error.downcast_ref() {
         // `go run` downloads modules when the node starts.
         Some(ClusterError::Node { .. }) => !(output.contains("go: downloading") && network_error(&output).is_some()),
-        Some(ClusterError::Failed { command, .. }) => command.ends_with(" build") && compose_file(experiment).is_some(),
+        Some(ClusterError::Build(_)) => true,
         Some(ClusterError::Setup(_)) => has_invalid_project(experiment),
         Some(ClusterError::Program(_)) => script.is_some(),
         _ => error.is::<SessionError>(),

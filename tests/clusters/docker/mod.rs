@@ -5,6 +5,7 @@ pub(crate) mod engine;
 mod faults;
 mod start_failures;
 mod third_party_image;
-mod user_project;
+mod user_files;
+pub(crate) mod user_project;
 mod user_resources;
 mod working_directory;

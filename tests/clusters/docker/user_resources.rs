@@ -1,6 +1,7 @@
 //! A run must not change the user's volumes, networks or images, even if the Compose file names them.
 
 use std::fs;
+use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -181,10 +182,11 @@ fn kept_volumes_are_used_only_if_no_other_container_uses_them() {
 
 #[test]
 #[ignore = "needs docker"]
-fn mounts_that_services_can_write_are_listed_before_the_run() {
+fn mounts_that_cannot_be_copied_are_listed_before_the_run() {
     build_base_image();
     let (resources, tools) = (UserResources::new("told"), tempfile::tempdir().unwrap());
-    let mount = format!("{}:/data", resources.folder.path().join("FOLDER").display());
+    let _socket = UnixListener::bind(resources.folder.path().join("FOLDER")).unwrap();
+    let mount = format!("{}:/socket", resources.folder.path().join("FOLDER").display());
     docker(&[
         "run",
         "--detach",

@@ -3,6 +3,7 @@
 mod exits;
 #[cfg(target_os = "linux")] // Other systems build the image from source.
 mod image;
+mod platforms;
 mod ports;
 mod removal;
 

@@ -199,13 +199,13 @@ impl Backend for IsolatedProject {
 
     fn cluster(&self, spec: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError> {
         let mut cluster = self.deployment.cluster(spec)?;
-        cluster.copy_mounts();
+        cluster.isolate();
         Ok(cluster)
     }
 
     fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
         let mut up = self.deployment.play(spec)?;
-        up.cluster.copy_mounts();
+        up.cluster.isolate();
         Ok(up)
     }
 

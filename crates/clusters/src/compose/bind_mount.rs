@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
+use labctl_core::paths::resolve;
+
 /// Directories whose contents are not ordinary files.
 const KERNEL_FOLDERS: [&str; 3] = ["/dev", "/proc", "/sys"];
 
@@ -30,10 +32,27 @@ impl BindMount {
         Some(Self { source: source.replace("$$", "$").into(), target: target.to_owned(), is_read_only })
     }
 
+    /// The source without symbolic links, so that two spellings of one directory get one copy.
+    pub(super) fn real_source(&self) -> PathBuf {
+        resolve(&self.source).unwrap_or_else(|| self.source.clone())
+    }
+
+    /// Whether the source is a file or directory that can be copied.
+    pub(super) fn is_ordinary(&self) -> bool {
+        let is_kernel = KERNEL_FOLDERS.iter().any(|folder| self.source.starts_with(folder));
+        !is_kernel && (self.source.is_dir() || self.source.is_file())
+    }
+
     /// Whether the source must be replaced. The engine would create a missing source, even for a read-only mount.
     pub(super) fn needs_copy(&self) -> bool {
-        let Ok(source) = self.source.metadata() else { return true };
-        let is_kernel = KERNEL_FOLDERS.iter().any(|folder| self.source.starts_with(folder));
-        !self.is_read_only && !is_kernel && (source.is_dir() || source.is_file())
+        !self.source.exists() || !self.is_read_only && self.is_ordinary()
+    }
+}
+
+/// The path in the container of any entry of a service's `volumes`.
+pub(super) fn mount_target(mount: &Value) -> Option<&str> {
+    match mount.as_str() {
+        Some(text) => text.split(':').take(2).last(),
+        None => mount["target"].as_str(),
     }
 }

@@ -75,7 +75,7 @@ impl Deployment {
                     file.check_build_contexts(container)?;
                 }
                 file.review(&docker, project, nodes, isolation, cancel)?.iter().for_each(|line| notify(line));
-                user_images = user_file_images(&docker, project, &file, notify, cancel)?;
+                user_images = user_file_images(&docker, &file, &variables, notify, cancel)?;
                 resolved = Some(file);
                 user_images.get(&project.service(NodeId::Leader)).cloned().unwrap_or_default()
             }

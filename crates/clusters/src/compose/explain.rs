@@ -116,7 +116,7 @@ fn diagnose_port(port: u16, listeners: Option<&[SocketAddr]>) -> (Option<NodeFai
     let Some(listeners) = listeners else { return (Some(NodeFailure::Unreachable), closed) };
     let is_local = |address: &SocketAddr| address.ip().to_canonical().is_loopback();
     let Some(closest) = listeners.iter().min_by_key(|address| (address.port() != port, is_local(address))) else {
-        return (None, format!("{closed}, because the program does not listen on any port"));
+        return (Some(NodeFailure::NotListening), format!("{closed}, because the program does not listen on any port"));
     };
     if closest.port() != port {
         (Some(NodeFailure::OtherPort), format!("{closed}; the program listens on {closest}"))
@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn the_sockets_of_a_container_show_why_its_port_is_closed() {
         for (listeners, expected) in [
-            ("", None),
+            ("", Some(NodeFailure::NotListening)),
             ("127.0.0.1:80", Some(NodeFailure::WrongPort)),
             ("0.0.0.0:81 [::ffff:127.0.0.1]:80", Some(NodeFailure::WrongPort)),
             ("0.0.0.0:81", Some(NodeFailure::OtherPort)),

@@ -7,8 +7,10 @@ mod deployment;
 mod explain;
 mod faults;
 mod health;
+mod image_settings;
 mod inside;
 mod libraries;
+mod mount_plan;
 mod no_proxy;
 mod orphans;
 mod own_image;
@@ -27,6 +29,7 @@ mod user_mounts;
 mod user_resources;
 mod user_review;
 mod user_run;
+mod user_secrets;
 mod user_services;
 mod yaml;
 
@@ -80,8 +83,6 @@ pub struct ComposeCluster {
     isolation: Isolation,
     /// The directories to copy before the nodes start.
     copies: Vec<MountCopy>,
-    /// Whether a service can write to a volume or directory that outlives the cluster.
-    writes_user_data: bool,
     /// Container ids by node, and by proxy.
     containers: BTreeMap<String, String>,
     /// The last known address of each node, keyed by the name of the node or of its proxy.
@@ -127,7 +128,6 @@ impl ComposeCluster {
             networks: BTreeMap::new(),
             isolation: Isolation::Partial,
             copies: Vec::new(),
-            writes_user_data: false,
             containers: BTreeMap::new(),
             addresses: BTreeMap::new(),
             proxies: Proxies::default(),
@@ -149,15 +149,15 @@ impl ComposeCluster {
         nodes.chain(self.spec.links.iter().map(ProxiedLink::name)).collect()
     }
 
-    /// Writes the Compose file for a swarm, which pauses no container and therefore keeps the health checks. The files that
-    /// it refers to exist until `self` is dropped.
+    /// Writes the Compose file for a swarm, which pauses no container and converts the mounts itself. The files that it
+    /// refers to exist until `self` is dropped.
     pub(super) fn write_file(&mut self, cancel: &CancellationToken) -> Result<&Path, ClusterError> {
-        self.write_files(false, cancel)?;
+        self.write_files(true, cancel)?;
         Ok(&self.project.file)
     }
 
     /// Writes the project's files, and returns the services to start.
-    fn write_files(&mut self, may_pause: bool, cancel: &CancellationToken) -> Result<Vec<String>, ClusterError> {
+    fn write_files(&mut self, is_for_swarm: bool, cancel: &CancellationToken) -> Result<Vec<String>, ClusterError> {
         let start_limit = self.start_limit();
         let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
         let here = WorkingDir::new(folder, inside.as_ref());
@@ -189,17 +189,14 @@ impl ComposeCluster {
                 let mut file = ResolvedFile::read(docker, project, name, &variables, self.isolation, cancel)?;
                 let services = file.services().map(|(name, _)| name.to_owned());
                 let services = services.chain(self.spec.links.iter().map(ProxiedLink::name)).collect();
-                if may_pause {
+                if !is_for_swarm {
                     file.limit_health_checks(project, start_limit, docker.has_start_interval());
-                }
-                self.awaited = file.awaited_services();
-                self.restarts = Restarts::new(&file, project);
-                if self.isolation == Isolation::Full {
                     self.copies =
                         file.replace_mounts(files, &project.service(NodeId::Leader), &self.deployment.image)?;
                 }
-                self.writes_user_data = !project.keep_volumes.is_empty()
-                    || self.isolation == Isolation::Partial && file.user_resources.has_writable_mounts();
+                self.awaited = file.awaited_services();
+                self.restarts = Restarts::new(&file, project);
+                self.project.environment = file.secret_values.clone();
                 file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
                 self.networks = networks.collect_btree();
@@ -262,13 +259,16 @@ impl ComposeCluster {
 
     /// The time that the containers get to shut down. They are killed at once unless they may write to the user's data.
     fn stop_timeout_s(&self) -> u32 {
-        if self.writes_user_data { 2 } else { 0 }
+        match &self.deployment.containers {
+            ContainerSpec::Project(project) if !project.keep_volumes.is_empty() => 2,
+            _ => 0,
+        }
     }
 }
 
 impl Cluster for ComposeCluster {
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        let services = self.write_files(true, cancel)?;
+        let services = self.write_files(false, cancel)?;
         self.progress = Progress::Starting;
         user_mounts::fill(&self.project, &self.copies, cancel)?;
         self.start_services(&services, cancel)?;
@@ -284,7 +284,7 @@ impl Cluster for ComposeCluster {
         self.endpoints()
     }
 
-    fn copy_mounts(&mut self) {
+    fn isolate(&mut self) {
         self.isolation = Isolation::Full;
     }
 

@@ -50,6 +50,8 @@ pub(super) struct Project {
     pub(super) docker: Docker,
     pub(super) file: PathBuf,
     pub(super) name: String,
+    /// Variables that the file refers to.
+    pub(super) environment: BTreeMap<String, String>,
 }
 
 /// The outcome of removing a project.
@@ -77,7 +79,7 @@ impl Project {
     /// Creates the project description. The caller writes the Compose file.
     pub(super) fn new(docker: Docker, name: &str) -> Self {
         let file = docker.file(&format!("{name}.yml"));
-        Self { docker, file, name: name.to_owned() }
+        Self { docker, file, name: name.to_owned(), environment: BTreeMap::new() }
     }
 
     /// A Compose command on this project.
@@ -91,7 +93,7 @@ impl Project {
             "--project-directory".into(),
             folder.into(),
         ];
-        self.docker.compose(limit).args(args).dir(folder)
+        self.docker.compose(limit).args(args).dir(folder).envs(&self.environment)
     }
 
     /// The project's containers, including stopped ones, sorted by service.

@@ -13,6 +13,7 @@ use super::user_inputs::{ProjectInputs, entries};
 use super::user_services::Service;
 use super::yaml;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
+use crate::folder::OwnedFolder;
 use crate::{ClusterError, ImageLimit, Notify};
 use labctl_core::input::text_of;
 use labctl_text::shown_path;
@@ -23,8 +24,9 @@ const CONFIG_LIMIT: Duration = Duration::from_secs(30);
 /// The files that Compose looks for, in its order of preference.
 const DEFAULT_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 
-/// Exported variables that select the files and services of the project in the current directory.
-const PROJECT_VARIABLES: [&str; 3] = ["COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR", "COMPOSE_PROFILES"];
+/// Exported variables that select the name, files and services of the project in the current directory.
+const PROJECT_VARIABLES: [&str; 4] =
+    ["COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR", "COMPOSE_PROFILES", "COMPOSE_PROJECT_NAME"];
 
 /// The first file that `docker compose up` reads in `folder`. labctl refers to the whole project by this file, because
 /// `compose config` does not list the files that it has read.
@@ -46,6 +48,11 @@ fn listed_files(folder: &Path) -> Option<Vec<PathBuf>> {
 /// The directory in which `docker compose up` reads the absolute path `file` without `-f`.
 fn default_folder(file: &Path) -> Option<&Path> {
     file.ancestors().skip(1).find(|folder| default_compose_file(folder).as_deref() == Some(file))
+}
+
+/// The directory in which the user runs Compose for the absolute path `file`.
+fn working_folder(file: &Path) -> &Path {
+    default_folder(file).or(file.parent()).unwrap_or(Path::new("/"))
 }
 
 /// The files that Compose merges for the project that the absolute path `file` refers to. Some may not exist.
@@ -81,13 +88,16 @@ fn exported_variables(folder: &Path) -> Vec<(&'static str, String)> {
     if is_current { set_variables(PROJECT_VARIABLES).collect() } else { Vec::new() }
 }
 
-/// The `compose config` command for the project that the absolute path `file` refers to.
-pub(super) fn config_call(docker: &Docker, file: &Path, name: &str) -> Call {
-    let mut call = docker.compose_with_env_file(CONFIG_LIMIT).args(["-p", name]);
-    let default_in = default_folder(file);
-    let folder = default_in.or(file.parent()).unwrap_or(Path::new("/"));
+/// The `compose config` command for the project that the absolute path `file` refers to. Without `name`, the project has
+/// the user's own name.
+pub(super) fn config_call(docker: &Docker, file: &Path, name: Option<&str>) -> Call {
+    let mut call = docker.compose_with_env_file(CONFIG_LIMIT);
+    if let Some(name) = name {
+        call = call.args(["-p", name]);
+    }
+    let folder = working_folder(file);
     // `-f` would turn off override files and COMPOSE_FILE.
-    if default_in.is_none() {
+    if default_folder(file).is_none() {
         call = call.args(["-f".into(), file.to_owned()]);
     }
     for (variable, value) in exported_variables(folder) {
@@ -110,6 +120,72 @@ pub(super) fn read_config(call: &Call, cancel: &CancellationToken) -> Result<Val
         Err(ClusterError::Failed { stderr, .. }) => Err(ConfigError::Invalid(error_summary(&stderr))),
         Err(error) => Err(ConfigError::Other(error)),
     }
+}
+
+/// The configuration of all profiles under the project's own name, on which the names of its images depend. It has no
+/// services if Compose rejects it, for example because the directory's name is no valid project name.
+pub(super) fn own_config(
+    docker: &Docker,
+    file: &Path,
+    variables: &BTreeMap<String, String>,
+    cancel: &CancellationToken,
+) -> Result<Value, ClusterError> {
+    let call = config_call(docker, file, None).envs(variables);
+    let mut config = json!({});
+    for call in [call.clone().env("COMPOSE_PROFILES", "*"), call] {
+        match read_config(&call, cancel) {
+            Ok(found @ Value::Object(_)) => {
+                config = found;
+                break;
+            }
+            Err(ConfigError::Other(error)) => return Err(error),
+            _ => {}
+        }
+    }
+    // Compose 1.x does not print the name.
+    if config["name"].is_null() {
+        let folder = file.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
+        let name = project_variable(working_folder(file), "COMPOSE_PROJECT_NAME").unwrap_or(folder.into_owned());
+        config["name"] = name.replace(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c), "").into();
+    }
+    Ok(config)
+}
+
+/// Replaces the variables in `texts` with their values in the project of the absolute path `file`.
+pub(super) fn interpolate_for(
+    docker: &Docker,
+    file: &Path,
+    texts: &[String],
+    variables: &BTreeMap<String, String>,
+    cancel: &CancellationToken,
+) -> Result<Vec<String>, ConfigError> {
+    let folder = working_folder(file);
+    let mut env_files = vec![file.with_file_name(".env"), folder.join(".env")];
+    env_files.dedup();
+    interpolate(docker, texts, &env_files, variables, folder, cancel)
+}
+
+/// Has Compose interpolate `texts`, as the command of a service. `variables` take precedence over `env_files`.
+fn interpolate(
+    docker: &Docker,
+    texts: &[String],
+    env_files: &[PathBuf],
+    variables: &BTreeMap<String, String>,
+    folder: &Path,
+    cancel: &CancellationToken,
+) -> Result<Vec<String>, ConfigError> {
+    let project = json!({ "services": { "texts": { "image": "none", "command": texts } } });
+    // Clusters that start together share the directory of `docker`.
+    let own =
+        OwnedFolder::new().and_then(|own| fs::write(own.path().join("texts.yml"), project.to_string()).map(|()| own));
+    let own = own.map_err(|error| ConfigError::Other(ClusterError::temporary(error)))?;
+    let mut call = docker.compose_with_env_file(CONFIG_LIMIT).dir(own.path()).env("PWD", folder).envs(variables);
+    for env_file in env_files.iter().filter(|env_file| env_file.is_file()) {
+        call = call.args([Path::new("--env-file"), env_file]);
+    }
+    let config = read_config(&call.args(["-p", "labctl-texts", "-f", "texts.yml", "config"]), cancel)?;
+    let words = entries(&config["services"]["texts"]["command"]);
+    Ok(words.map(|text| text.as_str().unwrap_or_default().replace("$$", "$")).collect())
 }
 
 /// Names the file that the project lacks, if that is `why` Compose rejects it. Each version of Compose words this differently,
@@ -137,8 +213,8 @@ pub(super) fn missing_file(compose_file: &Path, why: &str) -> Option<String> {
 /// Reads users' projects without starting them. Every method blocks until Compose exits.
 #[doc(hidden)]
 pub struct ProjectReader {
-    docker: Docker,
-    cancel: CancellationToken,
+    pub(super) docker: Docker,
+    pub(super) cancel: CancellationToken,
 }
 
 impl Service {
@@ -191,27 +267,18 @@ impl ProjectReader {
     pub fn inputs(&self, file: &Path) -> Option<ProjectInputs> {
         let file = std::path::absolute(file).ok()?;
         let config = read_config(&self.call(&file).env("COMPOSE_PROFILES", "*"), &self.cancel).ok()?;
-        let folder = default_folder(&file).or(file.parent())?;
+        let folder = working_folder(&file);
         Some(ProjectInputs::new(&config, &merged_files(&file), folder, &|texts, variables| {
-            self.interpolate(texts, variables, folder)
+            interpolate(&self.docker, texts, variables, &BTreeMap::new(), folder, &self.cancel).ok()
         }))
     }
 
-    /// Has Compose interpolate `texts`, as the command of a service. `compose config` omits the paths that it has read.
-    fn interpolate(&self, texts: &[String], variables: &[PathBuf], folder: &Path) -> Option<Vec<String>> {
-        let project = json!({ "services": { "paths": { "image": "none", "command": texts } } });
-        fs::write(self.docker.file("paths.yml"), project.to_string()).ok()?;
-        let mut call = self.docker.compose_with_env_file(CONFIG_LIMIT).dir(self.docker.folder()).env("PWD", folder);
-        for variables in variables.iter().filter(|variables| variables.is_file()) {
-            call = call.args([Path::new("--env-file"), variables]);
-        }
-        let config = read_config(&call.args(["-p", "labctl-paths", "-f", "paths.yml", "config"]), &self.cancel).ok()?;
-        let words = entries(&config["services"]["paths"]["command"]);
-        Some(words.filter_map(Value::as_str).map(|text| text.replace("$$", "$")).collect())
-    }
-
     fn call(&self, file: &Path) -> Call {
-        config_call(&self.docker, &std::path::absolute(file).unwrap_or_else(|_| file.to_owned()), "labctl-discovery")
+        config_call(
+            &self.docker,
+            &std::path::absolute(file).unwrap_or_else(|_| file.to_owned()),
+            Some("labctl-discovery"),
+        )
     }
 
     fn read_services(&self, file: &Path, call: &Call) -> Result<Vec<Service>, ClusterError> {

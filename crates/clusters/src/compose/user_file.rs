@@ -10,9 +10,10 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
-use super::user_config::{ConfigError, config_call, missing_file, read_config};
+use super::user_config::{ConfigError, config_call, interpolate_for, missing_file, read_config};
 use super::user_hosts::{addresses, host_names, words};
 use super::user_resources::UserResources;
+use super::user_secrets::take_secret_values;
 use super::user_services::Service;
 use crate::ClusterError;
 use crate::docker::{Call, Docker};
@@ -23,12 +24,13 @@ use labctl_text::shown_path;
 /// The network of services that do not specify one.
 pub(super) const DEFAULT_NETWORK: &str = "default";
 
-/// How far a run is separated from the user's own project. It always has its own names, ports, volumes and networks.
+/// How far a run is separated from the user's own project. It always has its own names, ports, volumes and networks,
+/// and copies of the writable mounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Isolation {
-    /// Every service without a profile starts, and uses the original mounts.
+    /// Every service without a profile starts.
     Partial,
-    /// Only the nodes and their dependencies start, and they use copies of their writable mounts.
+    /// Only the nodes and their dependencies start.
     Full,
 }
 
@@ -40,6 +42,8 @@ pub(super) struct ResolvedFile {
     /// The services that were removed from `content`, although `docker compose up` would start them with the nodes.
     pub(super) left_out: Map<String, Value>,
     pub(super) user_resources: UserResources,
+    /// The variables that Compose needs for the secrets and configs in `content`.
+    pub(super) secret_values: BTreeMap<String, String>,
 }
 
 /// A container's attachment to a network.
@@ -69,10 +73,7 @@ impl ResolvedFile {
         if !file.is_file() {
             return Err(ClusterError::Setup(no_file(&file, project)));
         }
-        let mut call = config_call(docker, &file, name);
-        for (variable, value) in variables {
-            call = call.env(variable, value);
-        }
+        let call = config_call(docker, &file, Some(name)).envs(variables);
         let mut resolved = Self::from_call(&call, &file, project, cancel)?;
         let active = resolved.services().map(|(name, _)| name.to_owned()).collect_btree();
         if project.services.values().any(|service| resolved.service(service).is_none()) {
@@ -87,6 +88,12 @@ impl ResolvedFile {
             let (file, setting) = (shown_path(&file), &project.setting);
             ClusterError::Setup(format!("{file} (set in {setting}): {what}"))
         })?;
+        resolved.secret_values =
+            take_secret_values(&mut resolved.content, |texts| interpolate_for(docker, &file, texts, variables, cancel))
+                .map_err(|error| match error {
+                    ConfigError::Invalid(why) => invalid_file(&file, project, &why),
+                    ConfigError::Other(error) => error,
+                })?;
         Ok(resolved)
     }
 
@@ -107,7 +114,13 @@ impl ResolvedFile {
     }
 
     fn new(file: &Path, content: Map<String, Value>) -> Self {
-        Self { file: file.to_owned(), content, left_out: Map::new(), user_resources: UserResources::default() }
+        Self {
+            file: file.to_owned(),
+            content,
+            left_out: Map::new(),
+            user_resources: UserResources::default(),
+            secret_values: BTreeMap::new(),
+        }
     }
 
     /// Removes each dependency with `required: false` on a service that Compose would not start. `active` has the services
@@ -203,18 +216,6 @@ impl ResolvedFile {
             }
         }
         Ok(())
-    }
-
-    /// The name, `build` section and optional image name of each service that has one, even if it is left out.
-    pub(super) fn built(&self) -> impl Iterator<Item = (&str, &Value, Option<&str>)> {
-        let all = self.services().chain(self.left_out.iter().map(|(name, service)| (name.as_str(), service)));
-        all.filter_map(|(name, service)| Some((name, service.get("build")?, service["image"].as_str())))
-    }
-
-    /// The name and image of each service that is not built.
-    pub(super) fn images(&self) -> impl Iterator<Item = (&str, &str)> {
-        let others = self.services().filter(|(_, service)| service["build"].is_null());
-        others.filter_map(|(name, service)| Some((name, service.get("image")?.as_str()?)))
     }
 
     /// The networks to which a service is attached when it runs in `project`.

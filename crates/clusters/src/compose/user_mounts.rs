@@ -3,7 +3,6 @@
 //! Directories are copied to volumes, because files that a container creates on the host may belong to root, and labctl
 //! could then not remove them.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, symlink};
@@ -15,19 +14,16 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::bind_mount::BindMount;
+use super::mount_plan::MountPoint;
 use super::project::Project;
 use super::run_file::escaped;
 use super::user_file::ResolvedFile;
 use crate::ClusterError;
 use crate::folder::OwnedFolder;
 use crate::host::Host;
-use labctl_core::input::MIB;
 use labctl_text::shown_path;
 
 const COPY_LIMIT: Duration = Duration::from_mins(5);
-/// The limits for all copies of one cluster together.
-const MAX_MIB: u64 = 1_024;
-const MAX_FILES: usize = 100_000;
 
 /// A service that mounts all copies, so that they can be filled. It is created, but never started.
 const COPIER: &str = "labctl-copier";
@@ -36,23 +32,12 @@ const COPIER: &str = "labctl-copier";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct MountCopy {
     source: PathBuf,
-    /// The directory of the [`COPIER`] in which the volume has the same name as the source.
-    parent: String,
+    /// The volume, which the [`COPIER`] mounts at `/NAME`.
+    name: String,
+    mount_points: Vec<MountPoint>,
 }
 
 impl ResolvedFile {
-    /// The files and directories that [`Self::replace_mounts`] replaces.
-    ///
-    /// # Errors
-    /// If they exceed the limits.
-    pub(super) fn copied_sources(&self) -> Result<BTreeSet<PathBuf>, ClusterError> {
-        let mounts = self.services().filter_map(|(_, service)| service["volumes"].as_array()).flatten();
-        let mut sources = BTreeSet::new();
-        sources.extend(mounts.filter_map(BindMount::parse).filter(BindMount::needs_copy).map(|mount| mount.source));
-        check_size(&sources, MAX_MIB * MIB, MAX_FILES)?;
-        Ok(sources)
-    }
-
     /// Makes the services mount copies. Single files are copied to `files` now, and directories by [`fill`]. The
     /// [`COPIER`] gets the image and the platform of the service `like`.
     pub(super) fn replace_mounts(
@@ -63,7 +48,10 @@ impl ResolvedFile {
     ) -> Result<Vec<MountCopy>, ClusterError> {
         let mut copies = Vec::new();
         let mut copier_mounts = Vec::new();
-        for (index, source) in self.copied_sources()?.into_iter().enumerate() {
+        let sources = self.copied_sources()?;
+        self.connect_nested_sources(&sources);
+        let missing = self.missing_mount_points();
+        for (index, source) in sources.into_iter().enumerate() {
             let name = format!("labctl-copy-{index}");
             let replacement = if source.is_file() {
                 let copy = files.join(&name);
@@ -74,12 +62,13 @@ impl ResolvedFile {
                 json!({ "type": "volume", "source": name, "volume": { "nocopy": true } })
             };
             self.replace_source(&source, &replacement);
-            if let Some(source) = source.canonicalize().ok().filter(|source| source.is_dir()) {
-                let (parent, own_name) = (format!("/{name}"), source.file_name().unwrap_or_default().to_string_lossy());
+            let mount_points: Vec<MountPoint> =
+                missing.iter().filter(|point| point.source == source).cloned().collect();
+            if source.is_dir() || !source.exists() && !mount_points.is_empty() {
                 let mut mount = replacement;
-                mount["target"] = json!(format!("{parent}/{}", escaped(&own_name)));
+                mount["target"] = json!(format!("/{name}"));
                 copier_mounts.push(mount);
-                copies.push(MountCopy { source, parent });
+                copies.push(MountCopy { source, name, mount_points });
             }
         }
         if !copies.is_empty() {
@@ -97,7 +86,7 @@ impl ResolvedFile {
     fn replace_source(&mut self, source: &Path, replacement: &Value) {
         for mount in self.services_mut().filter_map(|(_, service)| service.get_mut("volumes")?.as_array_mut()).flatten()
         {
-            if let Some(original) = BindMount::parse(mount).filter(|original| original.source == source) {
+            if let Some(original) = BindMount::parse(mount).filter(|original| original.real_source() == source) {
                 *mount = replacement.clone();
                 mount["target"] = original.target.into();
                 mount["read_only"] = original.is_read_only.into();
@@ -149,34 +138,6 @@ fn allow_writes(copy: &Path, original: &fs::Metadata) -> io::Result<()> {
     fs::set_permissions(copy, fs::Permissions::from_mode(if is_executable { 0o777 } else { 0o666 }))
 }
 
-/// Stops at the first file beyond a limit, so that a huge directory is refused quickly.
-fn check_size(sources: &BTreeSet<PathBuf>, max_bytes: u64, max_files: usize) -> Result<(), ClusterError> {
-    let (mut bytes, mut files) = (0, 0);
-    for source in sources {
-        let mut pending = Vec::from_iter(source.canonicalize());
-        while let Some(path) = pending.pop() {
-            let Ok(metadata) = path.symlink_metadata() else { continue };
-            if metadata.is_dir() {
-                pending.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
-            } else {
-                bytes += metadata.len();
-            }
-            files += 1;
-            if bytes > max_bytes || files > max_files {
-                return Err(ClusterError::Unusable {
-                    found: format!(
-                        "with {}, the writable mounts exceed the limit for copies, {} MiB or {max_files} files",
-                        shown_path(source),
-                        max_bytes / MIB
-                    ),
-                    advice: "mount it read-only (`:ro`), or mount only the directory that the nodes write".to_owned(),
-                });
-            }
-        }
-    }
-    Ok(())
-}
-
 /// Creates the volumes and copies the directories into them.
 pub(super) fn fill(project: &Project, copies: &[MountCopy], cancel: &CancellationToken) -> Result<(), ClusterError> {
     if copies.is_empty() {
@@ -185,20 +146,55 @@ pub(super) fn fill(project: &Project, copies: &[MountCopy], cancel: &Cancellatio
     project.compose(COPY_LIMIT).args(["up", "--no-start", "--no-build", COPIER]).read(cancel)?;
     let copier = project.containers(cancel)?.into_iter().find(|container| container.service == COPIER);
     let copier = copier.ok_or_else(|| ClusterError::Setup(format!("no container found for {COPIER}")))?;
-    for MountCopy { source, parent } in copies {
-        let staging = OwnedFolder::new().map_err(ClusterError::temporary)?;
-        let writable = staging.path().join(source.file_name().unwrap_or_default());
-        let source = if mounts_ignore_owners() {
-            copy_writable(source, &writable).map_err(|error| unreadable(source, &error))?;
-            &writable
-        } else {
-            source
-        };
-        // `cp` keeps the files' owners and modes, as a bind mount does on Linux.
-        let call = project.docker.client(COPY_LIMIT).args(["cp"]).args([source]);
-        call.args([format!("{}:{parent}", copier.id)]).read(cancel)?;
+    for MountCopy { source, name, mount_points } in copies {
+        // The source comes second, so that its directories keep their modes.
+        if !mount_points.is_empty() {
+            let staging = OwnedFolder::new().map_err(ClusterError::temporary)?;
+            let staged = staging.path().join(name);
+            create_mount_points(&staged, mount_points).map_err(ClusterError::temporary)?;
+            copy_to_root(project, &staged, &copier.id, cancel)?;
+        }
+        if source.exists() {
+            let staging = OwnedFolder::new().map_err(ClusterError::temporary)?;
+            let staged = staging.path().join(name);
+            if mounts_ignore_owners() {
+                copy_writable(source, &staged).map_err(|error| unreadable(source, &error))?;
+            } else {
+                symlink(source, &staged).map_err(ClusterError::temporary)?;
+            }
+            copy_to_root(project, &staged, &copier.id, cancel)?;
+        }
     }
     Ok(())
+}
+
+fn create_mount_points(folder: &Path, points: &[MountPoint]) -> io::Result<()> {
+    for point in points {
+        let path = folder.join(&point.path);
+        if point.is_file {
+            fs::create_dir_all(path.parent().unwrap_or(folder))?;
+            fs::write(&path, "")?;
+        } else {
+            fs::create_dir_all(&path)?;
+        }
+        // The nodes may run as any user, whatever labctl's umask is.
+        for created in path.ancestors().take_while(|created| created.starts_with(folder)) {
+            fs::set_permissions(created, fs::Permissions::from_mode(0o755))?;
+        }
+    }
+    Ok(())
+}
+
+/// Copies a directory, or the one that a link names, to `/NAME`. The engine rejects a link inside it that leads out of the
+/// destination, and no link leads out of `/`. `cp` keeps the files' owners and modes, as a bind mount does on Linux.
+fn copy_to_root(
+    project: &Project,
+    staged: &Path,
+    container: &str,
+    cancel: &CancellationToken,
+) -> Result<(), ClusterError> {
+    let call = project.docker.client(COPY_LIMIT).args(["cp", "--follow-link"]).args([staged]);
+    call.args([format!("{container}:/")]).read(cancel).map(drop)
 }
 
 /// Whether any user of a container could write to the original mounts, as in Docker Desktop's shared folders. In labctl's
@@ -248,14 +244,5 @@ mod tests {
         assert_eq!(["copy", "copy/logs", "copy/logs/a", "data/logs/a"].map(mode), [0o777, 0o777, 0o666, 0o600]);
         assert_eq!(fs::read_to_string(path("copy/logs/a")).unwrap(), "mine");
         assert!(path("copy/link").is_symlink());
-    }
-
-    #[test]
-    fn mounts_beyond_a_limit_are_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("a"), "12345").unwrap();
-        for (max_bytes, max_files, fits) in [(5, 2, true), (4, 2, false), (5, 1, false)] {
-            assert_eq!(check_size(&[folder.path().to_owned()].into(), max_bytes, max_files).is_ok(), fits);
-        }
     }
 }

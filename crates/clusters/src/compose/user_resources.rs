@@ -14,6 +14,7 @@ use super::bind_mount::BindMount;
 use crate::ClusterError;
 use crate::docker::Docker;
 use labctl_core::model::ProjectSpec;
+use labctl_core::paths::resolve;
 
 /// The user's resources that a Compose file refers to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -84,8 +85,9 @@ impl UserResources {
 
     /// Forgets the mounts that runs replace with copies.
     pub(super) fn exclude_copies(&mut self, copied: &BTreeSet<PathBuf>) {
-        self.written.retain(|source| !copied.contains(Path::new(source)));
-        self.read.retain(|source| !copied.contains(Path::new(source)));
+        for sources in [&mut self.written, &mut self.read] {
+            sources.retain(|source| resolve(Path::new(source)).is_none_or(|source| !copied.contains(&source)));
+        }
     }
 
     /// A running container on a kept network that has one of the `names` of the project's services.
@@ -107,11 +109,7 @@ impl UserResources {
 
     /// Whether all runs use some of the same resources.
     pub(super) fn is_shared(&self) -> bool {
-        !self.volumes.is_empty() || !self.networks.is_empty() || self.has_writable_mounts()
-    }
-
-    pub(super) fn has_writable_mounts(&self) -> bool {
-        !self.written.is_empty()
+        !self.volumes.is_empty() || !self.networks.is_empty() || !self.written.is_empty()
     }
 
     /// Records a service's mounts. Volumes borrowed from a container outside the project are made read-only.

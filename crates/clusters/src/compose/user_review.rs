@@ -1,7 +1,6 @@
 //! Decides whether a user's project can run in isolation, and describes how the run differs from `docker compose up`.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
@@ -10,6 +9,7 @@ use super::Isolation;
 use super::inside::OwnContainer;
 use super::user_file::ResolvedFile;
 use super::user_hosts::host_names;
+use super::user_inputs::build_context;
 use crate::docker::Docker;
 use crate::{ClusterError, ImageLimit, Omissions};
 use labctl_core::collections::CollectBTree as _;
@@ -31,10 +31,8 @@ impl ResolvedFile {
         if let Some(how) = self.foreign_container(project, nodes) {
             return Err(refusal(&how, "address the other nodes by service name and container port"));
         }
-        if isolation == Isolation::Full {
-            let copied = self.copied_sources()?;
-            self.user_resources.exclude_copies(&copied);
-        }
+        let copied = self.copied_sources()?;
+        self.user_resources.exclude_copies(&copied);
         let mut notices = self.user_resources.notices(docker, project, cancel)?;
         let names: BTreeSet<String> = self.services().flat_map(|(name, one)| host_names(name, one)).collect_btree();
         if let Some(how) = self.user_resources.namesake(docker, &names, cancel)? {
@@ -53,9 +51,8 @@ impl ResolvedFile {
     /// Fails if labctl runs in its image, and a build needs a directory that is not mounted there.
     pub(super) fn check_build_contexts(&self, container: &OwnContainer) -> Result<(), ClusterError> {
         let Some(limit) = ImageLimit::Path.if_in_image() else { return Ok(()) };
-        for (service, build, _) in self.built().filter(|(service, ..)| !self.left_out.contains_key(*service)) {
-            let context = Path::new(build["context"].as_str().unwrap_or_default());
-            if context.is_absolute() && container.host_path(context).is_none() {
+        for (service, settings) in self.services() {
+            if build_context(settings).is_some_and(|context| container.host_path(&context).is_none()) {
                 let found = format!("the build context of the service {service} is outside the current directory");
                 return Err(ClusterError::Unusable { found, advice: limit.to_string() });
             }
@@ -86,17 +83,11 @@ impl ResolvedFile {
     fn partial_isolation_notice(&self, project: &ProjectSpec) -> Option<String> {
         let needed = self.with_dependencies(project.services.values().cloned().collect(), Isolation::Full);
         let others: Vec<&str> = self.services().map(|(name, _)| name).filter(|name| !needed.contains(*name)).collect();
-        let mut changes = Vec::new();
-        if !others.is_empty() {
-            changes.push(format!("to leave out the services that no node depends on ({})", others.join(", ")));
-        }
-        if self.user_resources.has_writable_mounts() {
-            changes.push("to give each run copies of the writable mounts".to_owned());
-        }
-        if changes.is_empty() {
+        if others.is_empty() {
             return None;
         }
-        Some(format!("{}, add `isolate = true` to {}", changes.join(", and "), project.setting))
+        let (others, setting) = (others.join(", "), &project.setting);
+        Some(format!("to leave out the services that no node depends on ({others}), add `isolate = true` to {setting}"))
     }
 }
 

@@ -98,6 +98,7 @@ impl Additions<'_> {
         service.insert("pull_policy".into(), json!("never"));
         service.entry("logging").or_insert_with(logging);
         // Drop the user's labels, or tools such as a reverse proxy would route real traffic to this container.
+        service.remove("label_file");
         service.insert("labels".into(), json!(self.run.labels));
         // Standalone Compose prints `cpus` as a number, but only accepts a string.
         for part in ["limits", "reservations"] {

@@ -25,6 +25,8 @@ pub struct Service {
     pub is_built: bool,
     /// The number of containers.
     pub replicas: u64,
+    /// The variables, exposed ports and command of the image, if [`crate::ProjectReader::add_images`] has read them.
+    pub image_settings: Option<Box<Self>>,
 }
 
 impl Service {
@@ -36,13 +38,6 @@ impl Service {
     }
 
     pub(super) fn new(name: &str, service: &Value) -> Self {
-        let environment = match &service["environment"] {
-            Value::Object(variables) => {
-                variables.iter().map(|(name, value)| (name.clone(), text(value))).collect_btree()
-            }
-            Value::Array(variables) => variables.iter().map(|variable| assignment(&text(variable))).collect_btree(),
-            _ => BTreeMap::new(),
-        };
         let ports = ["ports", "expose"].into_iter().filter_map(|key| service[key].as_array()).flatten();
         let env_files = match &service["env_file"] {
             Value::Null => Vec::new(),
@@ -51,13 +46,14 @@ impl Service {
         };
         Self {
             name: name.to_owned(),
-            environment,
+            environment: assignments(&service["environment"]),
             env_files,
             ports: ports.filter_map(container_port).collect(),
             image: text(&service["image"]),
             command: text(&service["command"]),
             is_built: !service["build"].is_null(),
             replicas: service["deploy"]["replicas"].as_u64().or(service["scale"].as_u64()).unwrap_or(1),
+            image_settings: None,
         }
     }
 }
@@ -68,6 +64,15 @@ fn text(value: &Value) -> String {
         Value::String(text) => text.clone(),
         Value::Array(words) => words.iter().map(text).collect::<Vec<_>>().join(" "),
         other => other.to_string(),
+    }
+}
+
+/// Reads a table, or a list of `NAME=VALUE`.
+pub(super) fn assignments(value: &Value) -> BTreeMap<String, String> {
+    match value {
+        Value::Object(table) => table.iter().map(|(name, value)| (name.clone(), text(value))).collect_btree(),
+        Value::Array(list) => list.iter().map(|entry| assignment(&text(entry))).collect_btree(),
+        _ => BTreeMap::new(),
     }
 }
 

@@ -83,6 +83,11 @@ impl Call {
         self
     }
 
+    pub(crate) fn envs(mut self, variables: &BTreeMap<String, String>) -> Self {
+        self.env.extend(variables.iter().map(|(name, value)| (name.into(), value.into())));
+        self
+    }
+
     /// Removes the environment variables that `passes` rejects.
     pub(crate) fn keep_env(mut self, passes: impl Fn(&OsString) -> bool) -> Self {
         self.env.retain(|name, _| passes(name));

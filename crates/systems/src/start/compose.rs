@@ -38,7 +38,7 @@ pub(crate) struct ComposeStart {
     /// Networks to use as they are, instead of creating fresh ones per run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) keep_networks: Vec<String>,
-    /// Whether to start only the nodes and their dependencies, on copies of their writable mounts.
+    /// Whether to start only the nodes and their dependencies.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) isolate: bool,
 }

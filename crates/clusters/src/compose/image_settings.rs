@@ -1,0 +1,55 @@
+//! Reads the settings that the services of a user's project get from their images.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::user_config::ProjectReader;
+use super::user_file::{Isolation, ResolvedFile};
+use super::user_hosts::words;
+use super::user_images::{BUILD_PROJECT, user_file_images};
+use super::user_services::Service;
+use crate::{ClusterError, Notify};
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::{NodeId, ProjectSpec};
+
+impl ProjectReader {
+    /// Builds or pulls the images of the services in `nodes`, and sets [`Service::image_settings`] for them.
+    ///
+    /// # Errors
+    /// If the project is invalid, or an image is unavailable.
+    pub fn add_images(
+        &self,
+        file: &Path,
+        nodes: &[String],
+        services: &mut [Service],
+        notify: Notify,
+    ) -> Result<(), ClusterError> {
+        let Self { docker, cancel } = self;
+        let project = ProjectSpec {
+            file: file.to_owned(),
+            // The roles do not affect the images.
+            services: (0..).map(NodeId::Follower).zip(nodes.iter().cloned()).collect_btree(),
+            ports: BTreeMap::new(),
+            keep_volumes: BTreeSet::new(),
+            keep_networks: BTreeSet::new(),
+            setting: String::new(),
+        };
+        let variables = BTreeMap::new();
+        let file = ResolvedFile::read(docker, &project, BUILD_PROJECT, &variables, Isolation::Full, cancel)?;
+        let images = user_file_images(docker, &file, &variables, notify, cancel)?;
+        for service in services.iter_mut().filter(|service| nodes.contains(&service.name)) {
+            let Some(id) = images.get(&service.name) else { continue };
+            let config = docker.query().args(["image", "inspect", "--format", "{{json .Config}}", id]).read(cancel)?;
+            let config: Value = serde_json::from_str(&config).unwrap_or_default();
+            let settings = json!({
+                "environment": config["Env"],
+                "expose": words(&config["ExposedPorts"]),
+                "command": [config["Entrypoint"], config["Cmd"]],
+            });
+            service.image_settings = Some(Box::new(Service::new(&service.name, &settings)));
+        }
+        Ok(())
+    }
+}
