@@ -98,7 +98,7 @@ pub trait System: Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Whether a user's Compose project runs only the nodes and their dependencies, on copies of their mounts.
+    /// Whether a user's Compose project runs only the nodes and their dependencies.
     #[doc(hidden)]
     fn isolates_project(&self) -> bool {
         false
