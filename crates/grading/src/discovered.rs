@@ -7,7 +7,7 @@ use anyhow::{bail, ensure};
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
-use labctl_run::discovery::{DiscoveryError, Hints, SAVE_ADVICE, Scope, discover_for, find_lab};
+use labctl_run::discovery::{DiscoveryError, GuessedPort, Hints, SAVE_ADVICE, Scope, discover_for, find_lab};
 use labctl_run::start::StartTimeout;
 use tokio_util::sync::CancellationToken;
 
@@ -97,6 +97,9 @@ impl Assignment<'_> {
 /// Withholds the grade if labctl may have guessed the Compose file or the port wrongly.
 fn failed_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
     let output = truncate_lines(&format!("{error:#}"));
+    if error.is::<GuessedPort>() {
+        return Finding::NotJudged(output);
+    }
     if error.downcast_ref::<StartTimeout>().is_some_and(|timeout| timeout.failure == Some(NodeFailure::OtherPort)) {
         return Finding::NotJudged(format!("{output}\nname the port with `labctl init --container-port PORT`"));
     }
@@ -111,10 +114,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_crashes_or_never_listens_fails_but_one_on_another_port_is_not_graded() {
+    fn a_node_that_crashes_or_never_listens_fails_but_one_on_another_or_a_guessed_port_is_not_graded() {
         let error = || anyhow::Error::from(ClusterError::of_node("leader", "any reason", b"log"));
         let timeout = |failure| error().context(StartTimeout { failure, ..StartTimeout::default() });
-        let errors = [error(), timeout(None), timeout(Some(NodeFailure::OtherPort))];
-        assert_eq!(errors.map(|error| failed_start(&error, &Experiment::default()).is_failure()), [true, true, false]);
+        let guessed = timeout(Some(NodeFailure::Unreachable)).context(GuessedPort(vec!["f1:80".to_owned()]));
+        let errors = [error(), timeout(None), timeout(Some(NodeFailure::OtherPort)), guessed];
+        assert_eq!(
+            errors.map(|error| failed_start(&error, &Experiment::default()).is_failure()),
+            [true, true, false, false]
+        );
     }
 }

@@ -59,9 +59,13 @@ impl Discovery<'_> {
         let cancel = self.cancel.clone();
         let services = spawn_blocking(move || {
             let reader = ProjectReader::for_running(&file, &notify, &cancel)?;
-            reader.services(&file, |services| Nodes::find(services, &hints).is_ok())
+            let mut services = reader.services(&file, |services| Nodes::are_among(services, &hints))?;
+            if let Some(nodes) = Nodes::lacking_ports(&services, &hints) {
+                reader.add_images(&file, &nodes, &mut services, &notify)?;
+            }
+            anyhow::Ok(services)
         });
-        Ok(services.await.context("reading the services")??)
+        services.await.context("reading the services")?
     }
 
     pub(super) fn draft(&self, services: &[Service]) -> Result<Draft, Incomplete> {

@@ -15,6 +15,7 @@ mod hints;
 mod http;
 mod locate;
 mod outcome;
+mod ports;
 mod requests;
 mod search;
 mod services;
@@ -34,6 +35,8 @@ pub use self::error::{DiscoveryError, Incomplete};
 pub use self::found::{Discovered, Leftover, Scope};
 pub use self::hints::Hints;
 pub use self::locate::{Located, compose_file_in, find_lab, lab_in, labs_below, locate, nodes_in, packed_submission};
+pub use self::ports::GuessedPort;
+use self::services::Nodes;
 
 /// The advice that follows a discovery whose result is not saved.
 #[doc(hidden)]
@@ -76,6 +79,11 @@ async fn run(discovery: &Discovery<'_>, scope: Scope) -> Result<(Discovered, Lef
     (discovery.notify)(&format!("starting the services of {} to discover their API", discovery.file.display()));
     discovery.complete(scope, draft, &experiment).await.map_err(|error| match error.downcast::<Incomplete>() {
         Ok(incomplete) => incomplete.into(),
-        Err(source) => DiscoveryError::Start { source, experiment: Box::new(experiment.clone()) },
+        Err(mut source) => {
+            if let Some(guess) = Nodes::find(&services, discovery.hints).ok().and_then(|nodes| nodes.guessed_port()) {
+                source = guess.add_to(source);
+            }
+            DiscoveryError::Start { source, experiment: Box::new(experiment.clone()) }
+        }
     })
 }

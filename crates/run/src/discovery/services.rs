@@ -1,15 +1,13 @@
 //! Finds the leader, the followers and their ports among the services of a Compose file.
 
-use std::collections::BTreeSet;
-
 use super::conventions::{
-    FOLLOWERS, HELPERS, LEADER_FLAGS, LEADERS, NUMBERED_FOLLOWERS, PORT_VARIABLES, ROLE_VARIABLES, has_word, words,
+    FOLLOWERS, HELPERS, LEADER_FLAGS, LEADERS, NUMBERED_FOLLOWERS, ROLE_VARIABLES, has_word, words,
 };
 use super::error::Incomplete;
 use super::hints::Hints;
+use super::ports::{GuessedPort, Ports, dialed_ports};
 use crate::mapping::{Compose, FollowerServices};
 use labctl_clusters::Service;
-use labctl_core::collections::CollectBTree as _;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
@@ -22,8 +20,7 @@ pub(super) enum Role {
 pub(super) struct Nodes<'a> {
     pub(super) leader: &'a Service,
     pub(super) followers: Vec<&'a Service>,
-    leader_port: u16,
-    follower_ports: Vec<u16>,
+    ports: Ports,
 }
 
 /// The last role in a name, so that `leader-follower-lab-leader` is a leader.
@@ -94,6 +91,29 @@ impl<'a> Nodes<'a> {
     }
 
     fn identify(services: &'a [Service], hints: &Hints) -> Result<Self, Incomplete> {
+        let (leader, followers) = Self::select(services, hints)?;
+        let Some(ports) = Ports::find(leader, &followers, hints.port) else {
+            let missing = format!("cannot find the port on which {} listens", leader.name);
+            return Err(Incomplete::needs(missing, "--container-port PORT"));
+        };
+        Ok(Self { leader, followers, ports })
+    }
+
+    pub(super) fn are_among(services: &[Service], hints: &Hints) -> bool {
+        Nodes::select(services, hints).is_ok()
+    }
+
+    /// The nodes' services, if the Compose file and the hints do not give the port of each.
+    pub(super) fn lacking_ports(services: &[Service], hints: &Hints) -> Option<Vec<String>> {
+        let (leader, followers) = Nodes::select(services, hints).ok()?;
+        if Ports::are_given(leader, &followers, hints.port) {
+            return None;
+        }
+        Some(followers.iter().chain([&leader]).map(|service| service.name.clone()).collect())
+    }
+
+    /// The leader and the followers.
+    fn select(services: &'a [Service], hints: &Hints) -> Result<(&'a Service, Vec<&'a Service>), Incomplete> {
         let leaders = match &hints.leader {
             Some(name) => find_service(services, name).into_iter().collect(),
             None => with_role(services, Role::Leader),
@@ -122,58 +142,28 @@ impl<'a> Nodes<'a> {
             let missing = format!("the service {} runs several followers, so labctl cannot stop just one", shared.name);
             return Err(Incomplete::new(missing, "give each follower its own service in the Compose file"));
         }
-        let mut ports = Vec::new();
-        for follower in &followers {
-            let dialed = dialed_ports(leader, follower).first().copied();
-            ports.push(dialed.or(own_port(follower, "FOLLOWER_PORT")).or(hints.port));
-        }
-        // The nodes usually run the same program, and therefore have the same default port.
-        let common = if ports.iter().all(|port| *port == ports[0]) { ports[0] } else { None };
-        let Some(leader_port) = hints.port.or(own_port(leader, "LEADER_PORT")).or(common) else {
-            let missing = format!("cannot find the port on which {} listens", leader.name);
-            return Err(Incomplete::needs(missing, "--container-port PORT"));
-        };
-        let follower_ports = ports.into_iter().map(|port| port.unwrap_or(leader_port)).collect();
-        Ok(Self { leader, followers, leader_port, follower_ports })
+        Ok((leader, followers))
     }
 
     pub(super) fn compose(&self, file: &str) -> Compose {
-        let is_shared = self.follower_ports.iter().all(|port| *port == self.leader_port);
+        let is_shared = self.ports.followers.iter().all(|port| *port == self.ports.leader);
         Compose {
             file: file.to_owned(),
             leader: self.leader.name.clone(),
             followers: FollowerServices::Names(self.followers.iter().map(|service| service.name.clone()).collect()),
-            port: self.leader_port,
-            follower_ports: if is_shared { Vec::new() } else { self.follower_ports.clone() },
+            port: self.ports.leader,
+            follower_ports: if is_shared { Vec::new() } else { self.ports.followers.clone() },
         }
+    }
+
+    pub(super) fn guessed_port(&self) -> Option<GuessedPort> {
+        if self.ports.guessed.is_empty() { None } else { Some(GuessedPort(self.ports.guessed.clone())) }
     }
 
     /// Each node as `SERVICE:PORT`.
     pub(super) fn describe(&self) -> String {
-        let followers = self.followers.iter().zip(&self.follower_ports);
+        let followers = self.followers.iter().zip(&self.ports.followers);
         let followers: Vec<String> = followers.map(|(service, port)| format!("{}:{port}", service.name)).collect();
-        format!("{}:{}; {}", self.leader.name, self.leader_port, followers.join(", "))
+        format!("{}:{}; {}", self.leader.name, self.ports.leader, followers.join(", "))
     }
-}
-
-/// The ports with which the leader's variables and command refer to a follower.
-fn dialed_ports(leader: &Service, follower: &Service) -> BTreeSet<u16> {
-    let addresses = leader.environment.values().chain([&leader.command]).flat_map(|text| text.split(is_separator));
-    addresses
-        .filter_map(|address| address.strip_prefix(&follower.name)?.strip_prefix(':')?.parse().ok())
-        .collect_btree()
-}
-
-fn is_separator(c: char) -> bool {
-    !(c.is_alphanumeric() || "-_.:".contains(c))
-}
-
-/// The port that a service's own settings name. `variable` is the port variable that is specific to its role.
-fn own_port(service: &Service, variable: &str) -> Option<u16> {
-    let variables = PORT_VARIABLES.iter().chain([&variable]);
-    let configured = variables.filter_map(|name| service.environment.get(*name)).find_map(|port| port.parse().ok());
-    let argument = service.command.split([' ', '=']).skip_while(|word| *word != "--port").nth(1);
-    let configured = argument.and_then(|port| port.parse().ok()).or(configured);
-    // A published port has been tested by the author, whereas the program may ignore a variable.
-    configured.filter(|port| service.ports.contains(port)).or(service.ports.first().copied()).or(configured)
 }
