@@ -69,8 +69,12 @@ impl ResolvedFile {
                     let Ok(path) = inner.strip_prefix(&source) else { continue };
                     let target = Path::new(&outer.target).join(escaped(&path.to_string_lossy()));
                     if *inner != source && enclosing_target(service, &target).as_ref() == Some(&outer.target) {
-                        let inner = escaped(&inner.to_string_lossy());
-                        added.push(json!({ "type": "bind", "source": inner, "target": target, "read_only": outer.is_read_only }));
+                        added.push(json!({
+                            "type": "bind",
+                            "source": escaped(&inner.to_string_lossy()),
+                            "target": target,
+                            "read_only": outer.is_read_only,
+                        }));
                     }
                 }
             }
