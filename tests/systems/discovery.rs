@@ -186,6 +186,8 @@ fn the_cluster_of_discovery_serves_the_checks_that_need_only_the_requests() {
 fn the_cluster_of_the_first_run_serves_the_integration_tests() {
     build_base_image();
     let lab = repository("");
+    // The tests have the assignment's delays, and can reuse only nodes that have those too.
+    lab.edit("settings.env", |text| text.replace("MIN_DELAY=0.1\nMAX_DELAY=0.5", "MIN_DELAY=0\nMAX_DELAY=1.0"));
     let mut started = started_quorums(&lab, &["run", "all", "--writes", "10", "--no-report"]);
     // Discovery and the runs are followed by the two tests that need other settings.
     started[4..].sort_unstable();
