@@ -88,7 +88,7 @@ impl Round {
         if !settings.has_paths() {
             return None;
         }
-        let is_isolated = run.backend.name == "compose" && self.system.isolates_project();
+        let is_isolated = run.backend.name == "compose";
         Some(Project {
             name: self.plan.project_name.clone(),
             directory: self.data.as_ref().and_then(|data| path_from_run(&data.run(run.quorum), settings.folder())),
