@@ -115,11 +115,13 @@ impl<'a> Leftovers<'a> {
 
 /// Returns as much of a node's contents as can be retrieved. `keys` are read unless the node has a dump of its own.
 pub(super) async fn stored_values(session: &dyn Session, node: NodeId, keys: Vec<&str>) -> BTreeMap<String, String> {
-    let dumped = if session.can_dump(node) { session.dump(node).await.ok() } else { None };
-    // A dump assembled from reads covers only the keys written so far.
-    let is_complete = dumped.is_some() && !session.dumps_by_reads();
+    let can_dump = session.can_dump(node);
+    let dumped = if can_dump { session.dump(node).await.ok() } else { None };
+    // A follower's read may begin with a dump, which would fail again for every key.
+    let is_read_instead = dumped.is_none() && (node.is_leader() || !can_dump);
     let mut store = dumped.map(|dump| dump.store).unwrap_or_default();
-    if !is_complete {
+    // A dump assembled from reads covers only the keys written so far.
+    if is_read_instead || session.dumps_by_reads() {
         for key in keys {
             match session.read(node, key).await {
                 Ok(Some(found)) => drop(store.insert(key.to_owned(), found.value)),
