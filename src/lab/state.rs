@@ -183,6 +183,10 @@ fn restore(old: &Results) -> Option<Remedy> {
 fn complete(results: &Results, gaps: &Gaps) -> Option<Remedy> {
     let (definition, planned) = results.rerun.as_ref()?;
     let mut remedy = Remedy::all(definition, planned.flags.clone(), results.rounds.max(gaps.round.unwrap_or(1)));
+    if !gaps.changed_files.is_empty() {
+        // The other flags would undo an edit of the delays or timeouts in a Compose file.
+        remedy.flags.retain(|(flag, _)| results.was_given(flag));
+    }
     if results.lost_settings().is_none() && gaps.outdated.is_none() && gaps.changed_files.is_empty() {
         remedy.resume = results.can_resume && gaps.damaged.is_none();
         if !gaps.tests && gaps.missing.iter().all(|missing| gaps.damaged == Some(*missing)) {

@@ -10,10 +10,10 @@ use crate::commands::cli::Paths;
 use crate::commands::exit::NextSteps;
 use crate::commands::output::note;
 use crate::commands::{experiments, own_nodes};
-use crate::config::{Config, Experiment, ExperimentName};
+use crate::config::{Config, Experiment, ExperimentName, Network};
 use crate::data::DataFolder;
 use crate::lab::Definition;
-use crate::model::ignore_poison;
+use crate::model::{LinkOrder, ignore_poison};
 
 pub(crate) struct Lab {
     pub paths: Paths,
@@ -112,5 +112,7 @@ fn rediscovered(run: &Experiment, file: &Path) -> Experiment {
     let Experiment { mut system, quorums, followers, backend, .. } = run.clone();
     system.settings.set_folder(file.parent().unwrap_or(file).to_owned());
     let experiment = Experiment { system, quorums, followers, backend, ..Experiment::default() };
-    Experiment { network: ComposeValues::of(&experiment).unwrap_or_default().network(), ..experiment }
+    let values = ComposeValues::of(&experiment).unwrap_or_default();
+    // Discovered nodes add their own delay to each message.
+    Experiment { network: Network { link: Some(LinkOrder::Independent), ..values.network() }, ..experiment }
 }
