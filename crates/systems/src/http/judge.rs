@@ -164,12 +164,15 @@ fn pairs(outputs: Vec<Value>) -> Result<Entries, String> {
     Ok(entries)
 }
 
-/// Keys log messages by position, starting at `#0001`.
+/// Keys log messages by position, starting at `#0001`. A null keeps its position, as a value that no client wrote. Only a
+/// wrong filter explains a list of nothing but nulls.
 fn log(outputs: Vec<Value>) -> Result<Entries, String> {
+    if !outputs.is_empty() && outputs.iter().all(Value::is_null) {
+        return Err("it returned null, not a message".to_owned());
+    }
     let mut store = BTreeMap::new();
     for (place, output) in (1..).zip(outputs) {
-        let message = text(&output)?.ok_or("it returned null, not a message")?;
-        store.insert(format!("#{place:04}"), message);
+        store.insert(format!("#{place:04}"), text(&output)?.unwrap_or_else(|| "null".to_owned()));
     }
     Ok(Entries { store, versions: BTreeMap::new() })
 }

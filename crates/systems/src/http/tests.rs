@@ -269,6 +269,7 @@ fn a_dump_is_a_map_a_list_of_entries_or_a_log() {
         ),
         dumped(".[]", State::Log, r#"["v1","v0","v1"]"#),
         dumped(".[].message", State::Log, r#"[{"message":"v1"},{"message":null}]"#),
+        dumped(".[].text", State::Log, r#"[{"message":"v1"}]"#),
         dumped(".[]", State::Keys, r#"["v1"]"#),
         dumped("to_entries[]", State::Keys, "<html>"),
         dumped(".[] | {value: .}", State::Keys, r#"["v1"]"#),
@@ -279,7 +280,8 @@ fn a_dump_is_a_map_a_list_of_entries_or_a_log() {
     {"k1": "v1"} {"k1": 4}
     {"k1": "v1"} {"k1": 2}
     {"#0001": "v1", "#0002": "v0", "#0003": "v1"} {}
-    status 200: entries = `.[].message`: it returned null, not a message; the response was: [{"message":"v1"},{"message":null}]
+    {"#0001": "v1", "#0002": "null"} {}
+    status 200: entries = `.[].text`: it returned null, not a message; the response was: [{"message":"v1"}]
     status 200: entries = `.[]`: it returned "v1", not an object with key and value; the response was: ["v1"]
     status 200: entries = `to_entries[]`: cannot use "<html>" as iterable (array or object); the response was: <html>
     status 200: entries = `.[] | {value: .}`: it returned {"value":"v1"}, which has no key; the response was: ["v1"]
