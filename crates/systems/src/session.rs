@@ -314,6 +314,8 @@ pub enum ProbeStep<'a> {
     Ready(NodeId),
     /// A write to the leader.
     Write(&'a PlannedWrite),
+    /// A write whose response is awaited for this long, or for the usual time if that is longer.
+    PatientWrite(&'a PlannedWrite, Duration),
     /// A read of a key.
     Read(NodeId, &'a str),
     Dump(NodeId),

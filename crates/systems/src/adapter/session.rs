@@ -78,14 +78,19 @@ impl AdapterSession {
         self.clock.now_us().into()
     }
 
-    /// Sends a request and returns the unvalidated response.
-    async fn exchange(&self, purpose: Purpose, operation: &Operation<'_>) -> Result<AdapterResponse, SessionError> {
+    /// Sends a request and returns the unvalidated response, for which it waits at least `patience`.
+    async fn exchange(
+        &self,
+        purpose: Purpose,
+        operation: &Operation<'_>,
+        patience: Duration,
+    ) -> Result<AdapterResponse, SessionError> {
         if let Some(failure) = self.failure.get() {
             return Err(failure.clone());
         }
         let has_write_timeout = purpose == Purpose::Workload && !matches!(operation, Operation::Read { .. });
         let limit = if has_write_timeout { self.timeout + RESPONSE_MARGIN } else { REQUEST_TIMEOUT };
-        let response = self.adapters.request(purpose, operation, limit).await;
+        let response = self.adapters.request(purpose, operation, limit.max(patience)).await;
         response.map_err(|failure| self.session_error(operation, &failure))
     }
 
@@ -96,7 +101,7 @@ impl AdapterSession {
         operation: Operation<'_>,
         read: impl FnOnce(&AdapterResponse) -> Result<T, String>,
     ) -> Result<T, SessionError> {
-        let response = self.exchange(purpose, &operation).await?;
+        let response = self.exchange(purpose, &operation, Duration::ZERO).await?;
         match response.error() {
             Some(error) => Err(self.session_error(&operation, &Failure::Refused(error))),
             None => read(&response).map_err(|why| self.session_error(&operation, &Failure::Broken(why))),
@@ -122,7 +127,7 @@ impl AdapterSession {
         let operation = self.write_operation(write);
         let AdapterSettings { versions, counts_leader, .. } = self.settings;
         let began = self.now();
-        let answered = self.exchange(Purpose::Workload, &operation).await.and_then(|response| {
+        let answered = self.exchange(Purpose::Workload, &operation, Duration::ZERO).await.and_then(|response| {
             let written = response.written(versions, counts_leader);
             written.map_err(|why| self.session_error(&operation, &Failure::Broken(why)))
         });
@@ -153,12 +158,15 @@ impl AdapterSession {
     async fn explained(&self, step: ProbeStep<'_>) -> Explained {
         let (purpose, operation) = match step {
             ProbeStep::Ready(node) => (Purpose::Control, Operation::Ready { node }),
-            ProbeStep::Write(write) => (Purpose::Workload, self.write_operation(write)),
+            ProbeStep::Write(write) | ProbeStep::PatientWrite(write, _) => {
+                (Purpose::Workload, self.write_operation(write))
+            }
             ProbeStep::Read(node, key) => (Purpose::Reads, Operation::Read { node, key }),
             ProbeStep::Dump(node) => (Purpose::Control, Operation::Dump { node }),
         };
+        let patience = if let ProbeStep::PatientWrite(_, patience) = step { patience } else { Duration::ZERO };
         let began = self.now();
-        let answered = self.exchange(purpose, &operation).await;
+        let answered = self.exchange(purpose, &operation, patience).await;
         let latency_us = self.now().since(began);
         let (response, result) = match answered {
             Ok(response) => (response.to_string(), self.meaning(&operation, &response)),

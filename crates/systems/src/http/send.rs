@@ -177,10 +177,20 @@ impl HttpSession {
     }
 
     pub(super) async fn send_write(&self, node: NodeId, write: &PlannedWrite) -> (WriteAnswer, Explained) {
+        self.send_write_waiting(node, write, Duration::ZERO).await
+    }
+
+    /// Waits at least `patience` for the response.
+    pub(super) async fn send_write_waiting(
+        &self,
+        node: NodeId,
+        write: &PlannedWrite,
+        patience: Duration,
+    ) -> (WriteAnswer, Explained) {
         let rules = &self.settings.write;
         ignore_poison(self.keys.lock()).insert(write.key.to_string());
         let values = RequestValues::of(write, self.quorum);
-        let limits = Limits { time: self.write_limit + RESPONSE_MARGIN, bytes: MAX_RESPONSE_BYTES };
+        let limits = Limits { time: patience.max(self.write_limit + RESPONSE_MARGIN), bytes: MAX_RESPONSE_BYTES };
         let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
             let Judged { rules, mut result } = rules.judge(response, outputs);
             if result.outcome == WriteOutcome::Unknown {

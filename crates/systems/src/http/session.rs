@@ -99,16 +99,18 @@ impl HttpSession {
         }
     }
 
+    async fn explain_write(&self, write: &PlannedWrite, patience: Duration) -> Explained {
+        let (response, explained) = self.send_write_waiting(NodeId::Leader, write, patience).await;
+        let is_ok = response.outcome == WriteOutcome::Ok;
+        let result = explained.result.and_then(|description| if is_ok { Ok(description) } else { Err(description) });
+        Explained { result, ..explained }
+    }
+
     async fn explain_step(&self, step: ProbeStep<'_>) -> Option<Explained> {
         match step {
             ProbeStep::Ready(node) => Some(self.send_ready(node).await.explained),
-            ProbeStep::Write(write) => {
-                let (response, explained) = self.send_write(NodeId::Leader, write).await;
-                let is_ok = response.outcome == WriteOutcome::Ok;
-                let result =
-                    explained.result.and_then(|description| if is_ok { Ok(description) } else { Err(description) });
-                Some(Explained { result, ..explained })
-            }
+            ProbeStep::Write(write) => Some(self.explain_write(write, Duration::ZERO).await),
+            ProbeStep::PatientWrite(write, patience) => Some(self.explain_write(write, patience).await),
             ProbeStep::Read(node, key) if node.is_leader() || !self.reads_from_dumps() => {
                 Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained)
             }
