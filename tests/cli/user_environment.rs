@@ -40,4 +40,12 @@ fn git_variables_and_windows_line_endings_do_not_change_the_recorded_commit() {
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W1/manifest.json")).unwrap();
     assert_eq!(manifest["git"]["commit"], git(&["rev-parse", "HEAD"]));
     assert_eq!(manifest["git"]["dirty"], false);
+
+    git(&["config", "filter.tidy.clean", "touch canary; cat"]);
+    std::fs::write(lab.path(".gitattributes"), "*.toml filter=tidy\n").unwrap();
+    // Git reads a file again only if its size is that of the index.
+    git(&["-c", "filter.tidy.clean=cat", "add", "experiments.toml"]);
+    file.set_modified(std::time::SystemTime::now()).unwrap();
+    lab.ok(&["run", "1", "--no-report"]);
+    assert!(!lab.path("canary").exists());
 }

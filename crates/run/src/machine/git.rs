@@ -11,15 +11,10 @@ use labctl_core::data::GitFacts;
 /// The timeout for git, which can hang on a network file system.
 const GIT_LIMIT: Duration = Duration::from_secs(10);
 
-/// The commit checked out here. `None` outside a repository, without git, or if git hangs.
+/// The commit checked out here. `None` outside a repository, without git, if git hangs, or if the repository names programs
+/// that looking for local changes would run.
 pub fn git() -> Option<GitFacts> {
-    git_in(Path::new("."))
-}
-
-/// Like [`git`], for the repository that contains `folder`. The repository's configuration can run programs, so it must be the
-/// user's own.
-pub fn git_in(folder: &Path) -> Option<GitFacts> {
-    within_limit(folder, query_git)
+    within_limit(Path::new("."), query_git)
 }
 
 /// The commit of the repository at the top of `folder`. Unlike `git status`, reading it runs no program that the repository
@@ -46,10 +41,21 @@ fn query_commit(folder: &Path) -> Option<String> {
 
 fn query_git(folder: &Path) -> Option<GitFacts> {
     let commit = run_git(folder, &["rev-parse", "HEAD"])?;
+    if defines_filters(&run_git(folder, &["config", "--list", "--show-scope", "--name-only"])?) {
+        return None;
+    }
     // Students commit their reports and data, and a run overwrites them. That is no change to the source.
     let paths = [":/", ":(top,exclude)report", ":(top,exclude)data"];
-    let status = run_git(folder, &[&["status", "--porcelain", "--untracked-files=no", "--"][..], &paths].concat())?;
+    // A submodule has its own configuration.
+    let options = ["status", "--porcelain", "--untracked-files=no", "--ignore-submodules=dirty", "--"];
+    let status = run_git(folder, &[&options[..], &paths].concat())?;
     Some(GitFacts { commit, dirty: !status.is_empty() })
+}
+
+/// Whether the repository's own settings, which may be a student's, name a program that converts files.
+fn defines_filters(settings: &str) -> bool {
+    let mut settings = settings.lines().filter_map(|line| line.split_once('\t'));
+    settings.any(|(scope, name)| matches!(scope, "local" | "worktree") && name.starts_with("filter."))
 }
 
 fn run_git(folder: &Path, args: &[&str]) -> Option<String> {
@@ -58,6 +64,8 @@ fn run_git(folder: &Path, args: &[&str]) -> Option<String> {
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("GIT_")) {
         command.env_remove(name);
     }
+    // Fetching a missing object would run the repository's command for SSH.
+    command.env("GIT_ALLOW_PROTOCOL", "none");
     // A checkout made by Git for Windows has CRLF line endings, and the setting for them is not visible in a container.
     command.args(["--no-optional-locks", "-c", "core.autocrlf=input"]);
     // A repository could name any program as its file system monitor.

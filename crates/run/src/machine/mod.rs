@@ -15,9 +15,7 @@ use labctl_core::data::{BuildProfile, HostFacts};
 pub use self::cpu::CpuTicks;
 pub(crate) use self::cpu::is_busy;
 pub use self::error::{LimitError, MemoryError};
-pub use self::git::git;
-#[doc(hidden)]
-pub use self::git::{commit_of, git_in};
+pub use self::git::{commit_of, git};
 use self::memory::memory_mib;
 pub use self::memory::{available_memory_mib, check_file_memory, check_memory, check_workload, usable_memory_mib};
 pub use self::open_files::{check_open_files, raise_open_files};
