@@ -17,7 +17,9 @@ pub(super) async fn find_requests(
     trial: &Trial,
     formation: &Formation,
 ) -> Result<Requests, Incomplete> {
-    let mut deadline = Instant::now() + FORMATION_LIMIT;
+    let start = Instant::now();
+    let mut deadline = start + FORMATION_LIMIT;
+    let mut warm_up = std::time::Duration::ZERO;
     let first = loop {
         let is_last_pass = Instant::now() >= deadline;
         let error = match search.run(None).await {
@@ -29,7 +31,9 @@ pub(super) async fn find_requests(
             NodeStates::Running if !is_last_pass => sleep(RETRY_PAUSE).await,
             NodeStates::Running | NodeStates::Crashed => return Err(error),
         }
+        warm_up = start.elapsed();
     };
+    formation.record_warm_up(warm_up);
     form(trial, search.http, &first, formation).await;
     // The first responses may have reported a missed quorum, and the followers may have had nothing to return.
     Ok(search.run(Some(&first.write)).await.unwrap_or(first))

@@ -55,6 +55,9 @@ impl Trial {
         if trial.sends_impossible_quorum() {
             // An error would look like a refusal to start, which passes the test of an impossible W.
             let _ = trial.await_write_at_one().await;
+        } else if first_quorum(experiment)?.get() > trial.followers.get() {
+            // No write can show that this leader has finished starting, so it gets as long as the earlier ones needed.
+            cancel.run_until_cancelled(trial.clock.sleep(formation.warm_up())).await;
         }
         Ok(trial)
     }

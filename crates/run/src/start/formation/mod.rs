@@ -74,6 +74,8 @@ struct Shortfalls {
     unreached: BTreeSet<NodeId>,
     /// The smallest W at which no write succeeded.
     failing_quorum: Option<u32>,
+    /// The longest time for which a new leader rejected writes before it accepted one.
+    warm_up: Duration,
 }
 
 impl Formation {
@@ -83,17 +85,22 @@ impl Formation {
         let longest_delay = experiment.network.longest_delay(experiment.followers.get());
         let writes = UnmeasuredWrites::new();
         let mut pending = self.expected(experiment, quorum);
-        let mut deadline = Instant::now() + FORMATION_LIMIT;
+        let start = Instant::now();
+        let mut deadline = start + FORMATION_LIMIT;
         for number in 0.. {
             let write = writes.attempt(number);
             if pending.is_empty() {
                 return;
             }
+            let elapsed = start.elapsed();
             let has_succeeded = match nodes.write(&write).await {
                 Attempt::Succeeded => true,
                 Attempt::Failed => false,
                 Attempt::Unsupported => return,
             };
+            if has_succeeded && pending.awaits_successful_write && number > 0 {
+                self.record_warm_up(elapsed);
+            }
             pending.awaits_successful_write &= !has_succeeded;
             let pause = if has_succeeded { longest_delay + RETRY_PAUSE } else { RETRY_PAUSE };
             let end = deadline.min(Instant::now() + pause);
@@ -121,6 +128,17 @@ impl Formation {
     /// Whether a follower of any cluster has shown a write.
     pub fn has_replicated(&self) -> bool {
         ignore_poison(self.0.lock()).has_replicated
+    }
+
+    /// The time after which a new leader has stopped rejecting all writes, with a margin for a slower start. It is zero
+    /// if every leader so far accepted its first write.
+    pub fn warm_up(&self) -> Duration {
+        ignore_poison(self.0.lock()).warm_up * 3 / 2
+    }
+
+    pub(crate) fn record_warm_up(&self, elapsed: Duration) {
+        let mut known = ignore_poison(self.0.lock());
+        known.warm_up = known.warm_up.max(elapsed);
     }
 
     fn expected(&self, experiment: &Experiment, quorum: u32) -> Pending {

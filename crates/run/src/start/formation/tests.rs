@@ -64,6 +64,15 @@ async fn a_formed_cluster_gets_one_write() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_warm_up_lasts_until_the_first_successful_write() {
+    for (known_from_s, expected_s) in [([0, 0, 0, 5, 14], 0), ([8; 5], 12), ([NEVER; 5], 0)] {
+        let formation = Formation::default();
+        Nodes::new(1, known_from_s).wait_s(&formation).await;
+        assert_eq!(formation.warm_up().as_secs(), expected_s, "{known_from_s:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_late_follower_is_awaited_at_every_start_although_writes_succeed() {
     let formation = Formation::default();
     for _ in 0..4 {
