@@ -16,6 +16,8 @@ pub enum IntegrationTest {
     FollowersMatch,
     /// Not one of the assignment's five tests. It runs only on a user's own node.
     NotLate,
+    /// Not one of the five tests either. It runs only on a user's own node, and is listed only if it fails.
+    OwnCopies,
 }
 
 impl IntegrationTest {
@@ -28,6 +30,7 @@ impl IntegrationTest {
             Self::ImpossibleQuorum => "A write fails if the quorum is impossible",
             Self::FollowersMatch => "After several writes, the followers match the leader",
             Self::NotLate => "The leader waits for only W followers",
+            Self::OwnCopies => "Each follower has its own copy of the data",
         }
     }
 }

@@ -131,6 +131,11 @@ pub enum BuildProfile {
 }
 
 impl Manifest {
+    /// Whether the integration tests found nodes that share a store, whose values match without any replication.
+    pub fn has_shared_store(&self) -> bool {
+        self.integration_tests.as_ref().is_some_and(|tests| tests.has_failed(super::IntegrationTest::OwnCopies))
+    }
+
     /// The capabilities of the system under test. In schema 1, that system is always labnode.
     pub fn capabilities(&self) -> Capabilities {
         self.system.as_ref().map_or(Capabilities::LABNODE, |system| system.capabilities)

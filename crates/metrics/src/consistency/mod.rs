@@ -140,7 +140,7 @@ fn verdict(run: &RunData, settled: &Consistency) -> Verdict {
         Verdict::Unknown
     } else if settled.total.differing() > 0 {
         Verdict::Inconsistent
-    } else if settled.absent.is_empty() {
+    } else if settled.absent.is_empty() && !run.manifest.has_shared_store() {
         Verdict::Consistent
     } else {
         Verdict::Unknown

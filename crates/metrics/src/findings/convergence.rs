@@ -30,6 +30,7 @@ pub enum ConvergenceState {
 #[non_exhaustive]
 pub enum MissingEvidence {
     Leader,
+    SeparateStores,
     Followers,
     EndOfReplication,
     SoundFiles,
@@ -41,6 +42,7 @@ impl MissingEvidence {
     pub const fn reason(self) -> &'static str {
         match self {
             Self::Leader => "the leader's final values could not be read",
+            Self::SeparateStores => "the integration tests found that nodes share one store",
             Self::Followers => "no follower's final values could be read",
             Self::EndOfReplication => "replication had not finished at the deadline",
             Self::SoundFiles => "the files of the run contradict each other",
@@ -219,6 +221,8 @@ fn missing_evidence(manifest: &Manifest, consistency: &RunConsistency, is_sound:
     let settled = &consistency.settled;
     if !settled.has_leader() {
         Some(MissingEvidence::Leader)
+    } else if manifest.has_shared_store() && settled.total.differing() == 0 {
+        Some(MissingEvidence::SeparateStores)
     } else if !manifest.settled {
         Some(MissingEvidence::EndOfReplication)
     } else if !is_sound {

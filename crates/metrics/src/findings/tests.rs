@@ -116,6 +116,22 @@ fn the_other_followers_are_compared_if_one_is_down() {
 }
 
 #[test]
+fn nodes_that_share_a_store_are_not_consistent() {
+    use labctl_core::data::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
+    let mut run = versioned();
+    let result = TestResult {
+        test: IntegrationTest::OwnCopies,
+        quorum: run.manifest.quorum,
+        outcome: TestOutcome::Failed,
+        detail: None,
+        likely_cause: None,
+    };
+    run.manifest.integration_tests = Some(IntegrationTests(vec![result]));
+    assert_eq!(convergence(&run).missing, Some(MissingEvidence::SeparateStores));
+    assert_eq!(RunConsistency::of(&run).verdict, Verdict::Unknown);
+}
+
+#[test]
 fn each_failed_write_has_one_cause() {
     let mut run = versioned();
     assert_eq!(WriteFailures::of(&run), WriteFailures::default());

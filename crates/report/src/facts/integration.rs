@@ -53,6 +53,7 @@ fn row(result: &TestResult, config: &Experiment) -> Row {
         IntegrationTest::ImpossibleQuorum => "No write succeeds at W = N + 1.",
         IntegrationTest::FollowersMatch => "Every follower and the leader hold the written values.",
         IntegrationTest::NotLate => "A write succeeds in time with one follower paused.",
+        IntegrationTest::OwnCopies => "A follower that restarts alone lacks the write that it missed.",
     };
     let outcome = match result.outcome {
         TestOutcome::Passed => "passed",
