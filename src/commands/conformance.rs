@@ -112,7 +112,7 @@ async fn check_each(
 ) -> anyhow::Result<Vec<Grade>> {
     let folder = if lab.is_some() { Some(Path::new(".")) } else { args.folder.as_deref() };
     let names: Vec<&str> = assignments.iter().map(|assignment| assignment.label).collect();
-    GradeFiles::check_outputs(outputs, marking, &names, folder, grader.notify)?;
+    GradeFiles::check_paths(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
     for assignment in assignments {
         let code = folder.or_else(|| own_code(assignment));
@@ -159,7 +159,7 @@ async fn grade_class(
 ) -> anyhow::Result<Vec<Grade>> {
     let roster = Roster::read(list).with_context(|| format!("--class {}", list.display()))?;
     for output in outputs {
-        output.warn_about_sum(roster.student_count(), grader.notify);
+        output.check_class(roster.student_count())?;
     }
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
     let (mut files, earlier) = GradeFiles::open_when_free(outputs, marking, args.resume, grader).await?;
@@ -210,9 +210,6 @@ fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
         lines.into_iter().chain(issue.also_affects()).for_each(|line| say!("  {line}"));
     }
     grade.remarks().iter().for_each(|remark| say!("\nnote: {remark}"));
-    if let Some(line) = grade.commit_line() {
-        say!("\n{line}");
-    }
     let ((passed, required), score) = (report.passed(), report.score(marking));
     let subject = if is_built_in { "labctl's built-in node, in experiment " } else { "" };
     let advice = match report.checks.iter().filter(|check| !check.is_required && check.failure().is_some()).count() {

@@ -344,21 +344,19 @@ fn a_late_student_who_is_checked_alone_gets_no_total_from_one_check() {
 
 #[test]
 #[ignore = "slow"]
-fn a_platform_file_for_several_students_gets_a_warning() {
+fn a_platform_file_for_several_students_is_refused() {
     let lab = course();
     fs::write(lab.path("one.csv"), "Ada,subs/a\n").unwrap();
-    for (arguments, warnings) in [
-        ("--class subs --write gradescope=g --write classroom50=c --write vpl=v --write junit=j", 3),
-        ("--in subs/a --write gradescope=g", 1),
-        ("--in subs/a --write gradescope=new", 0),
-        ("--class subs --write gradescope={node}.json", 0),
-        ("--class one.csv --write gradescope=g", 0),
+    for (arguments, code) in [
+        ("--class subs --write gradescope=g", 2),
+        ("--class subs --write classroom50=g", 2),
+        ("--class subs --write vpl=g", 2),
+        ("--class subs --write gradescope={node}.json --write junit=j", 4),
+        ("--in subs/a --write gradescope=new", 4),
+        ("--class one.csv --write gradescope=one", 4),
     ] {
         let ended = conformance(&lab, &format!("{arguments} --deadline 0s {OUTPUTS}"));
-        assert_eq!(
-            (ended.code, ended.stderr.matches("students; put {node}").count()),
-            (Some(4), warnings),
-            "{ended:?}"
-        );
+        assert_eq!((ended.code, ended.stderr.contains("students; put {node}")), (Some(code), code == 2), "{ended:?}");
     }
+    assert!(!lab.path("g").exists());
 }

@@ -75,7 +75,7 @@ fn a_regrading_prints_the_total_of_all_checks() {
 
 #[test]
 #[ignore = "needs git"]
-fn a_grade_names_the_commit_of_a_repository() {
+fn feedback_names_a_commit_only_if_labctl_cloned_it() {
     require::command("git", "--version");
     let lab = course();
     let commit = |folder: &str| {
@@ -106,7 +106,7 @@ fn a_grade_names_the_commit_of_a_repository() {
 
     fs::write(lab.path("subs/anna/node.py"), "second\n").unwrap();
     assert!(conformance(&lab, &resume).stderr.contains("[1/1] local"));
-    assert!(lab.read("feedback/local.md").contains(&format!("Commit: {first}\n")));
+    assert!(!lab.read("feedback/local.md").contains(&first));
 
     assert!(!lab.path("canary").exists());
 

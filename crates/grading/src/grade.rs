@@ -15,6 +15,7 @@ use labctl_core::model::file_list;
 use labctl_text::count;
 use serde::{Deserialize, Serialize};
 
+use crate::class::is_url;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 use crate::version::{Checkout, Difference, Version};
 
@@ -113,10 +114,12 @@ impl Grade {
         self.version = checkout.version(!self.discovered.is_empty());
     }
 
-    /// A line that names the graded commit, if the submission is a Git repository.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn commit_line(&self) -> Option<String> {
+    /// A line that names the graded commit, if labctl cloned it. Other directories may have uncommitted changes, and
+    /// looking for those could run programs that the repository names.
+    pub(crate) fn commit_line(&self) -> Option<String> {
+        if self.version.working_copy || !self.source.as_deref().is_some_and(is_url) {
+            return None;
+        }
         let mut line = format!("Commit: {}", self.version.commit.as_ref()?);
         if self.version.dirty {
             line += " with uncommitted changes";
@@ -281,7 +284,8 @@ mod tests {
         for (name, verdict) in verdicts {
             checks.push(CHECKS.iter().find(|check| check.name == *name).unwrap().report(verdict.clone()));
         }
-        NodeReport { node: "anna".into(), repeat: String::new(), checks }.into()
+        let report = NodeReport { node: "anna".into(), repeat: String::new(), checks };
+        Grade { source: Some("https://example.org/anna".into()), ..report.into() }
     }
 
     #[test]
@@ -300,7 +304,8 @@ mod tests {
 
     fn of_version(code: &str, verdicts: &[(CheckName, CheckVerdict)]) -> Grade {
         let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), code.to_owned())].into()));
-        let version = Version { fingerprint, selection: Some(SELECTION), commit: Some(code.to_owned()), dirty: false };
+        let version =
+            Version { fingerprint, selection: Some(SELECTION), commit: Some(code.to_owned()), ..Version::default() };
         Grade { version, ..grade(verdicts) }
     }
 

@@ -23,6 +23,10 @@ pub(crate) struct Version {
     /// Whether tracked files differed from the commit. Only labctl 0.5.0 recorded this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) dirty: bool,
+    /// Whether labctl graded a directory that it did not clone, whose files may differ from the commit. Before labctl 0.6,
+    /// only the grade's source showed this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) working_copy: bool,
 }
 
 /// How the code differs from a graded version. A commit that changes no file of the nodes is no difference.
@@ -102,6 +106,7 @@ impl Checkout {
             selection: Some(SELECTION),
             commit: self.commit.clone(),
             dirty: false,
+            working_copy: self.commit.is_some(),
         }
     }
 }

@@ -27,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 use self::book::{Book, carry_over};
 pub(crate) use self::identity::{merge_into_class, recover_sources};
 use self::passes::{Passes, Task};
+pub(crate) use self::repository::is_url;
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
 use self::sandbox::Sandbox;
@@ -262,6 +263,7 @@ impl Class<'_> {
         if grade.version.fingerprint.is_none() {
             grade.set_version(&checkout);
         }
+        grade.version.working_copy &= clone.is_none();
         grade
     }
 

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 const CLONE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Whether `text` has the form `scheme://...` or `user@host:path`.
-pub(super) fn is_url(text: &str) -> bool {
+pub(crate) fn is_url(text: &str) -> bool {
     text.split_once(':')
         .is_some_and(|(prefix, rest)| !prefix.contains(' ') && (rest.starts_with("//") || prefix.contains('@')))
 }

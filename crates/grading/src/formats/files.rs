@@ -152,24 +152,14 @@ impl<'a> GradeFiles<'a> {
     }
 
     /// Tests every path that [`Self::save_nodes`] will write for nodes with these names, and changes nothing.
-    #[doc(hidden)]
+    ///
+    /// # Errors
+    /// If one of them cannot be written.
     pub fn check_paths(
         outputs: &'a [OutputFile],
         marking: &'a Marking,
         names: &[&str],
         folder: Option<&Path>,
-    ) -> anyhow::Result<()> {
-        Self::check_outputs(outputs, marking, names, folder, |_| ())
-    }
-
-    /// Like [`Self::check_paths`], but also warns about each file that will add up the students of a class.
-    #[doc(hidden)]
-    pub fn check_outputs(
-        outputs: &'a [OutputFile],
-        marking: &'a Marking,
-        names: &[&str],
-        folder: Option<&Path>,
-        notify: fn(&str),
     ) -> anyhow::Result<()> {
         locks::targets(outputs)?;
         let (mut files, earlier) = Self::read(outputs, marking, false, |_| (), Vec::new())?;
@@ -178,12 +168,6 @@ impl<'a> GradeFiles<'a> {
         let grades = files.merge(earlier, &nodes, folder);
         for Rendered { path, .. } in files.render(&grades) {
             check_path(&path, !is_stream(&path) && files.needs_copy(&path, &saved_content(&path)?))?;
-        }
-        if files.checked.is_some() {
-            for output in outputs {
-                let students = files.rows(output, &grades).iter().filter(|grade| grade.is_listed()).count();
-                output.warn_about_sum(students, notify);
-            }
         }
         Ok(())
     }
@@ -259,7 +243,8 @@ impl<'a> GradeFiles<'a> {
         let path = output.path();
         if let Some(checked) = &self.checked
             && !output.is_spreadsheet()
-            && !self.replaceable.get(path).is_some_and(|class| contains(path, class.as_bytes()))
+            && (output.is_for_one_student()
+                || !self.replaceable.get(path).is_some_and(|class| contains(path, class.as_bytes())))
         {
             return checked.iter().map(|position| grades[*position].clone()).collect();
         }

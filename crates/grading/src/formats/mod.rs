@@ -117,17 +117,25 @@ impl OutputFile {
         matches!(self.format.name, "csv" | "gradebook")
     }
 
-    /// Warns if this is one file with a single score, and it will contain several students.
-    #[doc(hidden)]
-    pub fn warn_about_sum(&self, students: usize, notify: fn(&str)) {
-        let format = self.format.name;
-        if students > 1 && !self.is_per_node() && matches!(format, "gradescope" | "classroom50" | "vpl") {
-            notify(&format!(
-                "warning: --write {format}={} adds up the points of {students} students; put {NODE_PLACEHOLDER} in \
-                 the file name to get one file per student",
+    /// Whether this is a grading platform's file, which contains one score.
+    fn is_for_one_student(&self) -> bool {
+        matches!(self.format.name, "gradescope" | "classroom50" | "vpl")
+    }
+
+    /// Checks that this output can contain the grades of a class.
+    ///
+    /// # Errors
+    /// If it would add up the points of several students.
+    pub fn check_class(&self, students: usize) -> anyhow::Result<()> {
+        if students > 1 && !self.is_per_node() && self.is_for_one_student() {
+            bail!(
+                "--write {}={}: this file contains one score, but the class has {students} students; put \
+                 {NODE_PLACEHOLDER} in the file name to get one file per student",
+                self.format.name,
                 self.path
-            ));
+            );
         }
+        Ok(())
     }
 
     /// The path, if this is a single JSON file from which grading can resume.

@@ -36,12 +36,19 @@ pub(super) fn gradescope(marked: MarkedNodes<'_>) -> String {
         test
     });
     let seconds: f64 = marked.nodes.iter().flat_map(|node| &node.checks).map(|check| check.seconds).sum();
-    let mut results =
-        json!({ "execution_time": seconds.round(), "score": marked.total().0, "tests": tests.collect::<Vec<_>>() });
+    let mut results = json!({ "execution_time": seconds.round(), "score": gradescope_score(marked), "tests": tests.collect::<Vec<_>>() });
     if !marked.is_complete() {
         results["output"] = json!(INCOMPLETE);
     }
     pretty(&results)
+}
+
+/// The teacher enters one maximum for all students, so the score is scaled to include the checks that do not apply.
+fn gradescope_score(marked: MarkedNodes<'_>) -> Value {
+    let (points, max) = marked.total();
+    let selected: u32 =
+        marked.checks().map(|(_, check, _)| marked.marking.points(check.check, check.is_required)).sum();
+    if max == selected { json!(points) } else { json!(scaled(points, max, selected.into())) }
 }
 
 /// Classroom 50's `result.json`. Its runner identifies the submission in environment variables.

@@ -47,6 +47,16 @@ fn all_formats_agree_on_the_points() {
 }
 
 #[test]
+fn the_score_for_gradescope_is_scaled_to_include_the_checks_that_do_not_apply() {
+    for (failed, expected) in [(&[][..], 100.0), (&[CheckName::Replication], 79.59)] {
+        let mut log = node("ada", failed);
+        log.checks[CheckName::UnknownKey as usize].verdict = CheckVerdict::does_not_apply("no read");
+        let result: Value = serde_json::from_str(&render("gradescope", &[log])).unwrap();
+        assert_eq!(result["score"].as_f64(), Some(expected));
+    }
+}
+
+#[test]
 fn the_grade_book_has_one_row_per_student() {
     let nodes = [
         node("Berg, Zo\u{eb}", &[CheckName::ImpossibleQuorum]),
