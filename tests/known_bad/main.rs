@@ -13,18 +13,15 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, ready};
 use labctl::clusters::{Cluster, ClusterSpec, ProcessCluster};
 use labctl::config::{Experiment, ExperimentName};
-use labctl::conformance::{CHECKS, Check, CheckVerdict, NodeControl, TestCluster};
+use labctl::conformance::{CHECKS, Check, CheckVerdict, TestCluster};
 use labctl::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl::load::{NoFaults, Progress, RunRecord, await_ready, record};
 use labctl::metrics::{Latency, LeaderDefect, LeaderEvidence, RunConsistency, diagnose};
-use labctl::model::{NodeAction, NodeId, Quorum, ReplicationOrder, uniform_ms};
+use labctl::model::{Quorum, ReplicationOrder, uniform_ms};
 use labctl::report::{Report, ReportedRuns, warnings};
 use labctl::sim::{SimulatedNodes, simulate, simulate_altered};
 use labctl::systems::System as _;
@@ -94,33 +91,13 @@ fn report_findings(runs: &[RunData]) -> (Vec<LeaderDefect>, Vec<String>) {
     (report.diagnoses.iter().map(|diagnosis| diagnosis.fault).collect(), warnings(&report))
 }
 
-/// Injects faults in virtual time.
-struct SimulatedControl<'a>(&'a SimulatedNodes);
-
-impl NodeControl for SimulatedControl<'_> {
-    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
-        ready(self.0.apply(node, act).map_err(|error| error.to_string())).boxed()
-    }
-}
-
 /// Each check that a leader fails, with the lowest W at which it does. Every attempt gets new simulated nodes.
 fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
     let fails = |check: &Check, quorum: Quorum| {
         let mut experiment = check.experiment_at(quorum, Experiment { seed, ..Experiment::default() }).unwrap();
         experiment.network.order = order;
         let verdict = SimulatedNodes::ask(&name(), &experiment, quorum, alter, async |nodes| {
-            let bench = TestCluster {
-                session: nodes.session(),
-                experiment: &experiment,
-                quorum,
-                power: &SimulatedControl(nodes),
-                clock: nodes.clock(),
-                acks_unseen: false,
-                seed,
-                written: AtomicU64::new(0),
-                has_shown: AtomicBool::new(false),
-            };
-            check.judge(&bench).await
+            check.judge(&TestCluster::new(nodes.session(), &experiment, quorum, nodes, nodes.clock())).await
         });
         let verdict = verdict.unwrap();
         assert!(!matches!(verdict, CheckVerdict::NotJudged { .. }), "{verdict:?}");

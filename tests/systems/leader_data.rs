@@ -107,6 +107,21 @@ fn an_overwrite_must_reach_the_leader_and_half_of_the_followers() {
 
 #[test]
 #[ignore = "needs python"]
+fn nodes_that_share_a_store_fail_own_copies_and_are_not_consistent() {
+    let lab = Lab::new(&format!("{CONFIG}{READ}dump.by = 'reads'"));
+    // With a long delay, even the reads of a busy machine would show a lag.
+    lab.edit("experiments.toml", |text| text.replace("max_delay_ms = 20", "max_delay_ms = 1000"));
+    submit(&lab, "", "one-store");
+    let ended = conformance(&lab, "--only own-copies");
+    assert!(ended.code == Some(1) && ended.stdout.contains("the same database file"), "{ended:?}");
+    let printed = lab.ok(&["run", "all"]);
+    assert!(printed.contains("own copy"), "{printed}");
+    assert_eq!(json(&lab, "report/summary.json")["runs"][0]["consistency"]["verdict"], "unknown");
+    assert!(lab.read("report/report.md").contains("nodes share one store"));
+}
+
+#[test]
+#[ignore = "needs python"]
 fn read_after_write_checks_only_the_acknowledged_values() {
     for (mode, code, expected) in [("fills-up", 0, "8 of 8 points"), ("fills-up,forgets", 1, "lacks 2 of the 2 values")]
     {
@@ -148,7 +163,8 @@ fn replication_runs_first_and_its_nodes_serve_no_other_check() {
     submit(&lab, "", "records-values");
     let progress = conformance(&lab, "--only one-key,replication").stderr;
     assert!(progress.find("replication: passes").unwrap() < progress.find("one-key: passes").unwrap(), "{progress}");
-    // The new nodes may find the data of the first ones on disk.
+    // New nodes may find the data of earlier ones on disk, also in a later grading with the same seed.
+    conformance(&lab, "--only unknown-key");
     let values = lab.read("values");
     assert_eq!(BTreeSet::from_iter(values.lines()).len(), values.lines().count(), "{values}");
 }

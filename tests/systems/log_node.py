@@ -9,6 +9,7 @@ lists-late    The leader lists a message only when it responds.
 waking        The leader rejects every write in its first 2 s.
 resets-count  The leader has one count of acknowledgements, which each write resets. Only its last follower has a delay.
 capped        The leader lowers W to the number of followers.
+lazy          The leader replicates nothing at W = 0.
 """
 
 import itertools
@@ -64,6 +65,8 @@ def append(message, quorum):
         position = len(messages)
         messages[position] = message
     entry = {"position": position, "message": message}
+    if quorum == 0 and "lazy" in MODES:
+        return True
     if "resets-count" in MODES:
         return replicate_with_one_count(entry, quorum)
     if "shares-count" not in MODES:

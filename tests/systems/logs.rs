@@ -1,5 +1,7 @@
 //! The checks and integration tests of a log, whose followers may hide a message behind a gap.
 
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
 use std::{fs, thread};
 
 use labctl_test_support::lab::Lab;
@@ -39,9 +41,14 @@ fn log(mode: &str) -> Lab {
 #[ignore = "needs python"]
 fn not_early_excuses_only_the_messages_that_a_gap_can_hide() {
     thread::scope(|scope| {
-        for (mode, code) in
-            [("sound", 0), ("appends", 0), ("lists-late", 0), ("appends,shares-count", 1), ("queues", 1)]
-        {
+        for (mode, code) in [
+            ("sound", 0),
+            ("appends", 0),
+            ("lists-late", 0),
+            ("shares-count", 1),
+            ("appends,shares-count", 1),
+            ("queues", 1),
+        ] {
             scope.spawn(move || {
                 let ended = conformance(&log(mode), "--only not-early");
                 assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
@@ -53,13 +60,38 @@ fn not_early_excuses_only_the_messages_that_a_gap_can_hide() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_single_list_excuses_no_message() {
+fn a_single_list_shows_a_miss_without_a_gap() {
     let lab = log("appends,shares-count");
     lab.edit("experiments.toml", |text| {
         text.replace("followers = 2", "followers = 1").replace("entries =", "of = 'followers', entries =")
     });
     let ended = conformance(&lab, "--only not-early");
     assert!(ended.code == Some(1) && ended.stdout.contains("not yet stored"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
+fn replication_also_runs_at_w_0_if_the_experiment_has_it() {
+    thread::scope(|scope| {
+        for (mode, quorums, is_repeated) in
+            [("sound", "[0, 1]", false), ("lazy", "[1]", false), ("lazy", "[0, 1]", true)]
+        {
+            scope.spawn(move || {
+                let lab = log(mode);
+                lab.edit("experiments.toml", |text| text.replace("[1]", quorums));
+                // The verdict on a loss would take another minute.
+                let mut command = lab.command(&["conformance", "--only", "replication"]);
+                let mut labctl = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+                let mut lines = BufReader::new(labctl.stderr.take().unwrap()).lines();
+                assert_eq!(lines.any(|line| line.unwrap().contains("attempt 2 at W = 0")), is_repeated, "{mode}");
+                if is_repeated {
+                    lab.shell(&format!("kill -INT {}", labctl.id()));
+                }
+                lines.for_each(drop);
+                assert_eq!(labctl.wait().unwrap().success(), !is_repeated, "{mode}");
+            });
+        }
+    });
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn mistakes_that_need_the_labs_workload_or_the_first_follower_are_caught() {
 fn a_leader_that_outwaits_labctl_fails_not_early_only_if_it_counts_itself() {
     thread::scope(|scope| {
         for (mode, failed, expected) in [
-            ("waits-for-all,counts-itself", "not-early, no-quorum", "--only not-early,no-quorum --seed"),
+            ("waits-for-all,counts-itself", "not-early, no-quorum", "after 5 s, although 0 of 1"),
             ("waits-for-all", "", "2 of 2 checks passed"),
         ] {
             scope.spawn(move || {

@@ -25,6 +25,19 @@ fn a_leader_that_rejects_only_its_first_write_fails() {
 
 #[test]
 #[ignore = "needs python"]
+fn a_leader_that_is_still_starting_or_exits_has_refused_nothing() {
+    std::thread::scope(|scope| {
+        for (mode, code) in [("slow-start", 0), ("slow-start,caps-w", 1), ("exits", 1)] {
+            scope.spawn(move || {
+                let ended = conformance(&submission(mode), "--only impossible-quorum");
+                assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
+            });
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs python"]
 fn a_long_timeout_is_awaited_only_once() {
     let lab = submission("rejects-slowly");
     let ended = conformance(&lab, "--only impossible-quorum");

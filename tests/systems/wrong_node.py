@@ -3,6 +3,7 @@ and lab.py of examples/shapes."""
 
 import itertools
 import os
+import pathlib
 import select
 import sys
 import threading
@@ -124,6 +125,15 @@ if "empty-dumps" in MODES or ("empty-follower-dumps" in MODES and not lab.LEADER
         if request.path == ["all"]
         else answer(request)
     )
+if "one-store" in MODES:
+    replaced["keep"] = lambda key, value, version: lab.LEADER and pathlib.Path(f"{key}.value").write_text(value)
+    replaced["read"] = lambda key: (file.read_text() or None) if (file := pathlib.Path(f"{key}.value")).exists() else None
+if "slow-start" in MODES:
+    replaced["accepts"] = lambda ready=time.monotonic() + 2: lab.LEADER and time.monotonic() > ready
+if "caps-w" in MODES:
+    replaced["QUORUM"] = min(QUORUM, len(FOLLOWERS))
+if "exits" in MODES and QUORUM > len(FOLLOWERS):
+    replaced["replicate"] = lambda write: os._exit(1)
 if "loses-workload" in MODES:
     replaced["keep"] = lambda key, value, version, keep=honest.keep: key.startswith("k") or keep(key, value, version)
 if "counts-itself" in MODES:

@@ -6,7 +6,7 @@ use labctl_run::discovery::Scope;
 
 use crate::candidate::shorten_delay;
 use crate::rules::delay::{can_set_minimum, measured_delay};
-use crate::rules::{Observed, Part, client, concurrency, quorum, replication};
+use crate::rules::{Observed, Part, client, concurrency, quorum, refusals, replication};
 use crate::test_cluster::{End, TestCluster};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
@@ -39,6 +39,8 @@ impl CheckedQuorum {
 pub(crate) enum Coverage {
     /// Only [`Check::at`].
     Main,
+    /// 1, and also 0 if the experiment has it.
+    Lowest,
     /// 1 and N.
     Extremes,
     /// 1 to N.
@@ -92,7 +94,7 @@ pub struct Check {
     pub at: CheckedQuorum,
     pub(crate) coverage: Coverage,
     pub(crate) impact: Impact,
-    /// The delays at W = 1.
+    /// The delays at W = 0 and W = 1.
     pub(crate) delays: Delays,
     /// Whether the check begins by testing that the followers can be read, so that one such finding applies to it too.
     pub(crate) reads_followers: bool,
@@ -122,14 +124,14 @@ impl Check {
         }
     }
 
-    /// Every W at which the check must pass.
+    /// Every W above 0 at which the check must pass.
     #[must_use]
     pub fn quorums(&self, followers: u32) -> Vec<Quorum> {
         let all = (1..=followers).filter_map(|quorum| Quorum::try_from(i64::from(quorum)).ok());
         match self.coverage {
             Coverage::Every => all.collect(),
             Coverage::Extremes => all.filter(|quorum| [1, followers].contains(&quorum.get())).collect(),
-            Coverage::Main => self.at.of(followers).into_iter().collect(),
+            Coverage::Main | Coverage::Lowest => self.at.of(followers).into_iter().collect(),
         }
     }
 
@@ -137,7 +139,7 @@ impl Check {
         match self.delays {
             // Without a minimum delay, concurrent writes are timed at W = N.
             Delays::Measured if !can_set_minimum(experiment) => Delays::Measured,
-            delays if quorum.get() == 1 => delays,
+            delays if quorum.get() <= 1 => delays,
             _ => Delays::Short,
         }
     }
@@ -150,11 +152,15 @@ impl Check {
         Ok(experiment)
     }
 
-    /// Runs the check once, at the cluster's W.
+    /// Runs the check once, at the cluster's W, until a part leaves the nodes unusable.
     pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
         for part in self.parts {
-            if let Err(finding) = part.run(cluster, &mut Observed::default()).await {
+            let mut observed = Observed::default();
+            if let Err(finding) = part.run(cluster, &mut observed).await {
                 return finding.into();
+            }
+            if observed.is_spent {
+                break;
             }
         }
         CheckVerdict::Passes
@@ -207,7 +213,8 @@ pub const CHECKS: &[Check] = &[
         delays: Delays::Long,
         reads_followers: true,
         needs: Scope::Everything,
-        parts: &[Part::Replication],
+        coverage: Coverage::Lowest,
+        parts: &[Part::Rule(|cluster| Box::pin(replication::sequential_writes(cluster))), Part::Batch],
         ..PRECONDITION
     },
     Check {
@@ -329,8 +336,8 @@ pub const CHECKS: &[Check] = &[
         needs: Scope::Everything,
         impact: Impact::Disturbed,
         parts: &[
-            Part::NotEarly(End::Last),
-            Part::NotEarly(End::First),
+            Part::Rule(|cluster| Box::pin(quorum::not_early(cluster, End::Last))),
+            Part::Rule(|cluster| Box::pin(quorum::not_early(cluster, End::First))),
             Part::Workload(|workload| workload.stored_in_time),
         ],
         ..PRECONDITION
@@ -353,9 +360,11 @@ pub const CHECKS: &[Check] = &[
         title: "Followers keep their data when the leader fails",
         at: CheckedQuorum::All,
         impact: Impact::Destroyed,
+        delays: Delays::Long,
         reads_followers: true,
         needs: Scope::Everything,
-        parts: &[Part::Rule(|cluster| Box::pin(replication::own_copies(cluster)))],
+        coverage: Coverage::Extremes,
+        parts: &[Part::SeparateStores, Part::Rule(|cluster| Box::pin(replication::own_copies(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -364,7 +373,7 @@ pub const CHECKS: &[Check] = &[
         at: CheckedQuorum::TooMany,
         needs: Scope::Everything,
         prerequisite: Some(CheckName::NotEarly),
-        parts: &[Part::Rule(|cluster| Box::pin(quorum::impossible_quorum(cluster)))],
+        parts: &[Part::Rule(|cluster| Box::pin(refusals::impossible_quorum(cluster)))],
         ..PRECONDITION
     },
     Check {
@@ -373,7 +382,7 @@ pub const CHECKS: &[Check] = &[
         is_required: false,
         at: CheckedQuorum::TooMany,
         needs: Scope::Everything,
-        parts: &[Part::Rule(|cluster| Box::pin(quorum::quick_refusal(cluster)))],
+        parts: &[Part::Rule(|cluster| Box::pin(refusals::quick_refusal(cluster)))],
         ..PRECONDITION
     },
 ];

@@ -22,6 +22,8 @@ pub(crate) enum Finding {
     Unprepared(BrokenRule),
     /// The followers acknowledge writes, but reject every request for their data.
     Unreadable(BrokenRule),
+    /// The machine was too slow for the attempt to show anything.
+    Overloaded(String),
     /// The check could not run, for a reason outside the submission.
     NotJudged(String),
     DoesNotApply(String),
@@ -46,7 +48,7 @@ impl Finding {
             Self::Proven(broken) | Self::Suspected(broken) | Self::Unprepared(broken) | Self::Unreadable(broken) => {
                 &broken.got
             }
-            Self::NotJudged(why) | Self::DoesNotApply(why) => why,
+            Self::Overloaded(why) | Self::NotJudged(why) | Self::DoesNotApply(why) => why,
         }
     }
 
@@ -55,6 +57,13 @@ impl Finding {
             Self::Proven(broken) | Self::Suspected(broken) => Self::Unprepared(broken),
             other => other,
         }
+    }
+
+    pub(crate) fn under_overload(self) -> Self {
+        let got = self.observation();
+        Self::Overloaded(format!(
+            "writes timed out while every CPU was busy; repeat the check on an idle machine\n{got}"
+        ))
     }
 
     /// Adds the usual cause of the failure.
@@ -98,23 +107,32 @@ impl From<Finding> for CheckVerdict {
             | Finding::Suspected(broken)
             | Finding::Unprepared(broken)
             | Finding::Unreadable(broken) => Self::Fails(broken),
-            Finding::NotJudged(why) => Self::NotJudged { why },
+            Finding::Overloaded(why) | Finding::NotJudged(why) => Self::NotJudged { why },
             Finding::DoesNotApply(why) => Self::DoesNotApply { why },
         }
     }
 }
 
 /// The attempts at one check and one W. After a suspected failure, the check is repeated, and it fails if two of
-/// three attempts fail.
+/// three attempts fail. One attempt that overload has spoiled does not count.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Attempts {
     pub(crate) seeds: Vec<u64>,
     pub(crate) failed_seeds: Vec<u64>,
+    was_overloaded: bool,
 }
 
 impl Attempts {
+    /// Whether a suspected failure of the next attempt would be the verdict.
+    pub(crate) fn is_next_decisive(&self) -> bool {
+        !self.failed_seeds.is_empty()
+    }
+
     /// Records an attempt. Returns the verdict, or `None` if another attempt is needed.
     pub(crate) fn record(&mut self, seed: u64, result: Checked) -> Option<CheckVerdict> {
+        if matches!(result, Err(Finding::Overloaded(_))) && !std::mem::replace(&mut self.was_overloaded, true) {
+            return None;
+        }
         self.seeds.push(seed);
         if result.as_ref().is_err_and(Finding::is_failure) {
             self.failed_seeds.push(seed);
@@ -135,6 +153,7 @@ mod tests {
     #[test]
     fn only_suspected_failures_are_repeated() {
         let suspected = || Err(Finding::suspected("sent", "got", "rule"));
+        let overloaded = || suspected().map_err(Finding::under_overload);
         for (results, expected) in [
             (vec![Ok(())], "passes"),
             (vec![Err(Finding::proven("sent", "got", "rule"))], "fails"),
@@ -142,10 +161,14 @@ mod tests {
             (vec![suspected(), Ok(()), suspected()], "fails"),
             (vec![suspected(), Ok(()), Ok(())], "passes"),
             (vec![suspected(), Err(Finding::NotJudged("deadline".into()))], "not judged"),
+            (vec![overloaded(), Ok(())], "passes"),
+            (vec![overloaded(), suspected(), suspected()], "fails"),
+            (vec![suspected(), overloaded(), overloaded()], "not judged"),
         ] {
-            let (count, mut attempts) = (results.len(), Attempts::default());
-            let verdict = results.into_iter().find_map(|result| attempts.record(1, result));
-            assert_eq!((verdict.map(|verdict| verdict.word()), attempts.seeds.len()), (Some(expected), count));
+            let mut attempts = Attempts::default();
+            let mut results = results.into_iter();
+            let verdict = results.find_map(|result| attempts.record(1, result));
+            assert_eq!((verdict.map(|verdict| verdict.word()), results.len()), (Some(expected), 0));
         }
     }
 }

@@ -1,9 +1,6 @@
 //! The assignment's five integration tests, which `labctl run all` runs after its measurements. They use the rules of the
 //! conformance checks, but each runs at only one W, so that they need few clusters.
 
-use std::hash::{BuildHasher as _, RandomState};
-use std::sync::atomic::{AtomicBool, AtomicU64};
-
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, join, join_all, ready};
 use labctl_clusters::{Backend, ClusterError};
@@ -22,20 +19,17 @@ use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
 use crate::mapping::is_append_log;
 use crate::rules::integration::{converges, followers_apply, followers_match, healthy};
-use crate::rules::{Part, Rule, client, quorum, replication};
+use crate::rules::{Observed, Part, client, quorum, refusals, replication};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
 use crate::test_cluster::{End, NodeControl, TestCluster};
 use crate::test_results::{merge_steps, not_started, result};
 use crate::verdict::CheckVerdict;
 
-/// A mapping may pass the seed to a node that reads it as a 32-bit integer.
-const MAX_RANDOM_SEED: u64 = 1_000_000_000;
-
 struct Test {
     name: IntegrationTest,
     at: CheckedQuorum,
-    rule: Rule,
+    part: Part,
 }
 
 /// How far an attempt at a test got.
@@ -49,37 +43,42 @@ const PRECONDITIONS: usize = 2;
 
 /// The tests in the order in which they are reported. The leader's read is a separate step of its test, because no other
 /// test depends on it.
-const TESTS: [Test; 7] = [
-    Test { name: IntegrationTest::Healthy, at: CheckedQuorum::One, rule: |cluster| Box::pin(healthy(cluster)) },
+const TESTS: [Test; 8] = [
     Test {
-        name: IntegrationTest::AcceptsWrite,
+        name: IntegrationTest::Healthy,
         at: CheckedQuorum::One,
-        rule: |cluster| Box::pin(client::serves_writes(cluster)),
+        part: Part::Rule(|cluster| Box::pin(healthy(cluster))),
     },
     Test {
         name: IntegrationTest::AcceptsWrite,
         at: CheckedQuorum::One,
-        rule: |cluster| Box::pin(client::round_trip(cluster, cluster.new_write())),
+        part: Part::Rule(|cluster| Box::pin(client::serves_writes(cluster))),
+    },
+    Test {
+        name: IntegrationTest::AcceptsWrite,
+        at: CheckedQuorum::One,
+        part: Part::Rule(|cluster| Box::pin(client::round_trip(cluster, cluster.new_write()))),
     },
     Test {
         name: IntegrationTest::FollowersApply,
         at: CheckedQuorum::One,
-        rule: |cluster| Box::pin(followers_apply(cluster)),
+        part: Part::Rule(|cluster| Box::pin(followers_apply(cluster))),
     },
     Test {
         name: IntegrationTest::ImpossibleQuorum,
         at: CheckedQuorum::TooMany,
-        rule: |cluster| Box::pin(quorum::impossible_quorum(cluster)),
+        part: Part::Rule(|cluster| Box::pin(refusals::impossible_quorum(cluster))),
     },
+    Test { name: IntegrationTest::OwnCopies, at: CheckedQuorum::One, part: Part::SeparateStores },
     Test {
         name: IntegrationTest::FollowersMatch,
         at: CheckedQuorum::One,
-        rule: |cluster| Box::pin(followers_match(cluster)),
+        part: Part::Rule(|cluster| Box::pin(followers_match(cluster))),
     },
     Test {
         name: IntegrationTest::NotLate,
         at: CheckedQuorum::AllButOne,
-        rule: |cluster| Box::pin(quorum::not_late(cluster, End::First)),
+        part: Part::Rule(|cluster| Box::pin(quorum::not_late(cluster, End::First))),
     },
 ];
 
@@ -89,7 +88,6 @@ pub struct IntegrationRun<'a> {
     experiment: &'a Experiment,
     backend: &'a dyn Backend,
     cancel: &'a CancellationToken,
-    seed: u64,
     /// The running nodes, which are reused while tests pass.
     cluster: Option<LiveCluster>,
     formation: Formation,
@@ -106,15 +104,11 @@ impl<'a> IntegrationRun<'a> {
         backend: &'a dyn Backend,
         cancel: &'a CancellationToken,
     ) -> Option<Self> {
-        // The seed determines the keys. A user's node may still have those of an earlier run on its disk.
-        let starts_empty = is_labnode(experiment);
-        let seed = if starts_empty { experiment.seed } else { RandomState::new().hash_one(()) % MAX_RANDOM_SEED };
         has_integration_tests(experiment).then_some(Self {
             name,
             experiment,
             backend,
             cancel,
-            seed,
             cluster: None,
             formation: Formation::default(),
             has_failed_to_start: false,
@@ -146,7 +140,9 @@ impl<'a> IntegrationRun<'a> {
 
     async fn all_tests(&mut self) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
         let mut tests: Vec<(usize, &Test)> = TESTS.iter().enumerate().collect();
-        tests.retain(|(_, test)| !(test.name == IntegrationTest::NotLate && is_labnode(self.experiment)));
+        if is_labnode(self.experiment) {
+            tests.retain(|(_, test)| !matches!(test.name, IntegrationTest::NotLate | IntegrationTest::OwnCopies));
+        }
         tests.sort_by_key(|(_, test)| test.at);
         let secrets = self.experiment.system.settings.secrets();
         let (mut results, mut can_write) = (Vec::new(), true);
@@ -167,7 +163,9 @@ impl<'a> IntegrationRun<'a> {
             if test.name == IntegrationTest::FollowersMatch && tests_one_key {
                 one_key = Some(self.one_key(&verdict).await?);
             }
-            results.push((position, result(test.name, quorum, verdict, &secrets)));
+            if test.name != IntegrationTest::OwnCopies || matches!(verdict, CheckVerdict::Fails(_)) {
+                results.push((position, result(test.name, quorum, verdict, &secrets)));
+            }
         }
         results.sort_by_key(|(position, _)| *position);
         Ok((merge_steps(results.into_iter().map(|(_, result)| result)), one_key))
@@ -192,6 +190,10 @@ impl<'a> IntegrationRun<'a> {
         for group in others {
             passed.extend(group?);
         }
+        if !self.formation.warm_up().is_zero() {
+            // That leader may still have been starting, which was not known yet.
+            passed.retain(|position| TESTS[*position].at != CheckedQuorum::TooMany);
+        }
         Ok(passed)
     }
 
@@ -202,7 +204,9 @@ impl<'a> IntegrationRun<'a> {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { break };
             let settings = self.settings(test.name, quorum);
             // Nodes that do not start pass the test of an impossible quorum only if no other cluster can be the cause.
-            if system_of(&settings).is_err() || !matches!(self.attempt(test, &settings).await?, Attempt::Ran(Ok(()))) {
+            if system_of(&settings).is_err()
+                || !matches!(self.attempt(test, &settings, false).await?, Attempt::Ran(Ok(())))
+            {
                 break;
             }
             passed.push(*position);
@@ -223,7 +227,7 @@ impl<'a> IntegrationRun<'a> {
             return Ok(OneKey::Inconclusive);
         }
         let Some(cluster) = &mut self.cluster else { return Ok(OneKey::Inconclusive) };
-        let check = cluster.run(Part::Rule(|cluster| Box::pin(converges(cluster))));
+        let check = cluster.run(Part::Rule(|cluster| Box::pin(converges(cluster))), true);
         let result = self.cancel.run_until_cancelled(check).await.ok_or(ClusterError::Interrupted)?;
         let Err(finding) = result else { return Ok(OneKey::Converged) };
         self.stop_cluster().await?;
@@ -242,8 +246,8 @@ impl<'a> IntegrationRun<'a> {
         let mut has_repeated_start = false;
         loop {
             let attempt = match self.backend.is_virtual_time() {
-                true => Attempt::Ran(self.simulate(test.rule, &settings, quorum).await?),
-                false => self.attempt(test, &settings).await?,
+                true => Attempt::Ran(self.simulate(test.part, &settings, quorum).await?),
+                false => self.attempt(test, &settings, attempts.is_next_decisive()).await?,
             };
             if self.cancel.is_cancelled() {
                 return Err(ClusterError::Interrupted.into());
@@ -283,15 +287,15 @@ impl<'a> IntegrationRun<'a> {
             system: self.experiment.system.clone(),
             quorums: vec![quorum],
             followers: self.experiment.followers,
-            seed: self.seed,
+            seed: self.experiment.seed,
             backend: self.experiment.backend,
             network: network(self.experiment, test),
             ..Experiment::default()
         }
     }
 
-    async fn attempt(&mut self, test: &Test, settings: &Experiment) -> anyhow::Result<Attempt> {
-        if self.cluster.as_ref().is_some_and(|cluster| !cluster.matches(settings)) {
+    async fn attempt(&mut self, test: &Test, settings: &Experiment, is_decisive: bool) -> anyhow::Result<Attempt> {
+        if self.cluster.as_ref().is_some_and(|cluster| !cluster.can_serve(settings)) {
             self.stop_cluster().await?;
         }
         let cluster = match &mut self.cluster {
@@ -305,14 +309,14 @@ impl<'a> IntegrationRun<'a> {
                 }
             }
         };
-        let check = cluster.run(Part::Rule(test.rule));
+        let check = cluster.run(test.part, is_decisive);
         let result = self.cancel.run_until_cancelled(check).await.ok_or(ClusterError::Interrupted)?;
         if result.is_ok() {
             return Ok(Attempt::Ran(result));
         }
         let is_used = cluster.is_used;
         self.stop_cluster().await?;
-        if is_used { Box::pin(self.attempt(test, settings)).await } else { Ok(Attempt::Ran(result)) }
+        if is_used { Box::pin(self.attempt(test, settings, is_decisive)).await } else { Ok(Attempt::Ran(result)) }
     }
 
     async fn stop_cluster(&mut self) -> Result<(), ClusterError> {
@@ -320,11 +324,14 @@ impl<'a> IntegrationRun<'a> {
         cluster.into_nodes().stop().await
     }
 
-    /// Runs a rule on new nodes in virtual time, which needs a thread without a runtime.
-    async fn simulate(&self, rule: Rule, settings: &Experiment, quorum: Quorum) -> anyhow::Result<Checked> {
+    /// Runs a test on new nodes in virtual time, which needs a thread without a runtime.
+    async fn simulate(&self, part: Part, settings: &Experiment, quorum: Quorum) -> anyhow::Result<Checked> {
         let (name, settings) = (self.name.clone(), settings.clone());
         let simulation = spawn_blocking(move || {
-            let test = async |nodes: &SimulatedNodes| rule(&simulated_cluster(nodes, &settings, quorum)).await;
+            let test = async |nodes: &SimulatedNodes| {
+                let cluster = TestCluster::new(nodes.session(), &settings, quorum, nodes, nodes.clock());
+                part.run(&cluster, &mut Observed::default()).await
+            };
             SimulatedNodes::ask(&name, &settings, quorum, |_, _, transport| transport, test)
         });
         Ok(simulation.await??)
@@ -362,20 +369,6 @@ fn network(experiment: &Experiment, test: IntegrationTest) -> Network {
     let defaults = Network::default();
     let delay = uniform_ms(0, test.max_delay_ms(experiment)).unwrap_or(defaults.delay.clone());
     Network { delay, order: *order, link: *link, ..defaults }
-}
-
-fn simulated_cluster<'a>(nodes: &'a SimulatedNodes, experiment: &'a Experiment, quorum: Quorum) -> TestCluster<'a> {
-    TestCluster {
-        session: nodes.session(),
-        experiment,
-        quorum,
-        power: nodes,
-        clock: nodes.clock(),
-        acks_unseen: false,
-        seed: experiment.seed,
-        written: AtomicU64::new(0),
-        has_shown: AtomicBool::new(false),
-    }
 }
 
 impl NodeControl for SimulatedNodes {

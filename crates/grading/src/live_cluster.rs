@@ -1,17 +1,18 @@
 //! Starts real nodes at one W and runs checks on them.
 
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use anyhow::Context as _;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use labctl_clusters::Backend;
+use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent};
 use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest, ignore_poison};
 use labctl_run::load::Injector as _;
+use labctl_run::machine::CpuTicks;
 use labctl_run::nodes::{FaultInjector, SharedCluster, await_exit, check_nodes};
 use labctl_run::probe::Trial;
 use labctl_run::start::formation::Formation;
@@ -34,8 +35,10 @@ pub(crate) struct LiveCluster {
     killed: Mutex<BTreeSet<NodeId>>,
     clock: Clock,
     acks_unseen: bool,
+    /// Differs at every start, even with the same seed, because the nodes may keep their data on disk.
+    nonce: u64,
     /// Carried from one check to the next, so that no key is written twice.
-    pub(crate) written: u64,
+    written: u64,
     pub(crate) observed: Observed,
     /// Whether the nodes served discovery or a workload first. That may have damaged them, so only a pass counts.
     pub(crate) is_used: bool,
@@ -88,31 +91,33 @@ impl LiveCluster {
             killed: Mutex::default(),
             clock,
             acks_unseen,
+            nonce: RandomState::new().hash_one(()),
             written: 0,
             observed: Observed::default(),
             is_used,
         })
     }
 
-    pub(crate) fn matches(&self, experiment: &Experiment) -> bool {
-        self.experiment == *experiment
+    /// Whether the next part of a check can use these nodes.
+    pub(crate) fn can_serve(&self, experiment: &Experiment) -> bool {
+        self.experiment == *experiment && !self.observed.is_spent
     }
 
-    pub(crate) async fn run(&mut self, part: Part) -> Checked {
+    /// See [`TestCluster::is_decisive`].
+    pub(crate) async fn run(&mut self, part: Part, is_decisive: bool) -> Checked {
+        let power = KillRecorder { injector: &self.injector, killed: &self.killed };
         let cluster = TestCluster {
-            session: self.injector.session.as_ref(),
-            experiment: &self.experiment,
-            quorum: self.quorum,
-            power: &KillRecorder { injector: &self.injector, killed: &self.killed },
-            clock: self.clock,
             acks_unseen: self.acks_unseen,
-            seed: self.experiment.seed,
-            written: AtomicU64::new(self.written),
-            has_shown: AtomicBool::new(false),
+            nonce: self.nonce,
+            is_decisive,
+            cpu_at_start: CpuTicks::read(),
+            written: self.written.into(),
+            ..TestCluster::new(self.injector.session.as_ref(), &self.experiment, self.quorum, &power, self.clock)
         };
-        let result = timeout(CHECK_TIMEOUT, part.run(&cluster, &mut self.observed)).await.unwrap_or_else(|_elapsed| {
-            let got = format!("the check did not finish in {} s", CHECK_TIMEOUT.as_secs());
-            Err(Finding::suspected(format!("requests at W = {}", self.quorum), got, "nodes must respond to requests"))
+        let result = timeout(CHECK_TIMEOUT, part.run(&cluster, &mut self.observed)).await;
+        let result = result.unwrap_or_else(|_elapsed| {
+            self.observed.is_spent = true;
+            Err(cluster.out_of_time(CHECK_TIMEOUT))
         });
         self.written = cluster.written.into_inner();
         match result {
@@ -141,7 +146,7 @@ impl LiveCluster {
         let crash = truncate_lines(&crash.to_string());
         match finding {
             // The operating system may keep the port of a restarted follower in TIME_WAIT.
-            Finding::NotJudged(_) if !is_port_conflict(&crash) => {
+            Finding::NotJudged(_) | Finding::Overloaded(_) if !is_port_conflict(&crash) => {
                 Finding::suspected(format!("requests at W = {}", self.quorum), crash, "nodes must not crash")
             }
             finding => finding.edit(|broken| broken.got = format!("{}\n{crash}", broken.got)),
@@ -171,6 +176,18 @@ impl NodeControl for KillRecorder<'_> {
 
     fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
         self.injector.apply_all(nodes, act)
+    }
+
+    fn has_leader_exited(&self, may_wait: bool) -> BoxFuture<'_, bool> {
+        let FaultInjector { cluster, cancel, .. } = self.injector;
+        Box::pin(async move {
+            let crash = if may_wait {
+                await_exit(cluster, Some(NodeId::Leader), cancel).await
+            } else {
+                check_nodes(cluster, cancel).await
+            };
+            matches!(crash, Some(ClusterError::Node { node, .. }) if node == NodeId::Leader.to_string())
+        })
     }
 }
 

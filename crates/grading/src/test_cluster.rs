@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, try_join_all};
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
+use labctl_run::machine::CpuTicks;
 use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
 use labctl_text::{list, truncated};
 use rand::RngExt as _;
@@ -16,7 +17,16 @@ use crate::mapping::is_append_log;
 pub(crate) const MUST_SUCCEED: &str = "a write must succeed while all nodes are running";
 /// Time allowed for a write to reach the followers, in addition to the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
-pub(crate) const ARRIVAL_POLL: Duration = Duration::from_millis(50);
+/// A follower that gains no missing write for this long has lost them.
+pub(crate) const LOSS_BOUND: Duration = Duration::from_secs(45);
+/// A leader that completes no write for this long has stopped working. The bound exceeds the common pause of one minute.
+pub(crate) const RECOVERY_BOUND: Duration = Duration::from_secs(65);
+/// Allows for the scheduling of the nodes, beyond their delay and their usual latency.
+pub(crate) const SCHEDULING_MARGIN: Duration = Duration::from_millis(400);
+const SHORTEST_POLL: Duration = Duration::from_millis(50);
+const LONGEST_POLL: Duration = Duration::from_millis(500);
+/// The CPU utilization from which programs have to wait for a CPU.
+const SATURATION: f64 = 0.95;
 /// Limits reads whose result only selects a hint.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of times that a write that must succeed may be sent.
@@ -48,27 +58,82 @@ pub trait NodeControl: Sync {
             Ok(())
         })
     }
+
+    /// Whether the leader has exited by itself. Noticing an exit can take a second, for which `may_wait` allows.
+    fn has_leader_exited(&self, _may_wait: bool) -> BoxFuture<'_, bool> {
+        Box::pin(async { false })
+    }
 }
 
 /// A running cluster at one W, real or simulated.
 pub struct TestCluster<'a> {
-    pub session: &'a dyn Session,
-    pub experiment: &'a Experiment,
-    pub quorum: Quorum,
-    pub power: &'a dyn NodeControl,
+    pub(crate) session: &'a dyn Session,
+    pub(crate) experiment: &'a Experiment,
+    pub(crate) quorum: Quorum,
+    pub(crate) power: &'a dyn NodeControl,
     /// All waiting uses this clock, so that the checks also run in virtual time.
-    pub clock: Clock,
+    pub(crate) clock: Clock,
     /// Whether a follower may acknowledge a write before the write is visible to reads.
-    pub acks_unseen: bool,
-    /// Keys and values are derived from the seed, so that a node cannot hard-code them.
-    pub seed: u64,
+    pub(crate) acks_unseen: bool,
+    /// Determines the keys and values, so that a node can neither hard-code them nor find them in its files.
+    pub(crate) nonce: u64,
+    /// Whether a failure can decide the verdict. Otherwise it only leads to another attempt, so long waits end early.
+    pub(crate) is_decisive: bool,
+    /// The machine's CPU time at the start of the step. `None` in virtual time.
+    pub(crate) cpu_at_start: Option<CpuTicks>,
     /// The number of writes generated so far.
-    pub written: AtomicU64,
+    pub(crate) written: AtomicU64,
     /// Whether any follower has returned a written value.
-    pub has_shown: AtomicBool,
+    pub(crate) has_shown: AtomicBool,
+    /// When a write last succeeded, or a follower last gained an awaited write.
+    pub(crate) last_progress_us: AtomicU64,
 }
 
-impl TestCluster<'_> {
+impl<'a> TestCluster<'a> {
+    /// A cluster whose nodes have no data from an earlier start.
+    #[must_use]
+    pub fn new(
+        session: &'a dyn Session,
+        experiment: &'a Experiment,
+        quorum: Quorum,
+        power: &'a dyn NodeControl,
+        clock: Clock,
+    ) -> Self {
+        Self {
+            session,
+            experiment,
+            quorum,
+            power,
+            clock,
+            acks_unseen: false,
+            nonce: experiment.seed,
+            is_decisive: true,
+            cpu_at_start: None,
+            written: AtomicU64::new(0),
+            has_shown: AtomicBool::new(false),
+            last_progress_us: AtomicU64::new(clock.now_us()),
+        }
+    }
+
+    pub(crate) fn record_progress(&self) {
+        self.last_progress_us.store(self.clock.now_us(), Ordering::Relaxed);
+    }
+
+    /// The result of a step that has reached its time limit.
+    pub(crate) fn out_of_time(&self, limit: Duration) -> Finding {
+        let got = format!("the check did not finish in {} s", limit.as_secs());
+        if self.now() < Duration::from_micros(self.last_progress_us.load(Ordering::Relaxed)) + RECOVERY_BOUND {
+            return Finding::NotJudged(format!("{got}, although the nodes were making progress"));
+        }
+        Finding::suspected(format!("requests at W = {}", self.quorum), got, "nodes must respond to requests")
+    }
+
+    /// Whether the machine has had no idle CPU since the start of the step.
+    pub(crate) fn is_saturated(&self) -> bool {
+        let busy = self.cpu_at_start.and_then(|start| start.busy_until(CpuTicks::read()?));
+        busy.is_some_and(|busy| busy >= SATURATION)
+    }
+
     pub(crate) fn now(&self) -> Duration {
         Duration::from_micros(self.clock.now_us())
     }
@@ -112,7 +177,7 @@ impl TestCluster<'_> {
     /// Generates a write with a new key and a random value.
     pub(crate) fn new_write(&self) -> PlannedWrite {
         let number = self.written.fetch_add(1, Ordering::Relaxed);
-        let mut rng = named_stream(self.seed, &format!("conformance: write {number}"));
+        let mut rng = named_stream(self.nonce, &format!("conformance: write {number}"));
         let (key, value): (u64, u64) = (rng.random(), rng.random());
         PlannedWrite { id: WriteId::new(number), key: format!("c{key:x}").into(), value: format!("v{value:x}") }
     }
@@ -120,21 +185,34 @@ impl TestCluster<'_> {
     /// Sends a write that must succeed, and returns its latency. A failed write is repeated, because only `not-late` is
     /// about writes that sometimes fail.
     pub(crate) async fn write(&self, write: &PlannedWrite) -> Checked<Duration> {
-        let mut has_hung = false;
-        for _ in 1..MAX_TRIES {
+        let mut hangs = 0;
+        let mut tries = 0;
+        let mut quickest_failure = Duration::MAX;
+        loop {
             let start = self.now();
-            let result = self.write_once(write).await;
-            if result.is_ok() {
-                return result;
-            }
+            let finding = match self.write_once(write).await {
+                Ok(latency) => return Ok(latency),
+                Err(finding) => finding,
+            };
+            let latency = self.now() - start;
+            quickest_failure = quickest_failure.min(latency);
+            tries += 1;
             // Further tries would only add to the backlog of a leader that is not replicating.
-            let hangs = self.may_have_timed_out(self.now() - start) && !self.is_on_a_follower(write).await;
-            if hangs && has_hung {
-                return result;
+            hangs += usize::from(self.may_have_timed_out(latency) && !self.is_on_a_follower(write).await);
+            if hangs == 2 || tries == MAX_TRIES {
+                return Err(self.excuse_timeout(finding, write, quickest_failure).await);
             }
-            has_hung |= hangs;
         }
-        self.write_once(write).await
+    }
+
+    /// Blames the machine if it is saturated, and a write that failed after `latency` was replicated, but not in time.
+    pub(crate) async fn excuse_timeout(&self, finding: Finding, write: &PlannedWrite, latency: Duration) -> Finding {
+        let has_timed_out = self.may_have_timed_out(latency) && latency > self.longest_delay() * 3 / 2;
+        if has_timed_out && self.is_saturated() && self.is_on_a_follower(write).await {
+            finding.under_overload()
+        } else {
+            finding
+        }
     }
 
     /// Whether a write that failed after `latency` can have met a timeout, which load may cause.
@@ -148,6 +226,7 @@ impl TestCluster<'_> {
         let start = self.now();
         let response = self.session.write(write).await;
         if response.outcome == WriteOutcome::Ok {
+            self.record_progress();
             return Ok(self.now() - start);
         }
         let got = response.error.unwrap_or_else(|| "an error".to_owned());
@@ -182,25 +261,6 @@ impl TestCluster<'_> {
                 list(&missing)
             )),
         })
-    }
-
-    /// Sends a write that should fail. If it succeeds, returns the write and a description that quotes the response.
-    /// The outcome of any other write is unknown only if there was no response.
-    pub(crate) async fn try_write(&self) -> Result<(PlannedWrite, String), WriteOutcome> {
-        let write = self.new_write();
-        let Some(explained) = self.session.explain(ProbeStep::Write(&write)).await else {
-            let outcome = self.session.write(&write).await.outcome;
-            return if outcome == WriteOutcome::Ok { Ok((write, "success".to_owned())) } else { Err(outcome) };
-        };
-        if explained.status.is_none() && explained.answer.is_empty() {
-            return Err(WriteOutcome::Unknown);
-        }
-        // An adapter's rejection is a valid response too, so the result must name the outcome `ok`.
-        explained.result.ok().filter(|outcome| outcome.starts_with("ok")).ok_or(WriteOutcome::Failed)?;
-        let status = explained.status.map(|status| format!("status {status}"));
-        let response: Vec<String> =
-            status.into_iter().chain([explained.answer]).filter(|part| !part.is_empty()).collect();
-        Ok((write, format!("success ({})", response.join(": "))))
     }
 
     /// For example, `a write of c1 = v2 at W = 3`.
@@ -254,6 +314,16 @@ impl TestCluster<'_> {
         self.now() + self.longest_delay() + ARRIVAL_MARGIN
     }
 
+    /// The time after which a follower that lacks a write sent so far has lost it.
+    pub(crate) fn loss_deadline(&self) -> Duration {
+        if self.is_decisive { self.arrival_deadline().max(self.now() + LOSS_BOUND) } else { self.arrival_deadline() }
+    }
+
+    /// Sleeps between two polls of a wait that began at `start`. The polls of a long wait are sparse, to spare the nodes.
+    pub(crate) async fn pause_polling(&self, start: Duration) {
+        self.clock.sleep(((self.now() - start) / 20).clamp(SHORTEST_POLL, LONGEST_POLL)).await;
+    }
+
     /// Polls `nodes` until they have the write. Returns those that lack it in a read sent after `deadline`.
     pub(crate) async fn await_arrival(
         &self,
@@ -261,6 +331,7 @@ impl TestCluster<'_> {
         write: &PlannedWrite,
         deadline: Duration,
     ) -> Checked<Vec<NodeId>> {
+        let start = self.now();
         let mut missing = nodes.to_vec();
         loop {
             let is_last_poll = self.now() > deadline;
@@ -268,13 +339,25 @@ impl TestCluster<'_> {
             if missing.is_empty() || is_last_poll {
                 return Ok(missing);
             }
-            self.clock.sleep(ARRIVAL_POLL).await;
+            self.pause_polling(start).await;
         }
     }
 
     pub(crate) async fn apply(&self, nodes: &[NodeId], act: NodeAction) -> Checked {
         for node in nodes {
             self.power.apply(*node, act).await.map_err(Finding::NotJudged)?;
+        }
+        Ok(())
+    }
+
+    /// Killing has no effect if the start command only launches a server that runs elsewhere.
+    pub(crate) async fn kill(&self, nodes: &[NodeId]) -> Checked {
+        self.apply(nodes, NodeAction::Kill).await?;
+        for node in nodes {
+            if self.session.ready(*node).await.is_ok() {
+                let why = format!("labctl cannot stop these nodes: {node} responds after being killed");
+                return Err(Finding::NotJudged(why));
+            }
         }
         Ok(())
     }

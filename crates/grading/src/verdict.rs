@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use labctl_core::config::{CheckName, Marking, Secrets};
 
-/// The rule of `no-quorum`, whose evidence can also fail `not-early`.
+/// The rule of `no-quorum`. In grades saved before labctl 0.6, its evidence can also have failed `not-early`.
 pub(crate) const NO_QUORUM: &str = "a write must fail while fewer than W followers are running";
 
 /// The outcome of a check.

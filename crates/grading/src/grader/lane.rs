@@ -35,12 +35,14 @@ impl Step {
     }
 }
 
-/// The settings that can be changed only by restarting the nodes.
+/// The settings of an attempt, which can be changed only by restarting the nodes.
 #[derive(Clone, Copy)]
 struct Setup {
     quorum: Quorum,
     delays: Delays,
     seed: u64,
+    /// Whether a suspected failure would be the verdict. This alone needs no restart.
+    is_decisive: bool,
 }
 
 pub(super) struct Lane<'a> {
@@ -80,7 +82,8 @@ impl<'a> Lane<'a> {
     pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) {
         let backend = self.run.backend.get_or_init(|| backend);
         if is_intact {
-            let setup = Setup { quorum: Quorum::constant(1), delays: Delays::Short, seed: self.run.seed };
+            let setup =
+                Setup { quorum: Quorum::constant(1), delays: Delays::Short, seed: self.run.seed, is_decisive: false };
             self.cluster = LiveCluster::adopt(backend.as_ref(), cluster, self.experiment(setup), &self.run.stop).await;
         } else {
             self.retired = Some(cluster);
@@ -135,12 +138,13 @@ impl<'a> Lane<'a> {
                 self.run.notify(&format!("{}: attempt {} at W = {quorum}", step.check.name, attempts + 1));
             }
             let start = Instant::now();
-            let result = self.attempt_with_control(step.check, Setup { quorum, delays: step.delays, seed }).await?;
+            let setup = Setup { quorum, delays: step.delays, seed, is_decisive: self.is_decisive(step) };
+            let result = self.attempt_with_control(step.check, setup).await?;
             step.seconds += start.elapsed().as_secs_f64();
             if self.is_blocked || (self.overlap.has_occurred() && !counts_despite_load(&result, attempts)) {
                 return Ok(None);
             }
-            let is_unwritable = matches!(result, Err(Finding::Unprepared(_))) && quorum.get() > 1;
+            let is_unwritable = matches!(result, Err(Finding::Unprepared(_))) && quorum.get() != 1;
             let result = match result {
                 // A failure that costs nothing is not worth new nodes, unless it is a measured time.
                 Err(Finding::Suspected(broken)) if self.is_unscored(step.check) && step.delays != Delays::Measured => {
@@ -156,9 +160,15 @@ impl<'a> Lane<'a> {
                     continue;
                 }
             }
-            let Attempts { seeds, failed_seeds } = step.attempts.clone();
+            let Attempts { seeds, failed_seeds, .. } = step.attempts.clone();
             return Ok(Some(CheckReport { seeds, failed_seeds, seconds: step.seconds, ..step.check.report(verdict) }));
         }
+    }
+
+    /// A check without points is not repeated, but it need not wait long for a fault that is already known.
+    fn is_decisive(&self, step: &Step) -> bool {
+        let is_explained = step.check.prerequisite.is_some_and(|name| self.run.known().sheet.has_failed(name));
+        step.attempts.is_next_decisive() || self.is_unscored(step.check) && !is_explained
     }
 
     fn is_unscored(&self, check: &Check) -> bool {
@@ -238,10 +248,7 @@ impl<'a> Lane<'a> {
             Err(finding) if check.requires_writes || setup.quorum.get() == 1 => return Ok(Err(finding)),
             Err(finding) => return Ok(Err(finding.in_preparation())),
         }
-        let result = self.run_part(part).await;
-        if self.cluster.as_ref().is_some_and(|cluster| cluster.observed.is_unanswered) {
-            self.run.known().sheet.unanswered.insert(setup.quorum);
-        }
+        let result = self.run_part(part, setup.is_decisive).await;
         if matches!(result, Ok(()) | Err(Finding::DoesNotApply(_))) {
             self.is_disturbed |= check.impact != Impact::None;
             return Ok(result);
@@ -253,15 +260,17 @@ impl<'a> Lane<'a> {
         }
         // Correct nodes fail some advisory checks, and can still serve the next check.
         let may_be_intact = self.is_unscored(check) && check.at == CheckedQuorum::One;
-        if !may_be_intact || self.run_part(Part::Rule(|cluster| Box::pin(accepts_a_write(cluster)))).await.is_err() {
+        if !may_be_intact
+            || self.run_part(Part::Rule(|cluster| Box::pin(accepts_a_write(cluster))), false).await.is_err()
+        {
             self.retire_cluster();
         }
         Ok(result)
     }
 
-    async fn run_part(&mut self, part: Part) -> Checked {
+    async fn run_part(&mut self, part: Part, is_decisive: bool) -> Checked {
         let (Some(cluster), stop) = (&mut self.cluster, &self.run.stop) else { return out_of_time() };
-        let result = stop.run_until_cancelled(cluster.run(part)).await;
+        let result = stop.run_until_cancelled(cluster.run(part, is_decisive)).await;
         result.filter(|_| !stop.is_cancelled()).unwrap_or_else(out_of_time)
     }
 
@@ -287,12 +296,9 @@ impl<'a> Lane<'a> {
         if let Some(failed @ Err(_)) = self.known_start(quorum, seed) {
             return Ok(failed);
         }
-        let written = match &self.cluster {
-            Some(cluster) if cluster.matches(&experiment) && !cluster.observed.may_have_backlog => return Ok(Ok(())),
-            // The replacement continues with new keys, because the nodes may keep their data on disk.
-            Some(cluster) if cluster.matches(&experiment) => cluster.written,
-            _ => 0,
-        };
+        if self.cluster.as_ref().is_some_and(|cluster| cluster.can_serve(&experiment)) {
+            return Ok(Ok(()));
+        }
         self.retire_cluster();
         let started = match self.retired.take() {
             Some(nodes) => {
@@ -301,9 +307,6 @@ impl<'a> Lane<'a> {
             }
             None => self.start_cluster(experiment, quorum).await,
         };
-        if let Some(cluster) = &mut self.cluster {
-            cluster.written = written;
-        }
         let started = match started {
             Ok(()) => Ok(()),
             Err(_) if stop.is_cancelled() => out_of_time(),
@@ -369,7 +372,7 @@ const fn counts_despite_load(result: &Checked, earlier_attempts: u64) -> bool {
     match result {
         Ok(()) | Err(Finding::Proven(_) | Finding::DoesNotApply(_)) => true,
         Err(Finding::Suspected(_) | Finding::Unprepared(_)) => earlier_attempts == 0,
-        Err(Finding::NotJudged(_) | Finding::Unreadable(_)) => false,
+        Err(Finding::NotJudged(_) | Finding::Overloaded(_) | Finding::Unreadable(_)) => false,
     }
 }
 

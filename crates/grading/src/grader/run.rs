@@ -7,7 +7,6 @@
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
 
-use labctl_core::config::CheckName;
 use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
 use labctl_run::nodes::are_independent;
 use labctl_run::systems::system_of;
@@ -15,7 +14,7 @@ use labctl_run::systems::system_of;
 use super::lane::{Lane, Step};
 use super::state::GradingRun;
 use crate::candidate::{Candidate, compose_file};
-use crate::checks::{Check, CheckedQuorum, Delays, PRECONDITION};
+use crate::checks::{Check, CheckedQuorum, Coverage, Delays, PRECONDITION};
 use crate::schedule::{Demand, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
@@ -55,8 +54,8 @@ impl GradingRun<'_> {
         }
         let measured = steps.split_off(steps.partition_point(|step| step.delays != Delays::Measured));
         if self.allows_overlap(jobs) {
-            let others =
-                steps.split_off(steps.partition_point(|step| step.delays == Delays::Long && step.check.is_required));
+            let alone = steps.iter().take_while(|step| step.delays == Delays::Long && step.check.is_required).count();
+            let others = steps.split_off(alone);
             lane.run(steps).await?;
             steps = self.run_concurrently(others, lane, jobs).await?;
             if !steps.is_empty() && !self.stop.is_cancelled() {
@@ -66,11 +65,6 @@ impl GradingRun<'_> {
         steps.extend(measured);
         lane.run(steps).await?;
         let mut reports: Vec<CheckReport> = checks.iter().map(|check| self.known().sheet.report(check)).collect();
-        // Without responses, the verdict of `not-early` had to wait for `no-quorum`.
-        let has_waited = !self.known().sheet.unanswered.is_empty() && !self.stop.is_cancelled();
-        if has_waited && let Some(report) = reports.iter().find(|report| report.check == CheckName::NotEarly) {
-            self.announce(report.clone());
-        }
         hints::refine(&mut reports, &self.candidate.experiment.system);
         Ok(reports)
     }
@@ -84,7 +78,10 @@ impl GradingRun<'_> {
                 steps.push(Step::new(check, quorum, check.delays_at(quorum, &self.candidate.experiment)));
             }
         }
-        steps.sort_by_key(|step| (step.delays == Delays::Measured, step.quorum, step.delays, step.check.impact));
+        // The step at W = 0 follows that of the same check at W = 1.
+        steps.sort_by_key(|step| {
+            (step.delays == Delays::Measured, step.quorum.get().max(1), step.delays, step.check.impact)
+        });
         steps
     }
 
@@ -164,6 +161,7 @@ impl GradingRun<'_> {
         }
         let followers = experiment.followers.get();
         let mut quorums: Vec<Quorum> = (1..=followers + 1).flat_map(|w| Quorum::try_from(i64::from(w))).collect();
+        quorums.extend(experiment.quorums.iter().find(|quorum| quorum.get() == 0));
         quorums.retain(|quorum| quorum.get() == 1 || system_of(&self.experiment_at(*quorum)).is_ok());
         Supported::Listed { followers, quorums }
     }
@@ -186,7 +184,12 @@ impl Supported {
             Self::Majority(Some(quorum)) if check.at < CheckedQuorum::All => vec![*quorum],
             Self::Majority(_) => Vec::new(),
             Self::Listed { followers, quorums } => {
-                check.quorums(*followers).into_iter().filter(|quorum| quorums.contains(quorum)).collect()
+                let mut checked = check.quorums(*followers);
+                if matches!(check.coverage, Coverage::Lowest) {
+                    checked.push(Quorum::constant(0));
+                }
+                checked.retain(|quorum| quorums.contains(quorum));
+                checked
             }
         }
     }

@@ -1,12 +1,12 @@
 //! The results of each check at each W. The reports do not depend on the order in which the results arrive.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use labctl_core::config::CheckName;
 use labctl_core::model::Quorum;
 
 use crate::checks::Check;
-use crate::verdict::{CheckReport, CheckVerdict, NO_QUORUM};
+use crate::verdict::{CheckReport, CheckVerdict};
 
 enum State {
     Waiting,
@@ -24,8 +24,6 @@ impl State {
 #[derive(Default)]
 pub(super) struct Sheet {
     states: BTreeMap<CheckName, BTreeMap<Quorum, State>>,
-    /// The values of W at which the writes of `not-early` got no response. They may have succeeded after labctl gave up.
-    pub(super) unanswered: BTreeSet<Quorum>,
 }
 
 impl Sheet {
@@ -39,12 +37,15 @@ impl Sheet {
 
     /// Returns whether this result decides the check.
     pub(super) fn record(&mut self, quorum: Quorum, report: CheckReport) -> bool {
-        let is_provisional = report.check == CheckName::NotEarly && !self.unanswered.is_empty();
         let states = self.states.entry(report.check).or_default();
         let had_failed = states.values().any(State::has_failed);
         states.insert(quorum, State::Done(Box::new(report)));
-        let is_complete = !is_provisional && states.values().all(|state| matches!(state, State::Done(_)));
+        let is_complete = states.values().all(|state| matches!(state, State::Done(_)));
         !had_failed && (is_complete || states.values().any(State::has_failed))
+    }
+
+    pub(super) fn has_failed(&self, check: CheckName) -> bool {
+        self.states.get(&check).is_some_and(|states| states.values().any(State::has_failed))
     }
 
     pub(super) fn has_failed_below(&self, check: CheckName, quorum: Quorum) -> bool {
@@ -55,8 +56,12 @@ impl Sheet {
         self.below(check, quorum).any(|state| matches!(state, State::Postponed))
     }
 
+    /// The steps that precede the one at `quorum`. W = 0 comes last, because it is not part of the assignment.
     fn below(&self, check: CheckName, quorum: Quorum) -> impl Iterator<Item = &State> {
-        self.states.get(&check).into_iter().flat_map(move |states| states.range(..quorum)).map(|(_, state)| state)
+        let states = self.states.get(&check).into_iter().flatten();
+        states
+            .filter(move |(other, _)| other.get() > 0 && (**other < quorum || quorum.get() == 0))
+            .map(|(_, state)| state)
     }
 
     /// The worst result. A failure is reported at its lowest W.
@@ -70,21 +75,7 @@ impl Sheet {
                 merged.merge((**report).clone());
             }
         }
-        if check.name == CheckName::NotEarly
-            && merged.failure().is_none()
-            && let Some(proof) = self.success_without_quorum()
-        {
-            return CheckReport { check: check.name, title: merged.title, seconds: merged.seconds, ..proof.clone() };
-        }
         merged
-    }
-
-    /// The report of `no-quorum`, if it saw a write succeed at a W where `not-early` saw no response.
-    fn success_without_quorum(&self) -> Option<&CheckReport> {
-        let (quorum, State::Done(report)) = self.states.get(&CheckName::NoQuorum)?.first_key_value()? else {
-            return None;
-        };
-        if self.unanswered.contains(quorum) && report.failure()?.rule == NO_QUORUM { Some(report) } else { None }
     }
 }
 
@@ -106,23 +97,6 @@ mod tests {
         assert!(!sheet.has_failed_below(check.name, two));
         assert!(!sheet.record(two, fails("at 2")));
         assert_eq!(sheet.report(check), fails("at 2"));
-    }
-
-    #[test]
-    fn a_success_without_a_quorum_fails_not_early_only_if_its_own_writes_got_no_response() {
-        let [not_early, no_quorum] = [CheckName::NotEarly, CheckName::NoQuorum]
-            .map(|name| CHECKS.iter().find(|check| check.name == name).unwrap());
-        let fails = |rule| CheckVerdict::fails("sent", "got", rule, None);
-        for (unanswered, evidence, expected) in [
-            (2, fails(NO_QUORUM), fails(NO_QUORUM)),
-            (1, fails(NO_QUORUM), CheckVerdict::Passes),
-            (2, fails("writes must succeed again"), CheckVerdict::Passes),
-            (2, CheckVerdict::Passes, CheckVerdict::Passes),
-        ] {
-            let mut sheet = Sheet { unanswered: [Quorum::constant(unanswered)].into(), ..Sheet::default() };
-            let is_announced = sheet.record(Quorum::constant(2), not_early.report(CheckVerdict::Passes));
-            sheet.record(Quorum::constant(2), no_quorum.report(evidence));
-            assert_eq!((is_announced, sheet.report(not_early)), (false, not_early.report(expected)));
-        }
+        assert!(sheet.has_failed_below(check.name, Quorum::constant(0)));
     }
 }

@@ -126,12 +126,17 @@ pub(crate) async fn one_leader(cluster: &TestCluster<'_>) -> Checked {
     let Some(response) = cluster.session.write_at(follower, &write).await else {
         return Err(Finding::DoesNotApply("labctl can only send writes to the leader of this system".into()));
     };
-    if response.outcome != WriteOutcome::Ok || cluster.holds(NodeId::Leader, &write).await? {
+    // Silence is no rejection, so the follower's data decide.
+    let is_silent = response.outcome == WriteOutcome::Unknown && response.http_status.is_none();
+    let is_accepted =
+        response.outcome == WriteOutcome::Ok || is_silent && cluster.holds(follower, &write).await == Ok(true);
+    if !is_accepted || cluster.holds(NodeId::Leader, &write).await? {
         return Ok(());
     }
+    let got = if is_silent { "no response, and the follower has the value" } else { "success" };
     let sent = format!("{}, directly to {follower}", cluster.describe(&write));
     let rule = "a follower must reject a client's write or forward it to the leader";
-    Err(Finding::proven(sent, "success, but the leader does not have the value", rule)
+    Err(Finding::proven(sent, format!("{got}, but the leader does not have the value"), rule)
         .hint("the write handler does not check the node's role"))
 }
 

@@ -8,6 +8,7 @@ use labctl_core::model::NodeId;
 use labctl_text::list;
 
 use super::delay::{PARALLEL_RULE, SEQUENTIAL, can_set_minimum, delays_follow_the_range, uniform_range_ms};
+use super::overlap::writes_overlap;
 use super::readable::followers_are_readable;
 use super::replication::replicated_write;
 use super::waiting::{TRIALS, without_waiting};
@@ -15,6 +16,8 @@ use crate::finding::{Checked, Finding};
 use crate::test_cluster::{End, TestCluster};
 
 pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
+pub(super) const SERIAL: &str = "the leader handles one write at a time: it holds a lock while it replicates, has a \
+    single-threaded server or a blocking sleep, or has only one worker per follower, which waits for each delay in turn";
 const BURST_WRITES: u32 = 12;
 /// Keeps the writes of a burst in order, so that the result for a pool of workers does not depend on a race.
 const BURST_INTERVAL: Duration = Duration::from_millis(8);
@@ -35,7 +38,12 @@ pub(crate) async fn at_once(cluster: &TestCluster<'_>) -> Checked {
         false => delays_follow_the_range(cluster).await,
     };
     if !result.as_ref().is_err_and(Finding::is_failure) {
-        Burst::send(cluster).await?.require_overlap(cluster)?;
+        let burst = Burst::send(cluster).await?;
+        burst.require_overlap(cluster)?;
+        let is_too_quick = burst.shortest.is_none() || cluster.longest_delay() < MIN_TIMED_WRITE;
+        if is_too_quick && cluster.needs_all_followers() && !can_set_minimum(cluster.experiment) {
+            writes_overlap(cluster).await?;
+        }
     }
     result
 }
@@ -139,6 +147,12 @@ impl Burst {
             && (!self.last_was_prompt || self.successes.is_empty())
     }
 
+    /// Whether the first failure is a response of the leader. labctl waits well beyond the request timeout.
+    fn has_own_timeouts(&self, cluster: &TestCluster<'_>) -> bool {
+        let timeout = cluster.experiment.network.global_request_timeout_s.duration();
+        self.first_failure.as_ref().is_some_and(|(time, _)| *time < timeout + Duration::from_secs(1))
+    }
+
     /// Whether the writes took three turns or more. A leader that replicates in batches needs two.
     fn is_limited(&self) -> bool {
         let (Some(shortest), [first, .., last]) = (self.shortest, &self.successes[..]) else { return false };
@@ -158,6 +172,9 @@ impl Burst {
 
     /// The result of both checks, unless the writes overlap.
     fn require_overlap(&self, cluster: &TestCluster<'_>) -> Checked {
+        if self.is_jammed() && !self.is_serial() && self.has_own_timeouts(cluster) && cluster.is_saturated() {
+            return Err(self.too_slow(cluster).under_overload());
+        }
         if self.is_jammed() {
             return Err(self.too_slow(cluster).hint(
                 "the leader has a blocking sleep, such as time.sleep in an async function, holds a lock while it \
@@ -165,10 +182,7 @@ impl Burst {
             ));
         }
         if self.is_serial() {
-            return Err(self.too_slow(cluster).hint(
-                "the leader handles one write at a time: it holds a lock while it replicates, has a single-threaded \
-                 server or a blocking sleep, or has only one worker per follower, which waits for each delay in turn",
-            ));
+            return Err(self.too_slow(cluster).hint(SERIAL));
         }
         self.unexplained_failure().map_or(Ok(()), |finding| Err(failed_in_burst(finding)))
     }

@@ -92,9 +92,13 @@ pub(super) async fn delays_follow_the_range(cluster: &TestCluster<'_>) -> Checke
 async fn sample(cluster: &TestCluster<'_>, bounds: Bounds) -> Checked<Sample> {
     let (write, has_response) = (cluster.new_write(), AtomicBool::new(false));
     let written = async {
+        let start = cluster.now();
         let latency = cluster.write_once(&write).await;
         has_response.store(true, Ordering::Relaxed);
-        latency
+        match latency {
+            Err(finding) => Err(cluster.excuse_timeout(finding, &write, cluster.now() - start).await),
+            latency => latency,
+        }
     };
     let (sample, latency) = join(observe(cluster, &write, bounds, &has_response), written).await;
     let cause = "the leader misreads the minimum delay or its unit, or has a timeout that is shorter than the delay";

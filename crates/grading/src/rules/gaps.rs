@@ -1,159 +1,111 @@
 //! A follower of a log may store a message, but hide it until every earlier message has arrived. Reads then miss a write
 //! that the leader was right to acknowledge.
+//!
+//! A miss is evidence only if the follower showed every earlier message at that moment. Which messages are earlier is known
+//! afterwards, from the follower's list and the leader's. Nothing is assumed about when a follower shows a gap.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
-use labctl_core::model::{NodeId, StoreDump};
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::NodeId;
+use labctl_run::systems::PlannedWrite;
 
-use crate::test_cluster::TestCluster;
+use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 
-/// The lists at the moment of a miss. Later, the followers may have sorted theirs.
-pub(super) enum ListsAtMiss {
-    /// The leader's list is omitted, because its order says nothing about the quorum.
-    OfFollowers(Vec<StoreDump>),
-    /// Only one follower can be dumped.
-    WithLeader(Vec<StoreDump>),
-}
+/// The messages that each follower showed while it lacked an acknowledged one.
+pub(super) struct ListsAtMiss(BTreeMap<NodeId, BTreeSet<String>>);
 
 impl ListsAtMiss {
-    /// Returns `None` unless the system is a log whose mapping provides two lists to compare.
-    pub(super) async fn dump(cluster: &TestCluster<'_>) -> Option<Self> {
-        let followers = cluster.followers().into_iter().filter(|node| cluster.session.can_dump(*node)).count();
-        if !cluster.is_append_log() || followers + usize::from(cluster.session.can_dump(NodeId::Leader)) < 2 {
+    /// Returns `None` unless the system is a log whose followers can be dumped. A request that fails is no evidence.
+    pub(super) async fn dump(cluster: &TestCluster<'_>, missing: &[NodeId], write: &PlannedWrite) -> Option<Self> {
+        if !cluster.is_append_log() || !missing.iter().all(|node| cluster.session.can_dump(*node)) {
             return None;
         }
-        let mut lists = dump_followers(cluster).await;
-        if followers >= 2 {
-            return Some(Self::OfFollowers(lists));
+        let lists = join_all(missing.iter().map(|node| shown_without(cluster, *node, write))).await;
+        Some(Self(missing.iter().zip(lists).filter_map(|(node, list)| Some((*node, list?))).collect_btree()))
+    }
+
+    /// Finds the followers that lack a write with one request each, which can catch a brief miss.
+    pub(super) async fn dump_all(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Self {
+        let followers = cluster.followers();
+        let lists = join_all(followers.iter().map(|node| list_of(cluster, *node))).await;
+        let lists = followers.into_iter().zip(lists).filter_map(|(node, list)| Some((node, list?)));
+        let lacking = lists.filter(|(_, list)| !list.contains(&write.value));
+        Self(lacking.map(|(node, list)| (node, list.into_iter().collect_btree())).collect_btree())
+    }
+
+    pub(super) fn followers(&self) -> Vec<NodeId> {
+        self.0.keys().copied().collect()
+    }
+
+    /// Whether a follower has shown any message, and may therefore be waiting for a late one.
+    pub(super) fn has_messages(&self) -> bool {
+        self.0.values().any(|shown| !shown.is_empty())
+    }
+
+    /// Whether gaps can explain the miss, once the message has appeared.
+    pub(super) async fn allow_gap(&self, cluster: &TestCluster<'_>, write: &PlannedWrite) -> bool {
+        if self.count_without_gap(cluster, write).await <= cluster.spare_followers() {
+            return true;
         }
-        // The leader is read last, so that its list covers the follower's positions.
-        lists.extend(cluster.session.dump(NodeId::Leader).await);
-        Some(Self::WithLeader(lists))
+        // A follower may have stopped hiding the message although an earlier one is still in transit.
+        cluster.clock.sleep(cluster.longest_delay() + SCHEDULING_MARGIN).await;
+        self.count_without_gap(cluster, write).await <= cluster.spare_followers()
     }
 
-    /// Whether a gap can explain the miss, once the message has appeared. Followers that append messages in order of
-    /// arrival disagree, and have no gap that could hide a message.
-    pub(super) async fn allow_gap(self, cluster: &TestCluster<'_>) -> bool {
-        let lists = match self {
-            // A follower that shows the messages behind a gap moves them to other positions when the gap closes.
-            Self::OfFollowers(mut lists) => {
-                lists.extend(dump_followers(cluster).await);
-                lists
-            }
-            // A leader that lists a message only after its quorum would disagree with its own earlier list.
-            Self::WithLeader(lists) => lists,
-        };
-        lists.iter().all(|a| lists.iter().all(|b| agree(a, b)))
+    async fn count_without_gap(&self, cluster: &TestCluster<'_>, write: &PlannedWrite) -> usize {
+        if self.0.is_empty() {
+            return 0;
+        }
+        let of_leader = list_of(cluster, NodeId::Leader).await.unwrap_or_default();
+        let mut count = 0;
+        for (node, shown) in &self.0 {
+            let Some(later) = list_of(cluster, *node).await else { continue };
+            count += usize::from(!had_gap(&write.value, shown, &later, &of_leader));
+        }
+        count
     }
 }
 
-/// A dump that fails is no evidence of a fault.
-async fn dump_followers(cluster: &TestCluster<'_>) -> Vec<StoreDump> {
-    join_all(cluster.followers().into_iter().map(|node| cluster.session.dump(node)))
-        .await
-        .into_iter()
-        .flatten()
-        .collect()
+async fn list_of(cluster: &TestCluster<'_>, node: NodeId) -> Option<Vec<String>> {
+    Some(cluster.session.dump(node).await.ok()?.store.into_values().collect())
 }
 
-/// Whether two lists have the same message at every position that both have.
-fn agree(a: &StoreDump, b: &StoreDump) -> bool {
-    a.store.iter().all(|(position, message)| b.store.get(position).is_none_or(|other| other == message))
+/// The messages that `node` shows, if it still lacks the write afterwards. A follower may reveal hidden messages one by one.
+async fn shown_without(cluster: &TestCluster<'_>, node: NodeId, write: &PlannedWrite) -> Option<BTreeSet<String>> {
+    let shown = list_of(cluster, node).await?;
+    if cluster.holds(node, write).await.ok()? { None } else { Some(shown.into_iter().collect_btree()) }
+}
+
+/// Whether the follower's `later` list has a message that was not `shown`, and that precedes `message` in either list.
+fn had_gap(message: &str, shown: &BTreeSet<String>, later: &[String], of_leader: &[String]) -> bool {
+    let mut earlier = [later, of_leader].into_iter().flat_map(|list| list.iter().take_while(|other| *other != message));
+    earlier.any(|other| !shown.contains(other) && later.contains(other))
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicBool, Ordering};
-    use std::time::Duration;
-
-    use futures_util::FutureExt as _;
-    use futures_util::future::{BoxFuture, pending, ready};
-    use labctl_core::config::{Experiment, SystemSettings};
-    use labctl_core::model::{Endpoints, NodeAction, Quorum, Role};
-    use labctl_run::systems::{
-        Clock, Found, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer,
-    };
-
     use super::*;
-    use crate::test_cluster::NodeControl;
 
-    type Response<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
-
-    /// Serves only dumps. Each string is a list with one character per message, and the leader's comes first.
-    struct Log {
-        at_miss: &'static [&'static str],
-        later: &'static [&'static str],
-        has_appeared: AtomicBool,
+    /// Each string is a list with one character per message.
+    fn list(messages: &str) -> Vec<String> {
+        messages.chars().map(String::from).collect()
     }
 
-    impl Session for Log {
-        fn dump(&self, node: NodeId) -> Response<'_, StoreDump> {
-            let lists = if self.has_appeared.load(Ordering::Relaxed) { self.later } else { self.at_miss };
-            let list = if let NodeId::Follower(index) = node { lists[index as usize + 1] } else { lists[0] };
-            let store = list.char_indices().map(|(position, message)| (position.to_string(), message.into())).collect();
-            ready(Ok(StoreDump { node: node.to_string(), role: Role::Follower, store, versions: [].into() })).boxed()
+    #[test]
+    fn a_miss_is_excused_only_if_an_earlier_message_was_missing_too() {
+        for (case, shown, later, of_leader, expected) in [
+            ("a hidden gap", "a", "abm", "abm", true),
+            ("the leader lists messages when it responds", "a", "abm", "amb", true),
+            ("the follower gave up on the gap", "a", "amb", "abm", true),
+            ("the leader cannot be dumped", "a", "abm", "", true),
+            ("no gap", "ab", "abmc", "abmc", false),
+            ("a later message was counted", "ac", "acm", "amc", false),
+            ("the follower never gets the earlier message", "a", "am", "abm", false),
+        ] {
+            let shown = list(shown).into_iter().collect_btree();
+            assert_eq!(had_gap("m", &shown, &list(later), &list(of_leader)), expected, "{case}");
         }
-
-        fn write<'a>(&'a self, _: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-            pending().boxed()
-        }
-
-        fn read<'a>(&'a self, _: NodeId, _: &'a str) -> Response<'a, Option<Found>> {
-            pending().boxed()
-        }
-
-        fn ready(&self, _: NodeId) -> Response<'_, ()> {
-            pending().boxed()
-        }
-
-        fn in_flight(&self) -> Response<'_, PendingCopies> {
-            pending().boxed()
-        }
-
-        fn settle_limits(&self) -> SettleLimits {
-            SettleLimits { step: Duration::ZERO, notice: None }
-        }
-
-        fn redirect(&self, _: &Endpoints) {}
-    }
-
-    impl NodeControl for Log {
-        fn apply(&self, _: NodeId, _: NodeAction) -> BoxFuture<'_, Result<(), String>> {
-            pending().boxed()
-        }
-    }
-
-    async fn allows_gap(at_miss: &'static [&'static str], later: &'static [&'static str]) -> bool {
-        let log = Log { at_miss, later, has_appeared: AtomicBool::new(false) };
-        let mut experiment =
-            Experiment { followers: (at_miss.len() as i64 - 1).try_into().unwrap(), ..Experiment::default() };
-        experiment.system.kind = "http".to_owned().try_into().unwrap();
-        experiment.system.settings = SystemSettings::of(&serde_json::json!({ "state": "log" }));
-        let cluster = TestCluster {
-            session: &log,
-            experiment: &experiment,
-            quorum: Quorum::constant(1),
-            power: &log,
-            clock: Clock::monotonic(),
-            acks_unseen: false,
-            seed: 0,
-            written: 0.into(),
-            has_shown: false.into(),
-        };
-        let lists = ListsAtMiss::dump(&cluster).await.unwrap();
-        log.has_appeared.store(true, Ordering::Relaxed);
-        lists.allow_gap(&cluster).await
-    }
-
-    #[tokio::test]
-    async fn two_followers_are_compared_with_each_other_before_and_after_the_message_appears() {
-        assert!(allows_gap(&["acb", "a", "ab"], &["acb", "abc", "abc"]).await);
-        assert!(!allows_gap(&["abc", "ab", "ac"], &["abc", "abc", "abc"]).await);
-        assert!(!allows_gap(&["abc", "ac", "ac"], &["abc", "abc", "abc"]).await);
-    }
-
-    #[tokio::test]
-    async fn a_single_follower_is_compared_with_the_leader_only_at_the_miss() {
-        assert!(allows_gap(&["ac", "a"], &["abc", "abc"]).await);
-        assert!(!allows_gap(&["abc", "ac"], &["abc", "abc"]).await);
     }
 }

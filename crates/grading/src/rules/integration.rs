@@ -21,7 +21,7 @@ pub(crate) async fn converges(cluster: &TestCluster<'_>) -> Checked {
 pub(crate) async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
     readable::followers_are_readable(cluster).await?;
     let write = cluster.write_new_key().await?;
-    let missing = cluster.await_arrival(&cluster.followers(), &write, cluster.arrival_deadline()).await?;
+    let missing = cluster.await_arrival(&cluster.followers(), &write, cluster.loss_deadline()).await?;
     if missing.is_empty() {
         return Ok(());
     }

@@ -4,17 +4,25 @@ mod arrivals;
 mod batch;
 pub(crate) mod client;
 pub(crate) mod concurrency;
+mod copies;
 pub(crate) mod delay;
+#[cfg(test)]
+mod fake;
 mod gaps;
 pub(crate) mod integration;
 mod leader;
+mod overlap;
 mod overwrites;
 pub(crate) mod quorum;
 mod readable;
+pub(crate) mod refusals;
 pub(crate) mod replication;
 #[cfg(test)]
 mod replication_tests;
 mod stored;
+pub(crate) mod stores;
+#[cfg(test)]
+mod tests;
 mod waiting;
 pub(crate) mod workload;
 
@@ -22,7 +30,7 @@ use futures_util::future::BoxFuture;
 
 use self::workload::Workload;
 use crate::finding::Checked;
-use crate::test_cluster::{End, TestCluster};
+use crate::test_cluster::TestCluster;
 
 pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>;
 
@@ -30,8 +38,9 @@ pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>
 #[derive(Clone, Copy)]
 pub(crate) enum Part {
     Rule(Rule),
-    NotEarly(End),
-    Replication,
+    /// The concurrent writes of `replication`.
+    Batch,
+    SeparateStores,
     /// Selects one result of the lab's workload.
     Workload(fn(Workload) -> Checked),
 }
@@ -41,10 +50,8 @@ pub(crate) enum Part {
 pub(crate) struct Observed {
     /// Kept so that the workload's writes are sent only once.
     workload: Option<Workload>,
-    /// Whether the writes of `not-early` got no response.
-    pub(crate) is_unanswered: bool,
-    /// Whether `replication` has passed after sending its batch. Queued or rejected writes could then make another check fail.
-    pub(crate) may_have_backlog: bool,
+    /// Whether a part has killed nodes or may have left a backlog, either of which could make the next part fail.
+    pub(crate) is_spent: bool,
 }
 
 impl Part {
@@ -52,14 +59,8 @@ impl Part {
         let known = &mut observed.workload;
         match (self, &known) {
             (Self::Rule(rule), _) => rule(cluster).await,
-            (Self::NotEarly(end), _) => {
-                observed.is_unanswered |= quorum::not_early(cluster, end).await?;
-                Ok(())
-            }
-            (Self::Replication, _) => {
-                observed.may_have_backlog |= replication::replication(cluster).await?;
-                Ok(())
-            }
+            (Self::Batch, _) => batch::concurrent_writes(cluster, &mut observed.is_spent).await,
+            (Self::SeparateStores, _) => stores::are_separate(cluster, &mut observed.is_spent).await,
             (Self::Workload(select), Some(workload)) => select(workload.clone()),
             (Self::Workload(select), None) => select(known.insert(workload::run(cluster).await?).clone()),
         }

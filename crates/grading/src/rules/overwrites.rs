@@ -20,7 +20,10 @@ pub(super) async fn replaces_values(cluster: &TestCluster<'_>, key: Key) -> Chec
         let write = PlannedWrite { key, ..cluster.new_write() };
         let state = format!("as overwrite {number} of that key");
         cluster.write(&write).await.map_err(|finding| finding.in_state(&state))?;
-        let missing = cluster.await_arrival(&nodes, &write, cluster.arrival_deadline()).await?;
+        let mut missing = cluster.await_arrival(&nodes, &write, cluster.arrival_deadline()).await?;
+        if cluster.is_decisive && !may_be_reordering(cluster, &missing) {
+            missing = cluster.await_arrival(&missing, &write, cluster.loss_deadline()).await?;
+        }
         if missing.contains(&NodeId::Leader) || !may_be_reordering(cluster, &missing) {
             let got = format!("success, but the value never appeared on {}", list(&missing));
             return Err(Finding::suspected(cluster.describe(&write), got, RULE)

@@ -3,30 +3,29 @@
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
-use labctl_core::model::{NodeAction, NodeId, WriteOutcome};
+use labctl_core::model::{NodeAction, NodeId};
 use labctl_text::list;
 
+use super::refusals::{QUICK_RESPONSE, Reaction, SILENCE_BOUND, rejects_writes, try_write};
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{DECISIVE_LEAD, End, TestCluster};
+use crate::test_cluster::{DECISIVE_LEAD, End, RECOVERY_BOUND, TestCluster};
 use crate::verdict::NO_QUORUM;
 
 pub(crate) const NOT_LATE: &str =
     "the leader must respond as soon as W followers have acknowledged, without waiting for the others";
 pub(crate) const NOT_EARLY: &str = "a write must not succeed until W followers have acknowledged it";
-/// Words with which a response of status 200 commonly reports a missed quorum.
-const FAILURE_WORDS: [&str; 7] = ["fail", "error", "false", "partial", "insufficient", "not ", "not_"];
+const AVAILABLE: &str = "writes must succeed while W followers can respond";
 /// Writes that wait together show, at any load, whether the leader mixes up their acknowledgements.
 const OVERLAPPING_WRITES: usize = 3;
-/// A faulty leader can reject its first write without a quorum, but accept later ones.
-const REJECTED_WRITES: usize = 3;
-/// No further one of these writes starts after this time, so that a leader's long timeout is awaited only once.
-const REJECTION_PERIOD: Duration = Duration::from_secs(3);
 /// Enough trials for a leader that fails half of its writes.
 const PATIENT_TRIALS: usize = 10;
-const QUICK_RESPONSE: Duration = Duration::from_secs(1);
-/// Time allowed for a leader with periodic health checks to notice that a follower is back.
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
+/// The writes of `spare-follower`, of which one may fail.
+const SPARE_WRITES: usize = 10;
+/// The writes which show that the leader fails none while all followers run.
+const RELIABLE_WRITES: usize = 20;
+/// The wait for recovery in an attempt that does not decide the verdict.
+const USUAL_RECOVERY: Duration = Duration::from_secs(15);
 /// The time for which a check that is not about recovery waits for it. The grader otherwise continues on new nodes.
 const BRIEF_RECOVERY: Duration = Duration::from_secs(3);
 const RECOVERY_POLL: Duration = Duration::from_millis(200);
@@ -77,23 +76,26 @@ async fn succeeds_within(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: 
     })
 }
 
-/// With only W - 1 followers running, a write does not succeed. Returns whether the writes got no response.
-pub(crate) async fn not_early(cluster: &TestCluster<'_>, end: End) -> Checked<bool> {
+/// With only W - 1 followers running, a write does not succeed.
+pub(crate) async fn not_early(cluster: &TestCluster<'_>, end: End) -> Checked {
     let paused = cluster.followers_at(end, cluster.spare_followers() + 1);
     if end == End::First && paused.len() != 1 {
-        return Ok(false);
+        return Ok(());
     }
+    // A leader that never responds would otherwise take minutes to grade.
+    let is_patient = end == End::Last && (cluster.required_acks() == 1 || cluster.needs_all_followers());
+    let patience = if is_patient { SILENCE_BOUND } else { Duration::ZERO };
     cluster.control_write().await?;
-    let is_unanswered = cluster.while_paused(&paused, rejected_without(cluster, &paused)).await?;
+    cluster.while_paused(&paused, rejected_without(cluster, &paused, patience)).await?;
     allow_rejoining(cluster, &paused).await;
-    Ok(is_unanswered)
+    Ok(())
 }
 
-async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Checked<bool> {
+async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId], patience: Duration) -> Checked {
     let count = cluster.required_acks().min(OVERLAPPING_WRITES);
-    let results = join_all((0..count).map(|_| cluster.try_write())).await;
-    let is_unanswered = results.iter().all(|result| matches!(result, Err(WriteOutcome::Unknown)));
-    let Some((write, response)) = results.into_iter().flatten().next() else { return Ok(is_unanswered) };
+    let reactions = join_all((0..count).map(|_| try_write(cluster, patience))).await;
+    let Some(success) = reactions.into_iter().find_map(Reaction::success) else { return Ok(()) };
+    let (write, response) = (&success.write, &success.response);
     let others = if count > 1 { format!(", as one of {count} concurrent writes") } else { String::new() };
     // Pausing has no effect if the start command only launches a server that runs elsewhere.
     let reads = paused.iter().map(|node| cluster.session.read(*node, &write.key));
@@ -102,32 +104,22 @@ async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Check
     }
     let followers = cluster.followers().len();
     let got = format!("{response}, although {} of {followers} followers could respond", followers - paused.len());
-    let cause = if count > 1 && cluster.try_write().await.is_err() {
+    let cause = if count > 1 && try_write(cluster, patience).await.success().is_none() {
         "a write that is sent alone fails, as it should, so the leader counts the acknowledgements of other writes, in \
          a counter or a queue that all writes share"
     } else {
         "the leader counts itself, a timeout, an earlier acknowledgement or a request whose response it does not await; \
          or it ignores W"
     };
-    Err(Finding::proven(cluster.describe(&write) + &others, got, NOT_EARLY).hint(cause_of_success(&response, cause)))
-}
-
-/// The hint for a write that should have failed.
-fn cause_of_success<'a>(response: &str, usual: &'a str) -> &'a str {
-    let response = response.to_lowercase();
-    if FAILURE_WORDS.iter().any(|word| response.contains(word)) {
-        "the response has a successful status, but its body may report the failure; return an error status such as 503, \
-         or set write.ok in the mapping"
-    } else {
-        usual
-    }
+    Err(Finding::proven(cluster.describe(write) + &others, got, NOT_EARLY).hint(success.cause(cause)))
 }
 
 async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
-    let deadline = cluster.now() + RECOVERY_TIMEOUT;
+    let limit = if cluster.is_decisive { RECOVERY_BOUND } else { USUAL_RECOVERY };
+    let deadline = cluster.now() + limit;
     while let Err(finding) = cluster.write_once(&cluster.new_write()).await {
         if cluster.now() > deadline {
-            let finding = finding.in_state(&format!("{} s {event}", RECOVERY_TIMEOUT.as_secs()));
+            let finding = finding.in_state(&format!("{} s {event}", limit.as_secs()));
             return Err(finding.with_rule("writes must succeed again once the followers are back").hint(
                 "the leader crashes when a request fails, stops using a failed follower, keeps a broken connection \
                  or a lock, or a restarted follower rejects writes because it missed earlier ones",
@@ -174,7 +166,7 @@ async fn stays_available(cluster: &TestCluster<'_>, absent: &[NodeId], cause: &s
         failures += usize::from(!is_stored);
         in_a_row += 1;
         if failures == successes + DECISIVE_LEAD || in_a_row == PATIENT_TRIALS {
-            return Err(finding.with_rule("writes must succeed while W followers can respond").hint(cause));
+            return Err(finding.with_rule(AVAILABLE).hint(cause));
         }
     }
     Ok(())
@@ -182,10 +174,8 @@ async fn stays_available(cluster: &TestCluster<'_>, absent: &[NodeId], cause: &s
 
 pub(crate) async fn slow_follower(cluster: &TestCluster<'_>, end: End) -> Checked {
     let paused = cluster.followers_at(end, 1);
-    without_waiting(cluster, PATIENT_TRIALS, |allowed| {
-        cluster.while_paused(&paused, keeps_up(cluster, &paused, allowed))
-    })
-    .await
+    let trials = if cluster.is_decisive { PATIENT_TRIALS } else { TRIALS };
+    without_waiting(cluster, trials, |allowed| cluster.while_paused(&paused, keeps_up(cluster, &paused, allowed))).await
 }
 
 async fn keeps_up(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duration) -> Checked {
@@ -198,26 +188,46 @@ async fn kill(cluster: &TestCluster<'_>, end: End, count: usize) -> Checked<Vec<
     // A later failure can be attributed to the kill only if writes succeeded before the kill.
     cluster.control_write().await?;
     let killed = cluster.followers_at(end, count);
-    cluster.apply(&killed, NodeAction::Kill).await?;
-    for node in &killed {
-        if cluster.session.ready(*node).await.is_ok() {
-            return Err(Finding::NotJudged(format!(
-                "labctl cannot stop these nodes: {node} responds after being killed"
-            )));
-        }
-    }
+    cluster.kill(&killed).await?;
     Ok(killed)
 }
 
 /// Restarts the first follower afterwards, but not the last.
 pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Checked {
+    // `not-late` reports a leader that also fails writes while all followers run. Only a decisive attempt must rule that out.
+    let is_reliable = !cluster.is_decisive || fails_no_write(cluster).await;
     let killed = kill(cluster, end, 1).await?;
     let cause = "an error from one follower fails the whole write or crashes the leader, or the leader needs this \
                  follower because it does not send to all others";
-    let available = stays_available(cluster, &killed, cause).await;
+    let available = if is_reliable {
+        fails_at_most_once(cluster).await.map_err(|finding| finding.with_rule(AVAILABLE).hint(cause))
+    } else {
+        stays_available(cluster, &killed, cause).await
+    };
     available.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
     if end == End::First && cluster.apply(&killed, NodeAction::Start).await.is_ok() {
         allow_rejoining(cluster, &killed).await;
+    }
+    Ok(())
+}
+
+async fn fails_no_write(cluster: &TestCluster<'_>) -> bool {
+    for _ in 0..RELIABLE_WRITES {
+        if cluster.write_once(&cluster.new_write()).await.is_err() {
+            return false;
+        }
+    }
+    true
+}
+
+async fn fails_at_most_once(cluster: &TestCluster<'_>) -> Checked {
+    let mut has_failed = false;
+    for number in 1..=SPARE_WRITES {
+        let Err(finding) = cluster.write_once(&cluster.new_write()).await else { continue };
+        if has_failed {
+            return Err(finding.in_state(&format!("as the second failure in {number} writes")));
+        }
+        has_failed = true;
     }
     Ok(())
 }
@@ -226,60 +236,10 @@ pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
     let killed = kill(cluster, end, cluster.spare_followers() + 1).await?;
     let cause = "the leader counts itself or a failed request as an acknowledgement, lowers W to the number of running \
                  followers, or does not check the count before it responds";
-    let rejected = rejects_writes(cluster, REJECTED_WRITES, NO_QUORUM, cause).await;
+    // The last part waits, so that a leader that has already failed the check does not.
+    let patience = if end == End::Last { SILENCE_BOUND } else { Duration::ZERO };
+    let rejected = rejects_writes(cluster, patience, NO_QUORUM, cause).await;
     rejected.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
     cluster.apply(&killed, NodeAction::Start).await?;
     await_recovery(cluster, &format!("after restarting {}", list(&killed))).await
-}
-
-pub(crate) async fn impossible_quorum(cluster: &TestCluster<'_>) -> Checked {
-    rejects_quorum(cluster, REJECTED_WRITES).await
-}
-
-async fn rejects_quorum(cluster: &TestCluster<'_>, writes: usize) -> Checked {
-    let rule = "a write must fail if W exceeds the number of followers";
-    let cause = "the leader lowers W to the number of followers, counts itself, ignores W, or does not check the count";
-    let rejected = rejects_writes(cluster, writes, rule, cause).await;
-    rejected.map_err(|finding| finding.in_state(&format!("with {} followers", cluster.experiment.followers)))
-}
-
-/// Sends up to `writes` writes in turn, none of which may succeed. `cause` is the hint if the first one does.
-async fn rejects_writes(cluster: &TestCluster<'_>, writes: usize, rule: &str, cause: &str) -> Checked {
-    let deadline = cluster.now() + REJECTION_PERIOD;
-    for number in 1..=writes {
-        match cluster.try_write().await {
-            Ok((write, response)) if number == 1 => {
-                let cause = cause_of_success(&response, cause);
-                return Err(Finding::proven(cluster.describe(&write), response, rule).hint(cause));
-            }
-            Ok((write, response)) => {
-                let sent = format!("{}, as write {number} of a series", cluster.describe(&write));
-                return Err(Finding::proven(sent, response, rule).hint(
-                    "the first write fails, as it should, so the leader may lower W after a failed request, or count the \
-                     acknowledgements of earlier writes",
-                ));
-            }
-            Err(_) if cluster.now() >= deadline => break,
-            Err(_) => {}
-        }
-    }
-    Ok(())
-}
-
-pub(crate) async fn quick_refusal(cluster: &TestCluster<'_>) -> Checked {
-    // Load may have delayed the first response.
-    match refuses_quickly(cluster).await {
-        Err(Finding::Suspected(_)) => refuses_quickly(cluster).await,
-        result => result,
-    }
-}
-
-async fn refuses_quickly(cluster: &TestCluster<'_>) -> Checked {
-    cluster.clock.timeout(QUICK_RESPONSE, rejects_quorum(cluster, 1)).await.unwrap_or_else(|_elapsed| {
-        Err(Finding::suspected(
-            format!("a write at W = {}, with {} followers", cluster.quorum, cluster.experiment.followers),
-            format!("no response in {} s", QUICK_RESPONSE.as_secs()),
-            "the leader knows its number of followers, so it should reject the write immediately",
-        ))
-    })
 }

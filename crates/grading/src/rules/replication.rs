@@ -5,54 +5,33 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use labctl_core::config::Experiment;
-use labctl_core::model::{Hosting, NodeAction, NodeId};
-use labctl_run::systems::{PlannedWrite, system_of};
+use labctl_core::model::NodeId;
+use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
-use super::batch;
+use super::copies::{Shortfall, WAIT_LIMIT, await_copies, per_follower};
 use super::leader::WRITES;
 use super::readable::followers_are_readable;
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::TestCluster;
+use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 
 /// The writes that show whether writes are lost only if they overlap.
 const LONE_WRITES: usize = 6;
 /// Their time to arrive, in addition to the longest delay.
 const LONE_MARGIN: Duration = Duration::from_secs(1);
-/// Nodes that need longer for the sequential writes receive no batch, which could exceed the check's time limit.
-const SEQUENTIAL_LIMIT: Duration = Duration::from_secs(15);
-const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
+pub(super) const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
 pub(crate) const NEWEST_WRITE_RULE: &str = "a follower should keep the newest write even if writes arrive out of order";
 pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
     it counts itself, or the followers return their data neither by a read nor by a dump";
 pub(super) const OVERLAP: &str = "a write that is sent alone is stored, so overlapping writes interfere: the followers \
     keep one version for all keys and discard late writes, or the leader's writes share a variable, a task or a queue";
 
-/// Returns whether the nodes received the batch.
-pub(super) async fn replication(cluster: &TestCluster<'_>) -> Checked<bool> {
-    let start = cluster.now();
-    replicated_keys(cluster).await?;
-    if cluster.now() - start > SEQUENTIAL_LIMIT || !can_replace_nodes(cluster.experiment) {
-        return Ok(false);
+pub(crate) async fn sequential_writes(cluster: &TestCluster<'_>) -> Checked {
+    if cluster.required_acks() == 0 {
+        // A leader that rejects this W loses nothing.
+        cluster.control_write().await?;
     }
-    let lost = batch::lost_writes(cluster).await;
-    if lost.is_empty() {
-        return Ok(true);
-    }
-    let sent = format!("{} concurrent writes to different keys at W = {}", batch::SIZE, cluster.quorum);
-    let limit_s = batch::ARRIVAL_LIMIT.as_secs();
-    let got = format!("successful writes that were still missing after {limit_s} s: {}", per_follower(&lost));
-    Err(Finding::suspected(sent, got, RULE).hint(OVERLAP))
-}
-
-/// Nodes that labctl did not start must also serve the later checks.
-fn can_replace_nodes(experiment: &Experiment) -> bool {
-    system_of(experiment).is_ok_and(|system| matches!(system.hosting(experiment), Hosting::Started { .. }))
-}
-
-fn per_follower(counts: &BTreeMap<NodeId, usize>) -> String {
-    list(counts.iter().map(|(node, count)| format!("{count} on {node}")))
+    replicated_keys(cluster).await.map(drop)
 }
 
 /// Writes different keys, and returns the writes once every follower holds all of them.
@@ -69,15 +48,40 @@ pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<Pl
             *missing.entry(node).or_default() += 1;
         }
     }
+    if !missing.is_empty() && cluster.is_decisive {
+        missing = lost_writes(cluster, &writes).await?;
+    }
     if missing.is_empty() {
         return Ok(writes);
     }
     let sent = format!("{WRITES} successful writes to different keys at W = {}", cluster.quorum);
     if !cluster.has_shown.load(Ordering::Relaxed) {
-        return Err(Finding::suspected(sent, "no follower returns any of the values", RULE).hint(NOTHING_ARRIVED));
+        let cause = if cluster.required_acks() == 0 {
+            "the leader skips replication if it need not wait"
+        } else {
+            NOTHING_ARRIVED
+        };
+        return Err(Finding::suspected(sent, "no follower returns any of the values", RULE).hint(cause));
     }
     let got = format!("writes that were not stored: {}", per_follower(&missing));
     Err(Finding::suspected(sent, got, RULE).hint(&cause_of_loss(cluster, &missing).await))
+}
+
+/// Waits for followers that are late, and returns the number of writes that each has lost.
+async fn lost_writes(cluster: &TestCluster<'_>, writes: &[PlannedWrite]) -> Checked<BTreeMap<NodeId, usize>> {
+    let Shortfall { lost, gaining, unreadable } = await_copies(cluster, writes, &[], cluster.now() + WAIT_LIMIT).await;
+    if !lost.is_empty() {
+        return Ok(lost);
+    }
+    if !unreadable.is_empty() {
+        return Err(Finding::NotJudged(format!("{} could no longer be read", list(&unreadable))));
+    }
+    // At W = 0, the writes overlap like those of the batch.
+    if !gaining.is_empty() && cluster.required_acks() > 0 {
+        let limit_s = WAIT_LIMIT.as_secs();
+        return Err(Finding::NotJudged(format!("writes were still arriving on {} after {limit_s} s", list(&gaining))));
+    }
+    Ok(lost)
 }
 
 /// `missing` has the number of writes that each follower did not store.
@@ -116,7 +120,10 @@ async fn cause_of_loss(cluster: &TestCluster<'_>, missing: &BTreeMap<NodeId, usi
 pub(super) async fn replicated_write(cluster: &TestCluster<'_>) -> Checked<(PlannedWrite, Vec<NodeId>)> {
     followers_are_readable(cluster).await?;
     let ((write, _), mut followers) = (cluster.control_write().await?, cluster.followers());
-    let missing = cluster.await_arrival(&followers, &write, cluster.arrival_deadline()).await?;
+    let mut missing = cluster.await_arrival(&followers, &write, cluster.arrival_deadline()).await?;
+    if missing == followers && cluster.is_decisive {
+        missing = cluster.await_arrival(&followers, &write, cluster.loss_deadline()).await?;
+    }
     followers.retain(|node| !missing.contains(node));
     if followers.is_empty() {
         return Err(Finding::suspected(cluster.describe(&write), "success, but no follower returns the value", RULE));
@@ -143,7 +150,7 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
         if !cluster.holds(NodeId::Leader, write).await? {
             continue;
         }
-        let divergent = cluster.await_arrival(&cluster.followers(), write, cluster.arrival_deadline()).await?;
+        let divergent = await_convergence(cluster, write).await?;
         if divergent.is_empty() {
             return Ok(());
         }
@@ -154,9 +161,51 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
     Err(Finding::proven(sent, "the leader returns none of the values", "the leader should keep one of the values"))
 }
 
+/// Returns the followers that do not end with the value of `write`. The wait continues while their values change, and
+/// until the loss deadline while one of them has no value at all.
+async fn await_convergence(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked<Vec<NodeId>> {
+    let loss_deadline = cluster.loss_deadline();
+    let mut divergent = cluster.missing_from(&cluster.followers(), write).await?;
+    loop {
+        let before = values_on(cluster, &divergent, &write.key).await;
+        let still_divergent = cluster.await_arrival(&divergent, write, cluster.arrival_deadline()).await?;
+        let after = values_on(cluster, &still_divergent, &write.key).await;
+        divergent = still_divergent;
+        let has_changed = after.iter().any(|(node, value)| before.get(node).is_some_and(|earlier| earlier != value));
+        if has_changed {
+            cluster.record_progress();
+        } else if after.values().all(Option::is_some) || cluster.now() > loss_deadline {
+            return Ok(divergent);
+        }
+    }
+}
+
+/// The value of `key` on each of `nodes` that can be read.
+async fn values_on(cluster: &TestCluster<'_>, nodes: &[NodeId], key: &str) -> BTreeMap<NodeId, Option<String>> {
+    let mut values = BTreeMap::new();
+    for node in nodes {
+        if let Ok(found) = cluster.session.read(*node, key).await {
+            values.insert(*node, found.map(|found| found.value));
+        } else if let Ok(mut dump) = cluster.session.dump(*node).await {
+            values.insert(*node, dump.store.remove(key));
+        }
+    }
+    values
+}
+
 pub(crate) async fn own_copies(cluster: &TestCluster<'_>) -> Checked {
-    let (write, followers) = replicated_write(cluster).await?;
-    cluster.apply(&[NodeId::Leader], NodeAction::Kill).await?;
+    let (write, followers) = match replicated_write(cluster).await {
+        // `replication` reports this, and the step at W = N decides.
+        Err(Finding::Suspected(broken)) if broken.rule == RULE && !cluster.needs_all_followers() => {
+            return Err(Finding::DoesNotApply("no follower receives the writes".into()));
+        }
+        replicated => replicated?,
+    };
+    if !cluster.needs_all_followers() {
+        // A follower may forward the reads of a key only until its own copy has arrived.
+        cluster.clock.sleep(cluster.longest_delay() + SCHEDULING_MARGIN).await;
+    }
+    cluster.kill(&[NodeId::Leader]).await?;
     for node in followers {
         if !cluster.session.holds(node, &write).await.unwrap_or(false) {
             let sent = format!("a read of {} from {node}, before and after the leader was killed", write.key);

@@ -13,12 +13,15 @@ use labctl_run::systems::{
     Clock, Found, KINDS, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer,
 };
 
+use super::batch::concurrent_writes;
 use super::leader::WRITES;
-use super::replication::replication;
+use super::replication::sequential_writes;
+use crate::finding::Finding;
 use crate::test_cluster::{NodeControl, TestCluster};
 
 type Response<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 
+const INCONCLUSIVE: &str = "inconclusive";
 const NEVER: Duration = Duration::from_hours(1);
 
 #[derive(Clone, Copy)]
@@ -122,18 +125,13 @@ fn run(script: Script) -> (Option<String>, usize, u64) {
 fn run_on(system: SystemConfig, script: Script) -> (Option<String>, usize, u64) {
     let check = async |clock| {
         let nodes = Nodes { script, clock, received: Mutex::default() };
-        let cluster = TestCluster {
-            session: &nodes,
-            experiment: &Experiment { system, followers: Followers::constant(2), ..Experiment::default() },
-            quorum: Quorum::constant(1),
-            power: &nodes,
-            clock,
-            acks_unseen: false,
-            seed: 0,
-            written: 0.into(),
-            has_shown: false.into(),
-        };
-        let failure = replication(&cluster).await.err().map(|finding| finding.observation().to_owned());
+        let experiment = Experiment { system, followers: Followers::constant(2), ..Experiment::default() };
+        let cluster = TestCluster::new(&nodes, &experiment, Quorum::constant(1), &nodes, clock);
+        sequential_writes(&cluster).await.unwrap();
+        let failure = concurrent_writes(&cluster, &mut false).await.err().map(|finding| match finding {
+            Finding::NotJudged(_) => INCONCLUSIVE.to_owned(),
+            finding => finding.observation().to_owned(),
+        });
         (failure, nodes.received.lock().unwrap().len(), cluster.now().as_secs())
     };
     Clock::simulate(check).unwrap()
@@ -151,6 +149,16 @@ fn an_acknowledged_concurrent_write_must_arrive_within_45_s() {
 }
 
 #[test]
+fn a_follower_that_is_still_gaining_writes_has_lost_nothing() {
+    let backoff = |position| Duration::from_secs((1_u64 << position) - 1);
+    assert_eq!(run(Script { lag: backoff, ..SOUND }), (None, 22, 80));
+    let some_fail = |position| if (4..=6).contains(&position) { Request::Fails } else { Request::Succeeds };
+    assert_eq!(run(Script { lag: backoff, write: some_fail, ..SOUND }), (None, 22, 80));
+    let slow_and_lossy = |position| if position == 3 { NEVER } else { Duration::from_secs(3 * position as u64) };
+    assert_eq!(run(Script { lag: slow_and_lossy, ..SOUND }), (lost_on_f2(1), 22, 72));
+}
+
+#[test]
 fn a_failed_or_unanswered_write_need_not_arrive() {
     let fails = |position| if position % 4 == 3 { Request::Fails } else { Request::Succeeds };
     assert_eq!(run(Script { write: fails, ..LOSSY }), (None, 22, 0));
@@ -161,17 +169,16 @@ fn a_failed_or_unanswered_write_need_not_arrive() {
 
 #[test]
 fn only_a_successful_read_shows_a_loss() {
-    assert_eq!(run(Script { read: |_, _| Request::Fails, ..LOSSY }), (None, 22, 50));
-    assert_eq!(run(Script { read: |_, _| Request::Hangs, ..LOSSY }), (None, 22, 50));
+    assert_eq!(run(Script { read: |_, _| Request::Fails, ..LOSSY }), (Some(INCONCLUSIVE.into()), 22, 80));
+    assert_eq!(run(Script { read: |_, _| Request::Hangs, ..LOSSY }), (Some(INCONCLUSIVE.into()), 22, 94));
     let others_hang =
         |node, position| if node == NodeId::Follower(1) && position < 5 { Request::Succeeds } else { Request::Hangs };
-    assert_eq!(run(Script { read: others_hang, ..LOSSY }), (lost_on_f2(1), 22, 50));
+    assert_eq!(run(Script { read: others_hang, ..LOSSY }), (lost_on_f2(1), 22, 73));
 }
 
 #[test]
-fn a_very_slow_leader_receives_no_batch() {
-    assert_eq!(run(Script { sequential_latency: Duration::from_millis(1_200), ..LOSSY }), (lost_on_f2(2), 22, 59));
-    assert_eq!(run(Script { sequential_latency: Duration::from_millis(1_300), ..LOSSY }), (None, 12, 15));
+fn a_very_slow_leader_receives_the_batch_too() {
+    assert_eq!(run(Script { sequential_latency: Duration::from_secs(2), ..LOSSY }), (lost_on_f2(2), 22, 69));
 }
 
 #[test]

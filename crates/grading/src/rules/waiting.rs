@@ -7,11 +7,10 @@
 use std::time::Duration;
 
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::TestCluster;
+use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 
 /// A leader that waits does so in every trial, so one timely response is enough to pass.
 pub(super) const TRIALS: usize = 3;
-const SCHEDULING_MARGIN: Duration = Duration::from_millis(400);
 
 /// Repeats `trial`, which receives the time allowed, until it passes. Returns the last failure if it never does.
 pub(super) async fn without_waiting<F>(

@@ -4,10 +4,10 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use labctl_run::systems::PlannedWrite;
 
-use super::stored::{self, LONE_WRITES, Miss, WRITERS, find_miss};
+use super::stored::{self, LONE_WRITES, Miss, WRITERS, find_brief_miss, find_miss};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
@@ -17,6 +17,10 @@ const WRITES_PER_KEY: usize = 12;
 const NEW_KEYS: usize = 2;
 /// The batches that test a log whose followers hide messages.
 const BATCHES: usize = 6;
+/// The pairs of writes that test such a log.
+const PAIRS: usize = 20;
+/// Lets the leader order the first write of a pair before the second.
+const PAIR_INTERVAL: Duration = Duration::from_millis(10);
 /// Ends the workload of a leader that takes the writes in turn.
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 /// Neither load nor a queue explains a timeout that is this many times as long as the slowest successful write.
@@ -68,6 +72,9 @@ pub(crate) async fn run(cluster: &TestCluster<'_>) -> Checked<Workload> {
     }
     let has_hidden_writes = misses.iter().any(|miss| miss.may_be_hidden);
     misses.retain(|miss| !miss.may_be_hidden);
+    if has_hidden_writes && misses.is_empty() {
+        misses.extend(miss_in_pairs(cluster).await);
+    }
     if has_hidden_writes && misses.is_empty() && cluster.needs_all_followers() {
         misses = misses_after_batches(cluster).await;
     }
@@ -78,6 +85,34 @@ pub(crate) async fn run(cluster: &TestCluster<'_>) -> Checked<Workload> {
         None => stored::judge(cluster, misses).await,
     };
     Ok(Workload { writes_succeed: judge_failures(cluster, &responses), stored_in_time })
+}
+
+/// Returns a miss that no gap explains. Nothing can hide the first write of a pair, but a faulty leader may count the
+/// acknowledgement of the second for it.
+async fn miss_in_pairs(cluster: &TestCluster<'_>) -> Option<Miss> {
+    let deadline = cluster.now() + TIME_LIMIT;
+    for _ in 0..PAIRS {
+        let pair = [cluster.new_write(), cluster.new_write()];
+        let second = async {
+            cluster.clock.sleep(PAIR_INTERVAL).await;
+            cluster.write_once(&pair[1]).await
+        };
+        let (miss, _) = join(unexplained_miss(cluster, &pair[0]), second).await;
+        if miss.is_some() || cluster.now() > deadline {
+            return miss;
+        }
+        let settled = cluster.now() + cluster.longest_delay();
+        for write in &pair {
+            let _ = cluster.await_arrival(&cluster.followers(), write, settled).await;
+        }
+    }
+    None
+}
+
+/// Sends a write, and dumps the followers if it succeeds.
+async fn unexplained_miss(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Option<Miss> {
+    cluster.write_once(write).await.ok()?;
+    find_brief_miss(cluster, write.clone()).await.filter(|miss| !miss.may_be_hidden)
 }
 
 /// Returns the misses of the first batch that has any. Once a whole batch has succeeded at W = N, no follower of a log

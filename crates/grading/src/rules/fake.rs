@@ -1,0 +1,280 @@
+//! A leader and three followers with a scripted design, for testing the checks in virtual time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, ready};
+use labctl_core::model::{Endpoints, NodeAction, NodeId, StoreDump, WriteOutcome};
+use labctl_run::systems::{
+    Clock, Explained, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits, WriteAnswer,
+};
+
+use crate::test_cluster::NodeControl;
+
+type Response<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
+
+pub(super) const FOLLOWERS: u32 = 3;
+/// How long the client usually waits for a response.
+const USUAL_LIMIT: Duration = Duration::from_secs(7);
+const TICK: Duration = Duration::from_millis(10);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Turns {
+    Concurrent,
+    Serial,
+    /// The writes that arrive while a batch lacks its quorum form the next batch.
+    Batches,
+}
+
+/// How a write ends if it has no quorum after the leader's timeout.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Miss {
+    Rejects,
+    Succeeds,
+    Exits,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Storage {
+    /// Each follower keeps its data on its own disk.
+    Own,
+    Shared,
+    SharedByFollowers,
+    /// Each follower consumes the leader's writes from a broker, also after a restart.
+    Broker,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Design {
+    pub(super) turns: Turns,
+    pub(super) timeout_s: u64,
+    pub(super) miss: Miss,
+    pub(super) storage: Storage,
+    /// The time in which each follower stores a write.
+    pub(super) lag_ms: [u64; FOLLOWERS as usize],
+    pub(super) read_ms: u64,
+    /// How long the leader avoids a follower that has restarted.
+    pub(super) breaker_s: u64,
+    /// Whether a stored write fails, by its number and by whether a follower is down.
+    pub(super) fails: fn(u64, bool) -> bool,
+}
+
+pub(super) const SOUND: Design = Design {
+    turns: Turns::Concurrent,
+    timeout_s: 2,
+    miss: Miss::Rejects,
+    storage: Storage::Own,
+    lag_ms: [0; FOLLOWERS as usize],
+    read_ms: 0,
+    breaker_s: 0,
+    fails: |_, _| false,
+};
+
+struct Entry {
+    value: String,
+    sent_us: u64,
+    recipients: BTreeSet<NodeId>,
+}
+
+#[derive(Default)]
+struct State {
+    entries: BTreeMap<String, Entry>,
+    killed: BTreeSet<NodeId>,
+    paused: BTreeSet<NodeId>,
+    avoided_until_us: BTreeMap<NodeId, u64>,
+    has_exited: bool,
+    /// The number of writes in each turn that has not ended. The first turn is being replicated.
+    turns: BTreeMap<u64, usize>,
+}
+
+pub(super) struct Nodes {
+    design: Design,
+    quorum: usize,
+    clock: Clock,
+    state: Mutex<State>,
+}
+
+/// A write's place in a turn, which it also leaves if the client abandons it.
+struct Turn<'a> {
+    nodes: &'a Nodes,
+    number: u64,
+}
+
+impl Drop for Turn<'_> {
+    fn drop(&mut self) {
+        let turns = &mut self.nodes.state().turns;
+        turns.entry(self.number).and_modify(|writes| *writes -= 1);
+        turns.retain(|_, writes| *writes > 0);
+    }
+}
+
+impl Nodes {
+    pub(super) fn new(design: Design, quorum: usize, clock: Clock) -> Self {
+        Self { design, quorum, clock, state: Mutex::default() }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap()
+    }
+
+    fn is_running(&self, node: NodeId) -> bool {
+        let state = self.state();
+        !state.killed.contains(&node) && !state.paused.contains(&node)
+    }
+
+    fn value_on(&self, node: NodeId, key: &str) -> Option<String> {
+        let state = self.state();
+        let entry = state.entries.get(key)?;
+        let lag_ms = if let NodeId::Follower(index) = node { self.design.lag_ms[index as usize] } else { 0 };
+        let has_arrived = self.clock.now_us() >= entry.sent_us + lag_ms * 1_000;
+        let is_stored = match self.design.storage {
+            _ if node.is_leader() => true,
+            Storage::Own => has_arrived && entry.recipients.contains(&node),
+            Storage::Shared => true,
+            Storage::SharedByFollowers => has_arrived && !entry.recipients.is_empty(),
+            Storage::Broker => has_arrived,
+        };
+        if is_stored { Some(entry.value.clone()) } else { None }
+    }
+
+    async fn serve(&self, write: &PlannedWrite) -> WriteOutcome {
+        if self.design.turns == Turns::Concurrent {
+            return self.replicate(write).await;
+        }
+        let turn = Turn { nodes: self, number: self.join_turn() };
+        while self.state().turns.keys().next() != Some(&turn.number) {
+            self.clock.sleep(TICK).await;
+        }
+        self.replicate(write).await
+    }
+
+    fn join_turn(&self) -> u64 {
+        let turns = &mut self.state().turns;
+        let last = turns.keys().next_back().copied().unwrap_or_default();
+        let turn = if self.design.turns == Turns::Batches && turns.len() > 1 { last } else { last + 1 };
+        *turns.entry(turn).or_default() += 1;
+        turn
+    }
+
+    /// Stores a write on the leader, and returns the followers to which it is sent.
+    fn send(&self, write: &PlannedWrite) -> BTreeSet<NodeId> {
+        let sent_us = self.clock.now_us();
+        let mut state = self.state();
+        let mut recipients: BTreeSet<NodeId> = (0..FOLLOWERS).map(NodeId::Follower).collect();
+        recipients.retain(|node| !state.killed.contains(node) && state.avoided_until_us.get(node) <= Some(&sent_us));
+        let entry = Entry { value: write.value.clone(), sent_us, recipients: recipients.clone() };
+        state.entries.insert(write.key.to_string(), entry);
+        recipients
+    }
+
+    async fn replicate(&self, write: &PlannedWrite) -> WriteOutcome {
+        let deadline_us = self.clock.now_us() + self.design.timeout_s * 1_000_000;
+        let mut pending = self.send(write);
+        let sent = pending.len();
+        while sent - pending.len() < self.quorum {
+            if self.clock.now_us() > deadline_us {
+                return self.miss_quorum();
+            }
+            self.clock.sleep(TICK).await;
+            pending.retain(|node| !self.is_running(*node) || self.value_on(*node, &write.key).is_none());
+        }
+        let fails = (self.design.fails)(write.id.get(), !self.state().killed.is_empty());
+        if fails { WriteOutcome::Failed } else { WriteOutcome::Ok }
+    }
+
+    fn miss_quorum(&self) -> WriteOutcome {
+        match self.design.miss {
+            Miss::Rejects => WriteOutcome::Failed,
+            Miss::Succeeds => WriteOutcome::Ok,
+            Miss::Exits => {
+                self.state().has_exited = true;
+                WriteOutcome::Unknown
+            }
+        }
+    }
+
+    async fn write_within(&self, write: &PlannedWrite, limit: Duration) -> WriteOutcome {
+        self.clock.timeout(limit, self.serve(write)).await.unwrap_or(WriteOutcome::Unknown)
+    }
+
+    async fn explain_write(&self, write: &PlannedWrite, patience: Duration) -> Explained {
+        let (status, result) = match self.write_within(write, patience.max(USUAL_LIMIT)).await {
+            WriteOutcome::Ok => (Some(200), Ok("ok".to_owned())),
+            WriteOutcome::Failed => (Some(503), Err("failed".to_owned())),
+            _ => (None, Err("no response".to_owned())),
+        };
+        Explained {
+            node: NodeId::Leader,
+            request: String::new(),
+            headers: Vec::new(),
+            body: None,
+            status,
+            answer: String::new(),
+            answer_bytes: 0,
+            latency_us: Duration::ZERO.into(),
+            rules: Vec::new(),
+            result,
+        }
+    }
+
+    fn respond<T: Send + 'static>(&self, node: NodeId, response: T) -> Response<'_, T> {
+        ready(if self.is_running(node) { Ok(response) } else { Err(SessionError::new(node, "request", "no response")) })
+            .boxed()
+    }
+}
+
+impl Session for Nodes {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        self.write_within(write, USUAL_LIMIT).map(|outcome| WriteAnswer { outcome, ..WriteAnswer::ok() }).boxed()
+    }
+
+    fn explain<'a>(&'a self, step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
+        let ProbeStep::PatientWrite(write, patience) = step else { return ready(None).boxed() };
+        self.explain_write(write, patience).map(Some).boxed()
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> Response<'a, Option<Found>> {
+        let read = move |()| self.respond(node, self.value_on(node, key).map(|value| Found { value, version: None }));
+        self.clock.sleep(Duration::from_millis(self.design.read_ms)).then(read).boxed()
+    }
+
+    fn dump(&self, node: NodeId) -> Response<'_, StoreDump> {
+        ready(Err(SessionError::new(node, "dump", "status 404"))).boxed()
+    }
+
+    fn ready(&self, node: NodeId) -> Response<'_, ()> {
+        self.respond(node, ())
+    }
+
+    fn in_flight(&self) -> Response<'_, PendingCopies> {
+        ready(Ok(PendingCopies::default())).boxed()
+    }
+
+    fn settle_limits(&self) -> SettleLimits {
+        SettleLimits { step: Duration::ZERO, notice: None }
+    }
+
+    fn redirect(&self, _: &Endpoints) {}
+}
+
+impl NodeControl for Nodes {
+    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
+        let mut state = self.state();
+        match act {
+            NodeAction::Kill => state.killed.insert(node),
+            NodeAction::Freeze => state.paused.insert(node),
+            NodeAction::Thaw => state.paused.remove(&node),
+            _ => {
+                state.avoided_until_us.insert(node, self.clock.now_us() + self.design.breaker_s * 1_000_000);
+                state.killed.remove(&node)
+            }
+        };
+        ready(Ok(())).boxed()
+    }
+
+    fn has_leader_exited(&self, _: bool) -> BoxFuture<'_, bool> {
+        ready(self.state().has_exited).boxed()
+    }
+}
