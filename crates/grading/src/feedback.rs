@@ -5,8 +5,8 @@ use labctl_core::suggestion::Suggestion;
 
 use crate::checks::CHECKS;
 use crate::finding::START_REQUEST;
-use crate::rules::concurrency::CONCURRENT_RULE;
 use crate::rules::delay::DELAY_RULE;
+use crate::rules::overlap::CONCURRENT_RULE;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
 /// A check that did not pass, and the other checks that the same cause probably affected.

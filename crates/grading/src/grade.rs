@@ -15,9 +15,8 @@ use labctl_core::model::file_list;
 use labctl_text::count;
 use serde::{Deserialize, Serialize};
 
-use crate::class::is_url;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
-use crate::version::{Checkout, Difference, Version};
+use crate::version::{Checkout, Difference, Version, is_url};
 
 pub(crate) const PENDING: &str = "not graded yet";
 pub(crate) const KEPT: &str = "earlier result kept";

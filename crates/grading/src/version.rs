@@ -65,6 +65,12 @@ impl Version {
     }
 }
 
+/// Whether `text` has the form `scheme://...` or `user@host:path`.
+pub(crate) fn is_url(text: &str) -> bool {
+    text.split_once(':')
+        .is_some_and(|(prefix, rest)| !prefix.contains(' ') && (rest.starts_with("//") || prefix.contains('@')))
+}
+
 /// A submission's directory before its nodes start.
 #[derive(Debug)]
 pub struct Checkout {

@@ -3,10 +3,10 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use super::repository::is_url;
 use crate::checks::CHECKS;
 use crate::grade::{Grade, PENDING};
 use crate::verdict::{CheckReport, CheckVerdict};
+use crate::version::is_url;
 
 /// The source of a submission, in a form that does not depend on its spelling.
 enum Origin {

@@ -27,7 +27,6 @@ use tokio_util::sync::CancellationToken;
 use self::book::{Book, carry_over};
 pub(crate) use self::identity::{merge_into_class, recover_sources};
 use self::passes::{Passes, Task};
-pub(crate) use self::repository::is_url;
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
 use self::sandbox::Sandbox;

@@ -11,12 +11,6 @@ use tokio::time::timeout;
 
 const CLONE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Whether `text` has the form `scheme://...` or `user@host:path`.
-pub(crate) fn is_url(text: &str) -> bool {
-    text.split_once(':')
-        .is_some_and(|(prefix, rest)| !prefix.contains(' ') && (rest.starts_with("//") || prefix.contains('@')))
-}
-
 /// Removes an access token from an HTTP URL, because the URL appears in students' feedback.
 pub(super) fn without_credentials(url: &str) -> String {
     let Some((scheme @ ("http" | "https"), rest)) = url.split_once("://") else { return url.to_owned() };

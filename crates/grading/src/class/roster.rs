@@ -11,8 +11,9 @@ use anyhow::{Context, anyhow, ensure};
 use labctl_core::input::{MIB, Row, Table, encoding_warning, excerpt, read_file};
 
 use super::columns::Columns;
-use super::repository::{is_url, without_credentials};
+use super::repository::without_credentials;
 use crate::candidate::is_clutter;
+use crate::version::is_url;
 
 const MAX_LIST_BYTES: u64 = 4 * MIB;
 const MAX_STUDENTS: usize = 10_000;

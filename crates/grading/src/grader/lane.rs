@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use labctl_core::config::{Experiment, MAX_SEED};
+use labctl_core::config::{CheckName, Experiment, MAX_SEED};
 use labctl_core::model::Quorum;
 use labctl_run::discovery::Leftover;
 use labctl_run::nodes::{SharedCluster, are_independent, choose_backend};
@@ -165,10 +165,10 @@ impl<'a> Lane<'a> {
         }
     }
 
-    /// A check without points is not repeated, but it need not wait long for a fault that is already known.
+    /// A check without points is not repeated. Once `replication` has observed a loss, no check waits for that again.
     fn is_decisive(&self, step: &Step) -> bool {
-        let is_explained = step.check.prerequisite.is_some_and(|name| self.run.known().sheet.has_failed(name));
-        step.attempts.is_next_decisive() || self.is_unscored(step.check) && !is_explained
+        let is_loss_known = step.check.reads_followers && self.run.known().sheet.has_failed(CheckName::Replication);
+        (step.attempts.is_next_decisive() || self.is_unscored(step.check)) && !is_loss_known
     }
 
     fn is_unscored(&self, check: &Check) -> bool {

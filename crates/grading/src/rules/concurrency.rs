@@ -8,16 +8,13 @@ use labctl_core::model::NodeId;
 use labctl_text::list;
 
 use super::delay::{PARALLEL_RULE, SEQUENTIAL, can_set_minimum, delays_follow_the_range, uniform_range_ms};
-use super::overlap::writes_overlap;
+use super::overlap::{CONCURRENT_RULE, SERIAL, writes_overlap};
 use super::readable::followers_are_readable;
 use super::replication::replicated_write;
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{End, TestCluster};
 
-pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
-pub(super) const SERIAL: &str = "the leader handles one write at a time: it holds a lock while it replicates, has a \
-    single-threaded server or a blocking sleep, or has only one worker per follower, which waits for each delay in turn";
 const BURST_WRITES: u32 = 12;
 /// Keeps the writes of a burst in order, so that the result for a pool of workers does not depend on a race.
 const BURST_INTERVAL: Duration = Duration::from_millis(8);

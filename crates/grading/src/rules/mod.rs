@@ -11,7 +11,7 @@ mod fake;
 mod gaps;
 pub(crate) mod integration;
 mod leader;
-mod overlap;
+pub(crate) mod overlap;
 mod overwrites;
 pub(crate) mod quorum;
 mod readable;

@@ -11,10 +11,12 @@ use futures_util::future::{join, join_all};
 use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
 
-use super::concurrency::{CONCURRENT_RULE, SERIAL};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 
+pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
+pub(super) const SERIAL: &str = "the leader handles one write at a time: it holds a lock while it replicates, has a \
+    single-threaded server or a blocking sleep, or has only one worker per follower, which waits for each delay in turn";
 const WRITES: usize = 6;
 /// A serial leader starts its next write a moment before labctl has the response to the previous one.
 const RESPONSE_LAG: Duration = Duration::from_millis(100);

@@ -173,7 +173,7 @@ fn only_a_successful_read_shows_a_loss() {
     assert_eq!(run(Script { read: |_, _| Request::Hangs, ..LOSSY }), (Some(INCONCLUSIVE.into()), 22, 94));
     let others_hang =
         |node, position| if node == NodeId::Follower(1) && position < 5 { Request::Succeeds } else { Request::Hangs };
-    assert_eq!(run(Script { read: others_hang, ..LOSSY }), (lost_on_f2(1), 22, 73));
+    assert_eq!(run(Script { read: others_hang, ..LOSSY }), (lost_on_f2(1), 22, 94));
 }
 
 #[test]
