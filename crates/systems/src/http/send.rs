@@ -176,12 +176,8 @@ impl HttpSession {
         self.broken.get_or_init(|| SessionError::new(node, request.to_string(), reason)).reason.clone()
     }
 
-    pub(super) async fn send_write(&self, node: NodeId, write: &PlannedWrite) -> (WriteAnswer, Explained) {
-        self.send_write_waiting(node, write, Duration::ZERO).await
-    }
-
     /// Waits at least `patience` for the response.
-    pub(super) async fn send_write_waiting(
+    pub(super) async fn send_write(
         &self,
         node: NodeId,
         write: &PlannedWrite,

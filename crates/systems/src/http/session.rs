@@ -100,7 +100,7 @@ impl HttpSession {
     }
 
     async fn explain_write(&self, write: &PlannedWrite, patience: Duration) -> Explained {
-        let (response, explained) = self.send_write_waiting(NodeId::Leader, write, patience).await;
+        let (response, explained) = self.send_write(NodeId::Leader, write, patience).await;
         let is_ok = response.outcome == WriteOutcome::Ok;
         let result = explained.result.and_then(|description| if is_ok { Ok(description) } else { Err(description) });
         Explained { result, ..explained }
@@ -138,7 +138,7 @@ fn serves_reads(dumped: &Result<Option<Found>, SessionError>, read: &Done<Option
 impl Session for HttpSession {
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
         let send = async move {
-            let (response, explained) = self.send_write(NodeId::Leader, write).await;
+            let (response, explained) = self.send_write(NodeId::Leader, write, Duration::ZERO).await;
             if response.outcome == WriteOutcome::Ok {
                 self.listings.record_write(&explained);
             }
@@ -152,7 +152,7 @@ impl Session for HttpSession {
     }
 
     fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
-        async move { Some(self.send_write(node, write).await.0) }.boxed()
+        async move { Some(self.send_write(node, write, Duration::ZERO).await.0) }.boxed()
     }
 
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
