@@ -114,8 +114,10 @@ fn nodes_that_share_a_store_fail_own_copies_and_are_not_consistent() {
     submit(&lab, "", "one-store");
     let ended = conformance(&lab, "--only own-copies");
     assert!(ended.code == Some(1) && ended.stdout.contains("the same database file"), "{ended:?}");
-    let printed = lab.ok(&["run", "all"]);
-    assert!(printed.contains("own copy"), "{printed}");
+    lab.edit("experiments.toml", |text| text.replace("system = \"kv\"", "system = \"kv\"\nexpect.consistent_at = [1]"));
+    let ended = lab.run(&["run", "all"]);
+    assert!(ended.code == Some(1) && ended.stdout.contains("own copy"), "{ended:?}");
+    assert!(ended.stderr.contains("at W = 1, but the integration tests found that nodes share"), "{ended:?}");
     assert_eq!(json(&lab, "report/summary.json")["runs"][0]["consistency"]["verdict"], "unknown");
     assert!(lab.read("report/report.md").contains("nodes share one store"));
 }

@@ -8,6 +8,7 @@ use crate::commands::cli::Exit;
 use crate::config::Expect;
 use crate::data::RunData;
 use crate::metrics::{Convergence, RunConsistency, UnmetGuarantee};
+use crate::model::Quorum;
 
 /// An expectation that a run missed.
 pub(super) struct Violation {
@@ -22,13 +23,16 @@ pub(super) fn violations(run: &RunData, consistency: &RunConsistency, expect: &E
         && let Some(exit) = exit_unless_consistent(consistency)
     {
         let outcome = missed_expectation(&Convergence::of_run(run, consistency), timed_out_messages(run));
-        let text = format!("the followers were expected to match the leader at W = {quorum}, but {outcome}");
-        violations.push(Violation { text, exit });
+        violations.push(Violation { text: describe_mismatch(quorum, &outcome), exit });
     }
     for unmet in UnmetGuarantee::among(run, &expect.guarantees) {
         violations.push(Violation { text: describe_unmet(&unmet), exit: Exit::Expectation });
     }
     violations
+}
+
+pub(super) fn describe_mismatch(quorum: Quorum, outcome: &str) -> String {
+    format!("the followers were expected to match the leader at W = {quorum}, but {outcome}")
 }
 
 /// The violations of a run at one of the plan's quorums, if it belongs to a further round that an earlier command saved.

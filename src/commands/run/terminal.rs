@@ -17,8 +17,10 @@ use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
 use crate::commands::{own_text, report};
 use crate::config::{Config, ExperimentName};
-use crate::data::{BuildProfile, IntegrationTests, LEADER, Lock, Manifest, RunData, TestOutcome};
-use crate::metrics::{MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, WriteFailures, faults_left_out};
+use crate::data::{BuildProfile, IntegrationTest, IntegrationTests, LEADER, Lock, Manifest, RunData, TestOutcome};
+use crate::metrics::{
+    MACHINE_SATURATED, MissingEvidence, NothingWritten, RunConsistency, Summary, WriteFailures, faults_left_out,
+};
 use crate::model::{NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
 use crate::report::files::shows_any;
 use crate::report::number::listed;
@@ -90,6 +92,19 @@ impl<'a> Terminal<'a> {
     /// The command that inspects the round's nodes.
     fn probe(&self, round: &Round) -> Suggestion {
         self.lab.paths.suggest(Suggestion::new("probe").arg(&round.plan.name).optional("--backend", self.args.backend))
+    }
+
+    /// Nodes that share a store match without any replication. The tests reveal that only after the runs.
+    fn withdraw_matches(&self, round: &Round, result: &mut RoundResult) {
+        for &quorum in round.plan.quorums.iter().filter(|quorum| round.experiment.expect.consistent_at.contains(quorum))
+        {
+            if !result.expectations_missed.contains(&quorum.get()) {
+                result.expectations_missed.push(quorum.get());
+                result.exits.push(Exit::Expectation);
+                self.lab.remark(expectations::describe_mismatch(quorum, MissingEvidence::SeparateStores.reason()));
+            }
+        }
+        result.expectations_missed.sort_unstable();
     }
 
     /// Names the quorums at which every write failed. A success at any W shows that the requests need no probing.
@@ -231,6 +246,9 @@ impl Observer for Terminal<'_> {
         }
         if !result.nothing_written.is_empty() {
             self.lab.remark(self.describe_total_failures(round, &result));
+        }
+        if tests.as_ref().is_some_and(|tests| tests.has_failed(IntegrationTest::OwnCopies)) {
+            self.withdraw_matches(round, &mut result);
         }
         result.integration_tests = tests;
         self.outcome.rounds.push(result);
