@@ -1,5 +1,6 @@
 //! The containers of a user's project have the files that `docker compose up --build` would give them.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
@@ -44,6 +45,11 @@ fn read(path_in_container: &str) -> String {
     fs::read_to_string(copy).unwrap()
 }
 
+/// Docker lists the tags of one image in any order.
+fn sorted_lines(text: &str) -> BTreeSet<String> {
+    text.lines().map(str::to_owned).collect()
+}
+
 fn start(programs: Programs, folder: &Path) -> ComposeCluster {
     let mut cluster = cluster_of(&prepared(programs, project(folder)).unwrap(), nodes());
     cluster.up(&CancellationToken::new()).unwrap();
@@ -65,7 +71,7 @@ fn all_nodes_run_the_present_code_and_the_users_images_stay() {
         docker(&["tag", "labctl-test-lab", image]);
     }
     let listing = ["images", "--format", "{{.Repository}} {{.ID}}", "--filter", &format!("reference={name}*")];
-    let before = docker(&listing);
+    let before = sorted_lines(&docker(&listing));
     let tools = tempfile::tempdir().unwrap();
     for (version, programs) in composes(tools.path()).into_iter().enumerate() {
         fs::write(path("source"), version.to_string()).unwrap();
@@ -73,7 +79,7 @@ fn all_nodes_run_the_present_code_and_the_users_images_stay() {
         for service in ["main", "copy-1", "copy-2"] {
             assert_eq!(read(&path_in(&cluster, service, "/source")), version.to_string(), "{service}");
         }
-        assert_eq!(docker(&listing), before);
+        assert_eq!(sorted_lines(&docker(&listing)), before);
     }
     remove_images(images_built_from(&path("compose.yml")).iter().chain(&old_images));
 }
