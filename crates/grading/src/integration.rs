@@ -19,7 +19,7 @@ use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
 use crate::mapping::is_append_log;
 use crate::rules::integration::{converges, followers_apply, followers_match, healthy};
-use crate::rules::{Observed, Part, client, quorum, refusals, replication};
+use crate::rules::{Observed, Part, client, quorum, refusals, replication, stores};
 use crate::schedule::has_room;
 use crate::startup::diagnose;
 use crate::test_cluster::{End, NodeControl, TestCluster};
@@ -163,7 +163,9 @@ impl<'a> IntegrationRun<'a> {
             if test.name == IntegrationTest::FollowersMatch && tests_one_key {
                 one_key = Some(self.one_key(&verdict).await?);
             }
-            if test.name != IntegrationTest::OwnCopies || matches!(verdict, CheckVerdict::Fails(_)) {
+            // A listed failure of this test voids the comparison of the followers, which only a shared store may do.
+            let is_shared = matches!(&verdict, CheckVerdict::Fails(broken) if broken.rule == stores::RULE);
+            if test.name != IntegrationTest::OwnCopies || is_shared {
                 results.push((position, result(test.name, quorum, verdict, &secrets)));
             }
         }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, ready};
+use futures_util::future::{BoxFuture, pending, ready};
 use labctl_core::model::{Endpoints, NodeAction, NodeId, StoreDump, WriteOutcome};
 use labctl_run::systems::{
     Clock, Explained, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits, WriteAnswer,
@@ -57,6 +57,8 @@ pub(super) struct Design {
     pub(super) read_ms: u64,
     /// How long the leader avoids a follower that has restarted.
     pub(super) breaker_s: u64,
+    /// Whether a follower starts only while the leader runs.
+    pub(super) needs_leader: bool,
     /// Whether a stored write fails, by its number and by whether a follower is down.
     pub(super) fails: fn(u64, bool) -> bool,
 }
@@ -69,6 +71,7 @@ pub(super) const SOUND: Design = Design {
     lag_ms: [0; FOLLOWERS as usize],
     read_ms: 0,
     breaker_s: 0,
+    needs_leader: false,
     fails: |_, _| false,
 };
 
@@ -266,6 +269,7 @@ impl NodeControl for Nodes {
             NodeAction::Kill => state.killed.insert(node),
             NodeAction::Freeze => state.paused.insert(node),
             NodeAction::Thaw => state.paused.remove(&node),
+            _ if self.design.needs_leader && state.killed.contains(&NodeId::Leader) => return pending().boxed(),
             _ => {
                 state.avoided_until_us.insert(node, self.clock.now_us() + self.design.breaker_s * 1_000_000);
                 state.killed.remove(&node)

@@ -16,12 +16,14 @@ use labctl_text::list;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 
-const RULE: &str = "each follower must have its own copy of the data";
+pub(crate) const RULE: &str = "each follower must have its own copy of the data";
 const WATCHED_WRITES: usize = 10;
 /// The writes that must be watched with quick reads, before nodes that never differ can be said to have no lag.
 const CLOSELY_WATCHED_WRITES: usize = 3;
 /// Reads are quick if they take at most this long, or a sixth of the longest delay.
 const QUICK_READ: Duration = Duration::from_millis(25);
+/// A follower that needs its leader to start never responds, and must not use up the time of the whole step.
+const RESTART_LIMIT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(5);
 
 /// One node's reads of a write.
@@ -128,8 +130,8 @@ async fn write_found_after_restart(
     // Followers that read from one broker resemble each other too, but they also find a write that no follower received.
     let control = if resembles_leader { None } else { Some(write_briefly(cluster).await) };
     cluster.kill(&[NodeId::Leader]).await?;
-    if cluster.apply(&[follower], NodeAction::Start).await.is_err() || cluster.holds(follower, &write).await != Ok(true)
-    {
+    let restart = cluster.clock.timeout(RESTART_LIMIT, cluster.apply(&[follower], NodeAction::Start)).await;
+    if !matches!(restart, Ok(Ok(()))) || cluster.holds(follower, &write).await != Ok(true) {
         return Ok(None);
     }
     if let Some(control) = control {

@@ -108,6 +108,16 @@ fn only_a_shared_store_fails_own_copies() {
 }
 
 #[test]
+fn a_follower_that_cannot_start_alone_has_its_own_copy() {
+    let (result, elapsed) = simulate(Design { needs_leader: true, ..SOUND }, 1, async |cluster| {
+        let checked =
+            cluster.clock.timeout(Duration::from_mins(2), super::stores::are_separate(&cluster, &mut false)).await;
+        (checked.ok(), cluster.now())
+    });
+    assert!(result == Some(Ok(())) && elapsed >= Duration::from_secs(20), "{result:?} after {elapsed:?}");
+}
+
+#[test]
 fn a_step_that_reaches_its_limit_fails_only_without_progress() {
     let failures = simulate(SOUND, 1, async |cluster| {
         let limit = Duration::from_mins(2);
