@@ -10,6 +10,7 @@ use labctl_core::model::VIRTUAL_TIME;
 use labctl_core::output;
 use labctl_core::paths::resolve;
 use labctl_run::execute::{Plan, Schedule};
+use labctl_run::sources::MissingFiles;
 
 use super::flags::Planned;
 use crate::config::{BackendChoice, Experiment, ExperimentName};
@@ -151,7 +152,7 @@ fn changed_files(schedule: &Schedule) -> BTreeSet<String> {
         let Some(data) = &round.data else { continue };
         for run in data.manifests() {
             if is_from_project(&run, data, round.experiment.system.settings.folder()) {
-                changed.extend(round.changes_since(&run));
+                changed.extend(round.changes_since(&run, MissingFiles::CountWhereMeasured));
             }
         }
     }

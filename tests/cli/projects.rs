@@ -161,6 +161,7 @@ fn an_edit_of_the_settings_is_noticed_only_where_the_runs_were_made() {
     assert_eq!(lab.shell(&format!("grep -rl {hash} . | cut -d/ -f2 | uniq")).stdout, "cache\n");
     let clone = cached("cd ../clone && rm .env unused.py && labctl check-consistency", 0);
     assert!(!clone.contains("changed"), "{clone}");
+    assert!(cached("cd ../clone && labctl run 1,2 --resume --dry-run", 2).contains("another version of `unused.py`;"));
 
     let refusal = cached("echo TOKEN=b >.env && rm unused.py && labctl run 1,2 --resume --no-report", 2);
     assert!(refusal.contains("another version of `.env`, `unused.py`"), "{refusal}");

@@ -22,7 +22,7 @@ use super::turns::Overlap;
 use crate::control::is_labnode;
 use crate::machine;
 use crate::nodes::SharedCluster;
-use crate::sources::Sources;
+use crate::sources::{MissingFiles, Sources};
 use labctl_systems::{System, system_of};
 
 /// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
@@ -97,8 +97,8 @@ impl Round {
     }
 
     /// The files of the user's node that have changed since `run` was made. Empty if either version is unknown.
-    pub fn changes_since(&self, run: &Manifest) -> BTreeSet<String> {
-        self.sources.as_ref().map(|sources| sources.changes_since(run)).unwrap_or_default()
+    pub fn changes_since(&self, run: &Manifest, missing: MissingFiles) -> BTreeSet<String> {
+        self.sources.as_ref().map(|sources| sources.changes_since(run, missing)).unwrap_or_default()
     }
 
     /// Fails if this machine cannot hold the largest cluster of the round.
@@ -230,7 +230,7 @@ impl Round {
         let Some(data) = &self.data else { return Ok(()) };
         let mut outdated = OutdatedRuns::default();
         for (quorum, path) in self.resumable_runs() {
-            outdated.add(quorum, self.changes_since(&Manifest::load(&path)?));
+            outdated.add(quorum, self.changes_since(&Manifest::load(&path)?, MissingFiles::Count));
         }
         let rounds = self.plan.rounds;
         let command = Suggestion::new("run").arg("all").optional("--rounds", (rounds > 1).then_some(rounds));

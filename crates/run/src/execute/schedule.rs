@@ -24,6 +24,7 @@ use crate::control::{Control, MachineFault, is_labnode};
 use crate::machine::process_limit_warning;
 use crate::nodes::choose_backend;
 use crate::sim::simulate_watched;
+use crate::sources::MissingFiles;
 
 /// Runs the experiment's quorums one after the other on its backend, and returns one run per quorum. Warnings go to the
 /// `tracing` log. A [`Schedule`] can also repeat, save, resume and test experiments; its requirements apply here too.
@@ -245,8 +246,11 @@ impl<O: Observer> Attempt<'_, O> {
         let Round { plan, experiment, data: Some(data), .. } = self.round.as_ref() else { return Ok(None) };
         ExperimentTests::adopt_from_runs(data)?;
         let conditions = self.round.conditions(self.backend.as_ref());
-        let new =
-            NewRuns { name: &plan.name, conditions: &conditions, changes_since: &|run| self.round.changes_since(run) };
+        let new = NewRuns {
+            name: &plan.name,
+            conditions: &conditions,
+            changes_since: &|run| self.round.changes_since(run, MissingFiles::Count),
+        };
         let mut placement = Placement::survey(data, &plan.quorums, new, plan.resume)?;
         // A plan without tests is a list of W, which keeps the other runs.
         if plan.tests.is_some() {
@@ -370,7 +374,7 @@ impl<O: Observer> Attempt<'_, O> {
             && let Some(data) = &round.data
             && let Ok(Some(saved)) = ExperimentTests::read(data)
             && saved.apply_to(&round.conditions(backend))
-            && round.changes_since(&saved.tested_run()).is_empty()
+            && round.changes_since(&saved.tested_run(), MissingFiles::Count).is_empty()
         {
             return Ok(Some(saved.tests));
         }

@@ -32,6 +32,15 @@ const MAX_FILES: usize = 1_000;
 /// limit, so it must be far above their number.
 const MAX_DIRECTORIES: usize = 20_000;
 
+/// Whether a source file that a run had, and that is missing now, is a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MissingFiles {
+    /// New runs would measure the node without it.
+    Count,
+    /// Only in the directory in which the run is known to have been made. A clone lacks the files that Git ignores.
+    CountWhereMeasured,
+}
+
 /// The files of a project before its nodes start.
 #[derive(Debug)]
 pub struct Sources {
@@ -105,15 +114,14 @@ impl Sources {
     }
 
     /// The sources and settings that have changed since `run` was made. Empty if its version is unknown.
-    pub(crate) fn changes_since(&self, run: &Manifest) -> BTreeSet<String> {
+    pub(crate) fn changes_since(&self, run: &Manifest, missing: MissingFiles) -> BTreeSet<String> {
         let Some(earlier) = run.fingerprint() else { return BTreeSet::new() };
-        let base = &self.search.base;
-        let recorded = record_file(base, run).and_then(|file| Settings::load(&file));
+        let recorded = record_file(&self.search.base, run).and_then(|file| Settings::load(&file));
         let mut changed = without_added_files(earlier.outdated_files(&self.fingerprint), earlier);
-        // A missing file was deleted only if the run was made in this directory. A clone lacks the files that Git ignores.
-        changed.retain(|name| self.fingerprint.has(name) || recorded.is_some() && !base.join(name).exists());
-        if let Some(recorded) = &recorded {
-            changed.extend(self.settings.changes_since(recorded));
+        match &recorded {
+            Some(recorded) => changed.extend(self.settings.changes_since(recorded)),
+            None if missing == MissingFiles::CountWhereMeasured => changed.retain(|name| self.fingerprint.has(name)),
+            None => {}
         }
         changed
     }
