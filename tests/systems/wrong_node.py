@@ -129,7 +129,9 @@ if "one-store" in MODES:
     replaced["keep"] = lambda key, value, version: lab.LEADER and pathlib.Path(f"{key}.value").write_text(value)
     replaced["read"] = lambda key: (file.read_text() or None) if (file := pathlib.Path(f"{key}.value")).exists() else None
 if "slow-start" in MODES:
-    replaced["accepts"] = lambda ready=time.monotonic() + 2: lab.LEADER and time.monotonic() > ready
+    replaced["answer"] = lambda request, answer=honest.answer, ready=time.monotonic() + 5: (
+        (503, {"detail": "starting"}) if request.method == "PUT" and time.monotonic() < ready else answer(request)
+    )
 if "caps-w" in MODES:
     replaced["QUORUM"] = min(QUORUM, len(FOLLOWERS))
 if "exits" in MODES and QUORUM > len(FOLLOWERS):
