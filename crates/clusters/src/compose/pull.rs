@@ -30,8 +30,8 @@ pub(super) fn fetch(
     pull(docker, spec, None, notify, cancel)
 }
 
-/// Like [`fetch`], for a service with a `platform` such as `linux/arm64`. If the pull replaces the user's image, or is for
-/// another architecture than the engine's, the image gets `own_name` instead, so that other projects do not use it.
+/// Like [`fetch`], for a service with a `platform` such as `linux/arm64`. If the pull replaces the user's image, or its
+/// architecture differs from the engine's, the image is named `own_name` instead, so that other projects do not use it.
 pub(super) fn fetch_for_platform(
     docker: &Docker,
     spec: &ImageSpec,

@@ -112,8 +112,8 @@ impl ProgressDeadline {
     }
 }
 
-/// Waits until the dumps of `nodes` stop changing, and returns the quiet period that was required. Returns `None` on
-/// timeout or if there are no nodes to dump.
+/// Waits until the dumps of `nodes` stop changing, and returns the required quiet period. Returns `None` if the wait
+/// times out or if no node can be dumped.
 ///
 /// The arrival of an unmeasured write counts as a change and as progress, because measured writes may be queued behind it.
 /// Followers that have once received a write after a long silence get the long period for their stale values too.
