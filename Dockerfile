@@ -23,6 +23,8 @@ FROM $BASE
 # scripts/image replaces the stage `build` with a directory that contains the binary of a release.
 COPY --from=build /image /
 ENV LABCTL_IMAGE=1
+# For the command `node`.
+ENV LISTEN_ADDR=0.0.0.0:8000
 # The engine can mount a temporary file into a node only if the file is on a volume.
 VOLUME /tmp
 USER 0

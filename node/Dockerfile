@@ -11,5 +11,6 @@ FROM scratch AS source
 # labnode accepts labctl's `node`, `proxy` and `health` commands, so one path makes the two images interchangeable.
 COPY --from=build --chown=65532:65532 /labctl/target/release/labnode /labctl
 USER 65532:65532
+ENV LISTEN_ADDR=0.0.0.0:8000
 EXPOSE 8000
 ENTRYPOINT ["/labctl"]

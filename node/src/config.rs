@@ -97,12 +97,12 @@ impl NodeConfig {
     }
 }
 
-/// Reads `LISTEN_ADDR`.
+/// Reads `LISTEN_ADDR`. The default is a loopback address, because the API has no authentication.
 ///
 /// # Errors
 /// Fails if the value is not a socket address.
 pub fn listen_addr(var: impl Fn(&str) -> Option<String>) -> Result<SocketAddr, VariableError> {
-    Ok(Variables(&var).address("LISTEN_ADDR")?.unwrap_or(SocketAddr::from(([0, 0, 0, 0], 8000))))
+    Ok(Variables(&var).address("LISTEN_ADDR")?.unwrap_or(SocketAddr::from(([127, 0, 0, 1], 8000))))
 }
 
 /// Reads `CONTROL_ADDR`, on which a proxy accepts commands. The default is a loopback address.

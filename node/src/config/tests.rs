@@ -18,7 +18,7 @@ fn defaults_match_the_documentation() {
         NodeConfig {
             role: Role::Leader,
             name: "leader".to_owned(),
-            listen: "0.0.0.0:8000".parse().unwrap(),
+            listen: "127.0.0.1:8000".parse().unwrap(),
             followers: Vec::new(),
             write_quorum: 1,
             links: Vec::new(),

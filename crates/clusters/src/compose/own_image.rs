@@ -102,7 +102,8 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
     }
     // The container's user must own the files, because a strict umask makes them unreadable to other users.
     let recipe = format!(
-        "FROM scratch\nCOPY --chown=65532:65532 root /\n{search_path}USER 65532:65532\nENTRYPOINT [\"/labctl\"]\n"
+        "FROM scratch\nCOPY --chown=65532:65532 root /\n{search_path}ENV LISTEN_ADDR=0.0.0.0:8000\n\
+         USER 65532:65532\nENTRYPOINT [\"/labctl\"]\n"
     );
     fs::write(context.path().join("Dockerfile"), recipe).map_err(ClusterError::temporary)?;
     let call = build_call(docker, BUILD_LIMIT, &[], context.path());

@@ -48,11 +48,11 @@ impl ImageProgram {
         // Make paths under `WORKDIR` relative, since the local directory is different.
         let localize = |word: &str| if workdir == "//" { word.to_owned() } else { word.replace(&workdir, "./") };
         Ok(Self {
-            command: words.iter().map(|word| with_port(&localize(word), &ports)).collect(),
+            command: words.iter().map(|word| with_address(&localize(word), &ports)).collect(),
             environment: stage
                 .variables
                 .iter()
-                .map(|(name, value)| (name.clone(), with_port(value, &ports)))
+                .map(|(name, value)| (name.clone(), with_address(value, &ports)))
                 .collect_btree(),
             folder: stage.folder(),
         })
@@ -180,8 +180,39 @@ fn program(rest: &str) -> Vec<String> {
     serde_json::from_str(rest).unwrap_or_else(|_| ["sh", "-c", rest].map(str::to_owned).to_vec())
 }
 
-/// Converts text to a template, replacing the image's port numbers with `{port}`.
-fn with_port(text: &str, ports: &[&str]) -> Template {
+/// Converts text to a template, with `{host}` in place of a wildcard address and `{port}` in place of the image's ports.
+fn with_address(text: &str, ports: &[&str]) -> Template {
+    let parts: Vec<String> = around_wildcards(text).iter().map(|part| with_port(part, ports)).collect();
+    Template::constant(&parts.join("{host}"))
+}
+
+/// Splits a text at each address that stands for all interfaces: `0.0.0.0`, `[::]`, `::`, or no host before a port.
+fn around_wildcards(text: &str) -> Vec<&str> {
+    const DELIMITERS: [char; 5] = [' ', '=', '"', '\'', ';'];
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for (position, _) in text.char_indices() {
+        let (before, rest) = text.split_at(position);
+        if !(before.is_empty() || before.ends_with(DELIMITERS) || before.ends_with("://") || before.ends_with("-b")) {
+            continue;
+        }
+        let wildcards = ["0.0.0.0", "[::]", "::", "+", "*", ""].into_iter();
+        let length = wildcards.filter(|wildcard| rest.starts_with(wildcard)).map(str::len).find(|length| {
+            let after = &rest[*length..];
+            let has_port =
+                after.strip_prefix(':').is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit() || c == '$'));
+            has_port || *length > 1 && (after.is_empty() || after.starts_with(DELIMITERS))
+        });
+        if let Some(length) = length {
+            parts.push(&text[start..position]);
+            start = position + length;
+        }
+    }
+    parts.push(&text[start..]);
+    parts
+}
+
+fn with_port(text: &str, ports: &[&str]) -> String {
     let mut written = String::new();
     let mut rest = text;
     while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
@@ -191,7 +222,7 @@ fn with_port(text: &str, ports: &[&str]) -> Template {
         written += if ports.contains(&number) { "{port}" } else { number };
         rest = after;
     }
-    Template::constant(&(written + &escaped(rest)))
+    written + &escaped(rest)
 }
 
 fn escaped(text: &str) -> String {
@@ -217,7 +248,7 @@ mod tests {
     fn common_dockerfile_styles_are_parsed() {
         let fast_api = "FROM python:3.12\r\nWORKDIR /app\r\nCOPY requirements.txt .\r\nRUN pip install \\\r\n  # all\r\n  -r requirements.txt\r\n\
                         COPY app/ .\r\nEXPOSE 8000\r\nCMD [\"uvicorn\", \"main:app\", \"--host\", \"0.0.0.0\", \"--port\", \"8000\"]\r\n";
-        let command = words(&["uvicorn", "main:app", "--host", "0.0.0.0", "--port", "{port}"]);
+        let command = words(&["uvicorn", "main:app", "--host", "{host}", "--port", "{port}"]);
         assert_eq!(read(fast_api), (command, vec![], "app".to_owned()));
         let flask = "FROM build AS deps\nCMD [\"no\"]\nFROM python\nARG P=5000\nENV PORT=$P NAME=\"a {b}\"\nWORKDIR /srv\nCOPY . /srv\n\
                      ENTRYPOINT [\"python\"]\nCMD [\"/srv/node.py\"]";
@@ -226,6 +257,18 @@ mod tests {
         let shell = "FROM node\nWORKDIR /app/src\nCOPY . /app\nENV MODE fast\nEXPOSE 80/tcp\nCMD node index.js --port=80 --size=800";
         let command = words(&["sh", "-c", "node index.js --port={port} --size=800"]);
         assert_eq!(read(shell), (command, words(&["MODE=fast"]), "src".to_owned()));
+    }
+
+    #[test]
+    fn a_local_process_does_not_listen_on_all_interfaces() {
+        for (text, expected) in [
+            ("gunicorn -b 0.0.0.0:80 --bind=[::]:$PORT", "gunicorn -b {host}:{port} --bind={host}:$PORT"),
+            ("node -addr :80 --host '::'", "node -addr {host}:{port} --host '{host}'"),
+            ("http://+:80;http://*:81", "http://{host}:{port};http://{host}:81"),
+            ("--net 10.0.0.0 --allow 0.0.0.0/0 ::1 a:80 * é", "--net 10.0.0.0 --allow 0.0.0.0/0 ::1 a:{port} * é"),
+        ] {
+            assert_eq!(with_address(text, &["80"]).to_string(), expected);
+        }
     }
 
     #[test]
