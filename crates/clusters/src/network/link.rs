@@ -103,7 +103,7 @@ pub(super) fn name(node: NodeId) -> String {
 /// The links that need a proxy, in node order.
 ///
 /// Every follower link needs one, unless the system injects its own delays. In that case only links affected by a fault
-/// do, and a fault on the leader affects all links. With [`Dialer::Both`], all links share one proxy and one delay.
+/// do, and a fault on the leader affects all links. See also [`kill_holds_links`]. With [`Dialer::Both`], all links share one proxy and one delay.
 pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) -> Vec<ProxiedLink> {
     let followers = experiment.followers;
     let links = if own_delays { Vec::new() } else { experiment.network.links(followers.get()) };
@@ -119,13 +119,23 @@ pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) 
         }];
     }
     let mut delays: BTreeMap<NodeId, LinkDelays> = NodeId::followers(followers).zip(links).collect();
-    let is_disturbed =
-        |node: NodeId| experiment.faults.iter().any(|fault| affects_link(fault, node, experiment.backend));
+    let holds_all = kill_holds_links(experiment, own_delays);
+    let is_disturbed = |node: NodeId| {
+        holds_all && !node.is_leader()
+            || experiment.faults.iter().any(|fault| affects_link(fault, node, experiment.backend))
+    };
     let link = |node| match delays.remove(&node) {
         None if dialer != Dialer::Mesh && !is_disturbed(node) => None,
         delays => Some(ProxiedLink { node, dialer, delays, seed, coherence_ms: coherence_ms.clone() }),
     };
     NodeId::all(followers).filter_map(link).collect()
+}
+
+/// Whether proxies stop all replication when labctl begins to kill the leader. They hold either every link or none: the loss
+/// would be too high on a held link while writes continue, and too low on a direct link while writes are held.
+pub fn kill_holds_links(experiment: &Experiment, own_delays: bool) -> bool {
+    let has_proxy = experiment.faults.iter().any(|fault| affects_link(fault, fault.node, experiment.backend));
+    experiment.killed().any(NodeId::is_leader) && (has_proxy || !own_delays)
 }
 
 /// The proxied link from `from` (`None` for clients) to `to`, or `None` if the connection is direct.
@@ -188,6 +198,16 @@ mod tests {
 
     fn names(links: &[ProxiedLink]) -> Vec<String> {
         links.iter().map(ProxiedLink::name).collect()
+    }
+
+    #[test]
+    fn a_kill_of_the_leader_holds_every_link_or_none() {
+        let kill = fault("leader", FaultKind::Kill(Kill {}));
+        for (faults, proxies) in [(vec![kill.clone()], 0), (vec![cut("f2")], 1), (vec![cut("f2"), kill], 3)] {
+            let experiment = experiment(Network::default(), faults);
+            assert_eq!(proxied_links(&experiment, Dialer::Leader, true).len(), proxies);
+            assert_eq!(kill_holds_links(&experiment, true), proxies == 3);
+        }
     }
 
     #[test]

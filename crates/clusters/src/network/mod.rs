@@ -11,7 +11,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 pub(crate) use link::mesh_environment;
-pub use link::{ProxiedLink, link_between, proxied_links};
+pub use link::{ProxiedLink, kill_holds_links, link_between, proxied_links};
 
 use labctl_core::model::{NodeId, ProxyOrder};
 

@@ -208,7 +208,7 @@ mod tests {
 
     use super::*;
     use labctl_core::config::{Arrivals, Kill, Pacing, Trigger, Workload};
-    use labctl_core::model::{Capabilities, Endpoints, NodeId, StoreDump};
+    use labctl_core::model::{Endpoints, NodeId, StoreDump};
     use labctl_systems::{Found, PendingCopies, SessionError, SettleLimits, Trace};
 
     /// A store that takes 10 ms per write and stalls from 1 s to 2 s. Stalled writes complete 10 ms after the stall.
@@ -283,7 +283,7 @@ mod tests {
         let clock = Clock::at_zero();
         let session = Stalling { clock, in_flight: Mutex::default() };
         let listeners = Listeners { started: &|_| (), done: &|_| () };
-        let gate = WriteGate::new(&Capabilities::LABNODE);
+        let gate = WriteGate::new(false);
         let client = Client { session: &session, clock: &clock, start_us: Micros::ZERO, gate: &gate, listeners };
         let rows = drive(client, &Plan::new(&workload, 42)).await;
         let peak = session.in_flight.lock().unwrap().1;

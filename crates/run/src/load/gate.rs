@@ -7,17 +7,16 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::task::coop::unconstrained;
 
 use labctl_core::config::FaultAction;
-use labctl_core::model::{Capabilities, NodeAction};
+use labctl_core::model::NodeAction;
 
 /// Every write passes this gate before it starts. The mutex is fair, so held writes start in their original order.
 pub(super) struct WriteGate(Option<Mutex<()>>);
 
 impl WriteGate {
-    /// The gate never closes for a system that injects its own delays. Such a system keeps replicating during the kill,
-    /// so holding the writes would let its replication drain. The exception is a link that has a proxy for another fault:
-    /// the kill cuts that link while writes continue, so the loss can be too high.
-    pub(super) fn new(capabilities: &Capabilities) -> Self {
-        Self(if capabilities.own_delays { None } else { Some(Mutex::new(())) })
+    /// The gate closes only if the kill holds the links. Otherwise the system keeps replicating during the kill, so holding
+    /// the writes would let its replication drain.
+    pub(super) fn new(kill_holds_links: bool) -> Self {
+        Self(if kill_holds_links { Some(Mutex::new(())) } else { None })
     }
 
     /// If `action` kills the leader, closes the gate until the result is dropped.

@@ -16,6 +16,7 @@ use super::readers::{Readers, SentWrites};
 use super::settle::{settle, settle_quietly};
 use super::snapshot::{Leftovers, snapshot};
 use super::{Progress, RecordError, RunRecord, read_back, traces};
+use labctl_clusters::network::kill_holds_links;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{AfterLeaderDeath, Experiment};
 use labctl_core::data::{FailoverRecord, HistoryRow, Unreadable, WriteOutcome, WriteRow};
@@ -79,7 +80,7 @@ impl<'a> RunSteps<'a> {
             state,
             sent,
             watchdog,
-            gate: WriteGate::new(&capabilities),
+            gate: WriteGate::new(kill_holds_links(experiment, capabilities.own_delays)),
             last_error,
             session_writes,
             is_over,

@@ -5,7 +5,7 @@ use futures_util::future::join;
 use super::*;
 use labctl_core::config::{CutFrom, FaultKind, Kill, Partition, Pause, Slow, Stop};
 use labctl_core::data::FaultEvent;
-use labctl_core::model::{Capabilities, NodeId};
+use labctl_core::model::NodeId;
 
 /// A cluster that only records the actions applied to it.
 struct Scripted {
@@ -67,7 +67,7 @@ async fn run<'a>(faults: &[Fault], cluster: &'a Scripted, writes: u64) -> (Fault
     run.before_load().await.unwrap();
     clock.sleep(Duration::from_micros(1_000_000 - clock.now_us())).await;
     let (sender, state) = watch::channel(LoadState::default());
-    let gate = WriteGate::new(&Capabilities::LABNODE);
+    let gate = WriteGate::new(false);
     let (_, ended) = join(load(clock, sender, writes), run.run(Micros::new(1_000_000), state, &gate)).await;
     (run, ended)
 }
@@ -165,6 +165,6 @@ async fn failed_injection_is_an_error() {
 async fn returns_immediately_without_faults() {
     let clock = Clock::at_zero();
     let (_sender, state) = watch::channel(LoadState::default());
-    let gate = WriteGate::new(&Capabilities::LABNODE);
+    let gate = WriteGate::new(false);
     FaultRun::new(&[], &NoFaults, &clock).run(Micros::ZERO, state, &gate).await.unwrap();
 }
