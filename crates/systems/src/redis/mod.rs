@@ -5,6 +5,7 @@ mod info;
 mod session;
 mod settings;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use crate::delays::link_timeout_s;
 use crate::reads::{ReadLevels, ReadPath};
 use crate::server_program::{line_with, server_image, server_node, version_and_status};
 use crate::traits::{ConnectResult, Presence, System, SystemKind};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Fault, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, Lifecycle, NodeId, NodeSpec,
@@ -52,9 +54,9 @@ impl SystemKind for RedisKind {
 
     fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>> {
         let settings = unsupported.settings_of(&experiment.system)?;
-        let restarts = |fault: &Fault| fault.node.is_leader() && fault.kind.ends_the_node() && fault.until.is_some();
-        let leader_restarts = experiment.faults.iter().any(restarts);
-        Some(Arc::new(Redis { name: experiment.system.name.clone(), settings, leader_restarts }))
+        let restarts = |fault: &&Fault| fault.kind.ends_the_node() && fault.until.is_some();
+        let restarted = experiment.faults.iter().filter(restarts).map(|fault| fault.node).collect_btree();
+        Some(Arc::new(Redis { name: experiment.system.name.clone(), settings, restarted }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -92,8 +94,8 @@ fn parse_version(output: &str) -> Option<(u64, String)> {
 struct Redis {
     name: SystemName,
     settings: RedisSettings,
-    /// Whether a fault kills or stops the leader and later restarts it.
-    leader_restarts: bool,
+    /// The nodes that a fault kills or stops, and later restarts.
+    restarted: BTreeSet<NodeId>,
 }
 
 impl Redis {
@@ -202,16 +204,26 @@ impl System for Redis {
     }
 
     fn failover(&self) -> Option<FailoverFacts> {
-        let keeps_all = !self.leader_restarts || self.settings.survives_a_kill();
-        let consequence = if keeps_all {
-            "labctl promotes the replica with the highest offset, which has every write that any replica received."
-        } else {
+        let replicas: Vec<&NodeId> = self.restarted.iter().filter(|node| !node.is_leader()).collect();
+        let mut none_lost_from = None;
+        let consequence = if self.restarted.contains(&NodeId::Leader) && !self.settings.survives_a_kill() {
             "In this experiment the leader also restarts. Replicas then resynchronize from it, so writes lost in the \
              restart are lost on every node."
+                .to_owned()
+        } else if replicas.is_empty() {
+            none_lost_from = Some(1);
+            "labctl promotes the replica with the highest offset, which has every write that any replica received."
+                .to_owned()
+        } else {
+            format!(
+                "labctl promotes the replica with the highest offset. A restarted replica ({}) has no offset until it has \
+                 resynchronized, so it may have acknowledged writes that the promoted replica lacks.",
+                labctl_text::list(replicas)
+            )
         };
         Some(FailoverFacts {
             kind: FailoverKind::Promotion,
-            none_lost_from: keeps_all.then_some(1),
+            none_lost_from,
             documented: format!(
                 "Redis documents WAIT as best effort: an acknowledged write is on W replicas, and can be lost if a \
                  different replica is promoted. {consequence}"
@@ -241,7 +253,16 @@ mod tests {
     use super::*;
 
     fn redis(settings: RedisSettings, leader_restarts: bool) -> Redis {
-        Redis { name: SystemName::default(), settings, leader_restarts }
+        let restarted = if leader_restarts { [NodeId::Leader].into() } else { BTreeSet::new() };
+        Redis { name: SystemName::default(), settings, restarted }
+    }
+
+    #[test]
+    fn a_restarted_replica_voids_the_failover_guarantee() {
+        let system = Redis { restarted: [NodeId::Follower(0)].into(), ..redis(RedisSettings::default(), false) };
+        let facts = system.failover().unwrap();
+        assert_eq!(facts.none_lost_from, None);
+        assert!(facts.documented.contains("(f1) has no offset"), "{}", facts.documented);
     }
 
     #[test]
