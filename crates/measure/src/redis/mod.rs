@@ -9,11 +9,13 @@ mod shard;
 #[cfg(test)]
 mod tests;
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use labctl_report::number::count;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, RedisConnectionInfo, RedisError, RedisResult, Value};
+use tokio::io::AsyncReadExt as _;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use self::commands::{Command, Key};
@@ -26,8 +28,11 @@ use crate::error::Error;
 use crate::measurement::Cluster;
 use crate::probe_user;
 use crate::tls::CLIENT_CERTIFICATE_ADVICE;
-use crate::transport::Driver;
+use crate::transport::{Driver, Stream};
 use crate::url::Declarations;
+
+/// The time for a new connection and the message with which a full server closes it.
+const GREETING_WAIT: Duration = Duration::from_millis(500);
 
 impl Database for Settings {
     fn address(&self) -> String {
@@ -51,7 +56,7 @@ impl Database for Settings {
 
     fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error> {
         let driver = Driver::new(cancel)?;
-        let (connection, server) = driver.log_in(self.timeout, log_in(self))??;
+        let (connection, server) = driver.log_in(self.timeout, connect(self))??;
         server.refuse_sentinel()?;
         let mut session = Session {
             connection,
@@ -77,8 +82,25 @@ impl Database for Settings {
 }
 
 /// Returns the connection and the output of `INFO server`.
-async fn log_in(settings: &Settings) -> Result<(MultiplexedConnection, Info), Error> {
-    let mut stream = settings.endpoint.connect().await?;
+async fn connect(settings: &Settings) -> Result<(MultiplexedConnection, Info), Error> {
+    let session = log_in(settings, settings.endpoint.connect().await?).await;
+    if session.is_err() && timeout(GREETING_WAIT, is_full(settings)).await == Ok(true) {
+        let advice = "the server has reached its limit of clients; close a connection, or raise `maxclients`";
+        return Err(Error::Unavailable(advice.to_owned()));
+    }
+    session
+}
+
+/// A full server sends an error as soon as a client connects, even before a TLS handshake, and closes the connection. A
+/// client that is already sending sees that as an unrelated failure, so this connection only listens.
+async fn is_full(settings: &Settings) -> bool {
+    const REFUSAL: &[u8] = b"-ERR max number of clients";
+    let Ok(mut stream) = settings.endpoint.connect().await else { return false };
+    let mut greeting = [0; REFUSAL.len()];
+    stream.read_exact(&mut greeting).await.is_ok() && greeting == REFUSAL
+}
+
+async fn log_in(settings: &Settings, mut stream: Stream) -> Result<(MultiplexedConnection, Info), Error> {
     if let Some(tls) = &settings.tls {
         (stream, _) = tls.handshake(stream).await?;
     }

@@ -122,6 +122,22 @@ fn connections_follow_redis_cli() {
     }
 }
 
+#[test]
+#[ignore = "needs redis"]
+fn a_full_server_is_not_mistaken_for_a_wrong_password() {
+    let site = Site::default();
+    let primary = Redis::start(&site, "");
+    let _client = std::net::TcpStream::connect(("127.0.0.1", primary.port)).unwrap();
+    primary.cli("CONFIG SET maxclients 1");
+    for url in [primary.url(), primary.tls_url()] {
+        let error = connect(&url, &[]).err();
+        assert!(
+            matches!(&error, Some(labctl_measure::Error::Unavailable(text)) if text.contains("maxclients")),
+            "{error:?}"
+        );
+    }
+}
+
 /// Follows the advice for a URL whose user lacks a privilege, and returns the URL of the new user.
 fn create_advised_user(primary: &Redis<'_>, url: &str) -> String {
     assert_eq!(primary.cli(&assert_refused(url, "to run: ").replace("...", PASSWORD)), "OK");
