@@ -24,6 +24,7 @@ mod output;
 mod own_nodes;
 mod own_text;
 mod probe;
+mod process_list;
 mod report;
 mod run;
 mod saved;
@@ -65,7 +66,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
 }
 
 /// Like [`run()`], with all arguments from [`Cli::from_env_with_additions`].
-pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
+pub fn run_with(mut cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
     match cli.command {
         Command::Node => return Ok(program::run()),
         Command::Proxy => return Ok(program::run_proxy()),
@@ -78,6 +79,9 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
             return Ok(supervise(Supervision { user, stop_signal }, &program, &arguments));
         }
         _ => {}
+    }
+    if let Command::Measure(args) = &mut cli.command {
+        process_list::hide_password(&mut args.url.0)?;
     }
     prepare(&cli.paths, !matches!(cli.command, Command::Completions { .. }))?;
     let exit = match cli.command {

@@ -1,6 +1,6 @@
 //! `labctl measure`. The tests of `labctl-measure` cover connections, discovery and sampling.
 
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use labctl_measure::{Cluster, Measurement, Round, Standby};
 use labctl_test_support::lab::{Ended, Lab, files};
@@ -101,6 +101,9 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
         let statistics = primary.cli("INFO commandstats");
         statistics.split_once("cmdstat_set:calls=").is_some_and(|(_, calls)| calls.find(',') > Some(1))
     });
+    let listed = Command::new("ps").args(["-ww", "-o", "args=", "-p", &child.id().to_string()]).output().unwrap();
+    let listed = String::from_utf8_lossy(&listed.stdout);
+    assert!(url.contains(PASSWORD) && listed.contains("measure") && !listed.contains(PASSWORD), "{listed}");
     kill_process(Pid::from_child(&child), Signal::INT).unwrap();
     let ended = Ended::from(child.wait_with_output().unwrap());
     assert_eq!(ended.code, Some(130), "{ended:?}");
