@@ -35,6 +35,7 @@ pub fn code(error: &anyhow::Error) -> Exit {
             Some(match error {
                 ClusterError::Interrupted => Exit::Interrupted,
                 ClusterError::Temporary { .. } => Exit::Machine,
+                ClusterError::Utf16(_) => Exit::Usage,
                 _ => Exit::Cluster,
             })
         } else if let Some(error) = cause.downcast_ref::<SimError>() {

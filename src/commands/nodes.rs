@@ -20,6 +20,6 @@ pub(super) async fn choose_backend(
     swarm: Option<SwarmSettings>,
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
-    output::hide(experiment.system.settings.secrets());
+    output::hide_credentials(experiment);
     labctl_run::nodes::choose_backend(system, experiment, nodes, swarm, note_once, cancel).await
 }

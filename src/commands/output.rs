@@ -1,12 +1,12 @@
 //! Terminal output. Results go to stdout; progress and diagnostics go to stderr.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, Mutex};
 use std::time::Instant;
+use std::{env, fmt};
 
 use anyhow::Context;
 use clap::error::ContextValue;
@@ -16,13 +16,14 @@ use comfy_table::{
 use indicatif::{MultiProgress, ProgressStyle};
 use labctl_core::input::without_passwords;
 use labctl_core::output;
+use labctl_text::without_controls;
 use labctl_text::wrap;
 use serde::{Serialize, Serializer};
 
 use super::bar_target::bar_target;
 use super::wrapping::{columns, fit, fit_prose};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
-use crate::config::{Secrets, Warning};
+use crate::config::{Experiment, Secrets, Warning};
 use crate::model::ignore_poison;
 use crate::report::charts::Scene;
 use crate::report::document;
@@ -37,17 +38,27 @@ pub(super) fn bar_style(template: &str) -> ProgressStyle {
     ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar()).progress_chars("━╸ ")
 }
 
-/// The credentials of the systems in use. A message may quote them from a node's log or from a command.
-static SECRETS: LazyLock<Mutex<Secrets>> = LazyLock::new(Mutex::default);
+/// The credentials of the systems in use, which a message may quote from a node's log or from a command, and the names and
+/// paths that the user has chosen.
+static HIDDEN: LazyLock<Mutex<(Secrets, String)>> = LazyLock::new(|| {
+    let words = env::args_os().chain(env::current_dir().map(Into::into));
+    Mutex::new((Secrets::new(), words.map(|word| format!("{}\n", word.display())).collect()))
+});
 
-/// Removes these credentials from all later output.
-pub(super) fn hide(secrets: Secrets) {
-    ignore_poison(SECRETS.lock()).merge(secrets);
+/// Removes the credentials of an experiment from all later output.
+pub(super) fn hide_credentials(experiment: &Experiment) {
+    let system = &experiment.system;
+    let (secrets, own_text) = &mut *ignore_poison(HIDDEN.lock());
+    secrets.merge(system.settings.secrets());
+    let name = system.settings.origin().map(|(_, name)| name.as_str()).unwrap_or_default();
+    own_text.push_str(&format!("{name}\n{}\n{}\n", system.name, system.settings.folder().display()));
 }
 
 pub(super) fn redacted(text: impl fmt::Display) -> String {
-    let text = text.to_string();
-    ignore_poison(SECRETS.lock()).redact(&text)
+    let (mut secrets, own_text) = ignore_poison(HIDDEN.lock()).clone();
+    secrets.merge(Secrets::of_projects());
+    secrets.allow_values_in(&own_text);
+    secrets.redact(&text.to_string())
 }
 
 static LAST_PRINTED: Mutex<Option<Instant>> = Mutex::new(None);
@@ -65,7 +76,7 @@ pub(super) fn aside(text: fmt::Arguments<'_>) {
 
 /// Prints a message that contains no credentials. If stderr is closed, the exit code still reports a failure.
 pub(super) fn print_error(message: &str) {
-    let text = fit(format!("labctl: {message}"), io::stderr());
+    let text = fit(format!("labctl: {}", without_controls(message)), io::stderr());
     let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));
 }
 
@@ -119,7 +130,7 @@ static FAILED: AtomicBool = AtomicBool::new(false);
 /// Prints a line of results, wrapped if it goes to a terminal. Credentials are removed first, because a line break
 /// could hide one.
 pub(super) fn line(text: fmt::Arguments<'_>) {
-    print_result(&fit(redacted(text), io::stdout()));
+    print_result(&fit(without_controls(&redacted(text)), io::stdout()));
 }
 
 /// Prints results that must not be wrapped, because they are data or contain commands for other programs.

@@ -104,13 +104,39 @@ environment.API_TOKEN = "{TOKEN}"
 }
 
 #[test]
+fn a_value_under_any_name_is_masked_and_read_again_by_the_recipe() {
+    let lab = running_nodes(TOKEN);
+    lab.edit("experiments.toml", |text| {
+        text.replace("headers.auth", "headers.x-tenant = \"blue-harbour\", headers.auth")
+    });
+    lab.ok(&["run", "1"]);
+    for (name, content) in ["data", "report"].iter().flat_map(|folder| files(&lab.path(folder))) {
+        assert!(!String::from_utf8_lossy(&content).contains("harbour"), "{}", name.display());
+    }
+    assert!(lab.read("report/report.md").contains("reads its masked values from your own `experiments.toml`"));
+    let rerun = ["run", "1", "--config", "report/recipe.toml", "--data", "rerun", "--no-report"];
+    assert!(lab.run(&rerun).stdout.contains("W=1  4 ok"));
+    let resume = ["run", "1", "--resume", "--no-report"];
+    lab.ok(&resume);
+    lab.edit("experiments.toml", |text| text.replace("blue", "red"));
+    assert!(lab.run(&resume).stderr.contains("another masked value"));
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    let ended = lab.run(&rerun);
+    assert!(ended.code == Some(2) && ended.stderr.contains("in place of {masked:X_TENANT}"), "{ended:?}");
+}
+
+#[test]
 fn the_report_on_data_of_an_earlier_release_has_no_credentials() {
     let lab = Lab::new("");
     fs::remove_file(lab.path("experiments.toml")).unwrap();
     copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/ea6f5abe/data"), &lab.path("data"));
     assert!(lab.read("data/W1/manifest.json").contains(TOKEN));
+    lab.edit("data/W1/manifest.json", |text| {
+        text.replace("\"LISTEN_ADDR\"", "\"SIGNER\": \"blue-harbour\", \"LISTEN_ADDR\"")
+    });
     let ended = lab.run(&["report"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
     assert_hidden(&lab, &ended, &["report"]);
+    assert!(lab.read("report/summary.json").contains("{masked:SIGNER}"));
     assert!(lab.read("report/recipe.toml").contains(r#"authorization = "Bearer {env:API_TOKEN}""#));
 }

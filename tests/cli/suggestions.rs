@@ -142,7 +142,7 @@ fn the_recipe_keeps_the_limits() {
 }
 
 #[test]
-fn the_recipe_finds_the_node_and_takes_its_credential_from_the_environment() {
+fn the_recipe_finds_the_node_and_takes_its_credential_from_the_configuration_or_the_environment() {
     let lab = lab(&format!(
         r#"default = "mine"
 [experiment.mine]
@@ -165,6 +165,8 @@ environment.API_TOKEN = "example-token"
     expect_exit(&lab, &format!("labctl run 1 {PATHS}"), 0);
     assert!(lab.read("my data/W1/logs/leader.log").starts_with("***\n"));
     let command = format!("{} --no-report", reproduction(&lab).replace("run all", "run 1"));
+    assert!(expect_exit(&lab, &command, 0).stdout.contains("4 ok"));
+    fs::remove_file(lab.path("my lab's.toml")).unwrap();
     assert!(expect_exit(&lab, &command, 2).stderr.contains("API_TOKEN is not set"));
     assert!(expect_exit(&lab, &format!("export API_TOKEN=example-token; {command}"), 0).stdout.contains("4 ok"));
 }

@@ -72,6 +72,9 @@ pub enum ClusterError {
     /// A problem with this machine or the configuration. The message includes the remedy.
     #[error("{0}")]
     Setup(String),
+    /// A file of variables, which Compose rejects.
+    #[error("{0} is UTF-16 text, which Compose cannot read; save it as UTF-8")]
+    Utf16(String),
     /// The user asked to stop.
     #[error("interrupted")]
     Interrupted,

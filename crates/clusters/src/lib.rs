@@ -32,7 +32,7 @@ pub use backend::{
 };
 pub use compose::{
     BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectInputs, ProjectReader,
-    Service, built_images, check_builder, default_compose_file, dotenv, images_built_from, is_invalid_project,
+    Service, built_images, check_builder, default_compose_file, images_built_from, is_invalid_project,
     network_error, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};

@@ -104,7 +104,7 @@ fn failed_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
         return Finding::NotJudged(format!("{output}\nname the port with `labctl init --container-port PORT`"));
     }
     match error.downcast_ref() {
-        Some(ClusterError::Setup(_)) => Finding::NotJudged(output),
+        Some(ClusterError::Setup(_) | ClusterError::Utf16(_)) => Finding::NotJudged(output),
         _ => diagnose(error, experiment),
     }
 }

@@ -68,7 +68,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
     let is_submission = match error.downcast_ref() {
         // `go run` downloads modules when the node starts.
         Some(ClusterError::Node { .. }) => !(output.contains("go: downloading") && network_error(&output).is_some()),
-        Some(ClusterError::Build(_)) => true,
+        Some(ClusterError::Build(_) | ClusterError::Utf16(_)) => true,
         Some(ClusterError::Setup(_)) => has_invalid_project(experiment),
         Some(ClusterError::Program(_)) => script.is_some(),
         _ => error.is::<SessionError>(),

@@ -1,6 +1,6 @@
 //! Generates `recipe.toml`, a configuration file that reproduces a saved run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Expect, Experiment, FollowersByQuorum, SCHEMA, Successor, SystemConfig, SystemSettings};
@@ -11,6 +11,14 @@ use serde::Serialize;
 use crate::options::Presentation;
 
 pub(crate) const RECIPE: &str = "recipe.toml";
+
+pub(crate) struct Recipe {
+    pub(crate) text: String,
+    /// The name of the user's file from which the recipe reads masked values.
+    pub(crate) values_from: Option<String>,
+    /// The environment variables that must be set.
+    pub(crate) variables: BTreeSet<String>,
+}
 
 /// An experiment that refers to its system by name, whereas a manifest embeds the system's settings.
 #[derive(Serialize)]
@@ -27,11 +35,13 @@ struct SystemTable<'a> {
     kind: &'a SystemName,
     #[serde(skip_serializing_if = "Option::is_none")]
     relative_to: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    values_from: Option<String>,
     #[serde(flatten)]
     settings: &'a SystemSettings,
 }
 
-/// Serializes the fully resolved experiment, so that it depends on no other configuration.
+/// Serializes the fully resolved experiment, so that only its masked values depend on another configuration.
 ///
 /// A manifest records neither limits nor zones, so these come from `current`, the experiment's present definition. So does
 /// the directory of the system's files, because the data may have been moved.
@@ -39,7 +49,7 @@ pub(crate) fn recipe(
     manifest: &Manifest,
     current: Option<&Experiment>,
     presentation: &Presentation,
-) -> Result<String, toml::ser::Error> {
+) -> Result<Recipe, toml::ser::Error> {
     #[derive(Serialize)]
     struct File<'a> {
         schema: i64,
@@ -51,7 +61,13 @@ pub(crate) fn recipe(
     let name = manifest.experiment.as_str();
     let mut system = manifest.config.masked().system;
     system.settings.take_fingerprints();
-    let folder = current.unwrap_or(&manifest.config).system.settings.folder();
+    let own = &current.unwrap_or(&manifest.config).system.settings;
+    let written = own.written_variables();
+    let variables = system.settings.variables();
+    let needs_file = system.settings.has_masks() || !variables.is_disjoint(&written);
+    let values_from = if needs_file { presentation.relative_to_report(&own.file_with_values()) } else { None };
+    let variables = if values_from.is_some() { &variables - &written } else { variables };
+    let folder = own.folder();
     let relative_to = if system.settings.has_paths() { presentation.relative_to_report(folder) } else { None };
     let relative_to = relative_to.map(|path| path.display().to_string()).filter(|path| !path.is_empty());
     let table = if system == SystemConfig::default() { None } else { Some(&system) };
@@ -63,7 +79,8 @@ pub(crate) fn recipe(
     };
     let experiment = RecipeExperiment { system: table.map(|system| system.name.as_str()), config };
     let table = table.map(|system| {
-        (system.name.as_str(), SystemTable { kind: &system.kind, relative_to, settings: &system.settings })
+        let values_from = values_from.as_ref().map(|file| file.display().to_string());
+        (system.name.as_str(), SystemTable { kind: &system.kind, relative_to, values_from, settings: &system.settings })
     });
     let file = File {
         schema: SCHEMA,
@@ -87,7 +104,9 @@ pub(crate) fn recipe(
         }
     }
     // The configuration key is `fault`, but the manifest's field is `faults`.
-    Ok(text.trim_end().replace(".faults]]", ".fault]]"))
+    let text = text.trim_end().replace(".faults]]", ".fault]]");
+    let values_from = values_from.and_then(|file| Some(file.file_name()?.display().to_string()));
+    Ok(Recipe { text, values_from, variables })
 }
 
 /// Inserts lines at the start of a table.
@@ -140,7 +159,7 @@ mod tests {
     use labctl_run::systems::fake::FAKES;
 
     fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
-        super::recipe(manifest, Some(&manifest.config), &Presentation::default())
+        Ok(super::recipe(manifest, Some(&manifest.config), &Presentation::default())?.text)
     }
 
     #[test]

@@ -148,7 +148,7 @@ pub fn render_with(
     let mut figures = Figures::default();
     let mut exhibits = Exhibits::new(
         &report,
-        Inputs { summary: &summary, details: &details, reads: &reads, presentation, recipe: recipe.as_deref() },
+        Inputs { summary: &summary, details: &details, reads: &reads, presentation, recipe: recipe.as_ref() },
         &mut figures,
     )?;
     let mut document = front_matter(&report, notes, presentation);
@@ -178,7 +178,7 @@ pub fn render_with(
         csv: summary_csv(&report),
         json: summary_json::json(&report, &prose.headline, &summary, &all_warnings, &first_round, &reads)?,
         metrics: metrics_csv(&report),
-        recipe: recipe.as_ref().map(|text| format!("{text}\n")),
+        recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
         terminal: terminal_summary.text(usize::MAX),
         notes_warnings: own_notes.map(|notes| notes.warnings).unwrap_or_default(),
         terminal_summary,

@@ -62,7 +62,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let plans = plan::from_arguments(&config, paths, args)?;
     let schedule = Schedule::new(&plans)?;
     for plan in &plans {
-        output::hide(plan.experiment.system.settings.secrets());
+        output::hide_credentials(&plan.experiment);
         plan::warn_of_impossible_quorums(plan);
         lab.remark_on_similar_names(&plan.name);
         if let Some(line) = lab.experiment(&plan.name).and_then(|file| unused_compose::overridden(paths, &file, plan)) {

@@ -91,7 +91,7 @@ pub fn is_invalid_project(project: &ProjectSpec, nodes: &[NodeSpec]) -> bool {
     let Ok(docker) = Docker::with_engine(Programs::default(), String::new(), &never) else { return false };
     let variables = user_run::variables(project, nodes, None);
     let read = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, Isolation::Partial, &never);
-    matches!(read, Err(ClusterError::Setup(_)))
+    matches!(read, Err(ClusterError::Setup(_) | ClusterError::Utf16(_)))
 }
 
 pub(super) fn current_folder() -> Result<PathBuf, ClusterError> {

@@ -8,6 +8,7 @@ use std::{env, fs};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
+use super::user_credentials::{env_files, secrets};
 use super::user_hosts::{addresses, host_names, is_generated_name};
 use super::user_inputs::{ProjectInputs, entries};
 use super::user_services::Service;
@@ -15,7 +16,7 @@ use super::yaml;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
 use crate::folder::OwnedFolder;
 use crate::{ClusterError, ImageLimit, Notify};
-use labctl_core::input::text_of;
+use labctl_core::input::{dotenv, is_utf16, text_of};
 use labctl_text::shown_path;
 
 /// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
@@ -70,19 +71,6 @@ fn project_variable(folder: &Path, name: &str) -> Option<String> {
     dotenv(&text_of(&folder.join(".env"))).remove(name).filter(|value| !value.is_empty())
 }
 
-/// The assignments in the text of a `.env` file.
-#[doc(hidden)]
-pub fn dotenv(text: &str) -> BTreeMap<String, String> {
-    let mut variables = BTreeMap::new();
-    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.starts_with('#')) {
-        if let Some((name, value)) = line.trim_start_matches("export ").split_once('=') {
-            let value = value.split('#').next().unwrap_or_default().trim().trim_matches(['"', '\'']);
-            variables.insert(name.trim().to_owned(), value.to_owned());
-        }
-    }
-    variables
-}
-
 fn exported_variables(folder: &Path) -> Vec<(&'static str, String)> {
     let is_current = env::current_dir().ok() == Path::new(".").join(folder).canonicalize().ok();
     if is_current { set_variables(PROJECT_VARIABLES).collect() } else { Vec::new() }
@@ -116,10 +104,27 @@ pub(super) enum ConfigError {
 /// Runs a [`config_call`] and parses its output.
 pub(super) fn read_config(call: &Call, cancel: &CancellationToken) -> Result<Value, ConfigError> {
     match call.read(cancel) {
+        Ok(printed) if printed.contains(": !!binary ") => Err(ConfigError::Other(ClusterError::Unusable {
+            found: "the Compose project has a path or a variable that is not UTF-8".to_owned(),
+            advice: "rename the directory, or save the file of variables as UTF-8".to_owned(),
+        })),
         Ok(printed) => yaml::parse(&printed).map_err(ConfigError::Invalid),
         Err(ClusterError::Failed { stderr, .. }) => Err(ConfigError::Invalid(error_summary(&stderr))),
         Err(error) => Err(ConfigError::Other(error)),
     }
+}
+
+/// Runs the [`config_call`] for the absolute path `file`, and remembers the values that labctl must not show.
+pub(super) fn read_project(call: &Call, file: &Path, cancel: &CancellationToken) -> Result<Value, ConfigError> {
+    let config = read_config(call, cancel);
+    let env_files = env_files(file, working_folder(file));
+    secrets(config.as_ref().unwrap_or(&Value::Null), &env_files).remember();
+    if matches!(config, Err(ConfigError::Invalid(_)))
+        && let Some(env_file) = env_files.iter().find(|env_file| is_utf16(env_file))
+    {
+        return Err(ConfigError::Other(ClusterError::Utf16(shown_path(env_file))));
+    }
+    config
 }
 
 /// The configuration of all profiles under the project's own name, on which the names of its images depend. It has no
@@ -282,7 +287,7 @@ impl ProjectReader {
     }
 
     fn read_services(&self, file: &Path, call: &Call) -> Result<Vec<Service>, ClusterError> {
-        match read_config(call, &self.cancel) {
+        match read_project(call, &std::path::absolute(file).unwrap_or_else(|_| file.to_owned()), &self.cancel) {
             Ok(content) => Ok(with_service_names(&content["services"])),
             Err(ConfigError::Invalid(why)) => {
                 let reason =

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
-use super::user_config::{ConfigError, config_call, interpolate_for, missing_file, read_config};
+use super::user_config::{ConfigError, config_call, interpolate_for, missing_file, read_project};
 use super::user_hosts::{addresses, host_names, words};
 use super::user_resources::UserResources;
 use super::user_secrets::take_secret_values;
@@ -103,7 +103,7 @@ impl ResolvedFile {
         project: &ProjectSpec,
         cancel: &CancellationToken,
     ) -> Result<Self, ClusterError> {
-        match read_config(call, cancel) {
+        match read_project(call, file, cancel) {
             Ok(Value::Object(content)) => Ok(Self::new(file, content)),
             Ok(_) => Err(invalid_file(file, project, "it is empty")),
             Err(ConfigError::Invalid(why)) => {

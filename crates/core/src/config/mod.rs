@@ -53,9 +53,10 @@ pub use problem::{ConfigError, Problem, Warning};
 pub use reader::{Fields, Problems};
 pub use reads::{ProbeInterval, Probing, Reads};
 pub use saved_text::refuse_pointer;
-pub use secrets::{Secrets, VariableError, variable_name};
+pub use secrets::{Secrets, VariableError, is_mask, variable_name, with_stars};
 pub use sections::{Section, sections};
 pub use setting::{Setting, choice, is_default, settings};
+pub(crate) use system::MASKED_VALUES;
 pub use system::{SystemConfig, SystemSettings};
 pub use system_tables::{
     ConfigurableKind, SystemKinds, UnsupportedSetting, UnsupportedSettings, default_experiment, default_settings,

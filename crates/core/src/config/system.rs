@@ -9,12 +9,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::reader::{Fields, Problems};
-use super::secrets::{self, Secrets, VariableError};
+use super::secrets::{self, Masked, Secrets, VariableError};
 use super::setting::Setting;
+use crate::collections::CollectBTree as _;
 use crate::model::{ExperimentName, Project, SystemName};
 
 /// The key under which saved settings list the fingerprints of their variables.
 const FINGERPRINTS: &str = "env_fingerprints";
+
+/// The key of the fingerprint of all masked values. The name of a variable has no lowercase letters.
+pub(crate) const MASKED_VALUES: &str = "masked_values";
 
 /// The system under test and its settings. The settings are untyped, so that manifests remain readable even if they
 /// name a system that this version of labctl does not support.
@@ -44,7 +48,7 @@ impl SystemConfig {
         let short = masked.settings.iter().filter(|(_, value)| !value.is_object());
         let settings: Vec<String> = short.map(|(key, value)| format!("{key} = {value}")).collect();
         let colon = if settings.is_empty() { "" } else { ": " };
-        format!("system {self}{colon}{}", settings.join(", "))
+        format!("system {self}{colon}{}", secrets::with_stars(&settings.join(", ")))
     }
 }
 
@@ -74,6 +78,9 @@ pub struct SystemSettings {
     /// Whether `{env:NAME}` has a value. Only the user's own configuration file may read the environment.
     #[serde(skip)]
     reads_environment: bool,
+    /// The configuration file from which a recipe takes its masked values. Manifests omit it.
+    #[serde(skip)]
+    pub(super) values_from: Option<Box<Path>>,
     /// The project that a run measured. `manifest.json` has it as a separate object, so that it affects no configuration hash.
     #[serde(skip)]
     pub(crate) project: Option<Box<Project>>,
@@ -142,6 +149,7 @@ impl SystemSettings {
     pub(super) fn set_file(&mut self, path: &Path) {
         let folder = path.parent().unwrap_or(Path::new(""));
         self.folder = if self.folder == Path::new("") { folder.to_owned() } else { folder.join(&self.folder) };
+        self.values_from = self.values_from.take().map(|file| folder.join(file).into());
         for place in self.places.values_mut() {
             *place = format!("{}:{place}", path.display());
         }
@@ -157,12 +165,12 @@ impl SystemSettings {
         self.places.get(key).map(String::as_str)
     }
 
-    /// The settings as a manifest records them: with `{env:NAME}` in place of each credential, and with a fingerprint of
-    /// each other variable's value.
+    /// The settings as a manifest records them: with `{env:NAME}` in place of each credential, a mask in place of each
+    /// other value that is not known to be harmless, and fingerprints of those values and of each other variable's value.
     pub fn masked(&self) -> Self {
         let mut masked = self.clone();
         let saved = masked.take_fingerprints();
-        secrets::mask(&mut masked.settings);
+        secrets::mask_credentials(&mut masked.settings);
         let mut fingerprints = Map::new();
         for name in secrets::ordinary_references(&masked.settings) {
             if let Some(fingerprint) = saved.get(&name) {
@@ -172,10 +180,49 @@ impl SystemSettings {
                 fingerprints.insert(name, fingerprint.into());
             }
         }
+        let unknown = secrets::mask_unknown(&mut masked.settings);
+        if let Some(fingerprint) = saved.get(MASKED_VALUES) {
+            fingerprints.insert(MASKED_VALUES.to_owned(), fingerprint.clone());
+        } else if !unknown.is_empty() {
+            fingerprints.insert(MASKED_VALUES.to_owned(), secrets::joint_fingerprint(&unknown).into());
+        }
+        // A mask can cover the text that marks a variable as a credential, so a second pass must add no fingerprints.
+        masked.reads_environment = false;
         if !fingerprints.is_empty() {
             masked.settings.insert(FINGERPRINTS.to_owned(), fingerprints.into());
         }
         masked
+    }
+
+    /// The values that are written in the settings, and that [`Self::masked`] replaces.
+    fn masked_values(&self) -> Vec<Masked> {
+        let mut settings = self.settings.clone();
+        let mut values = secrets::mask_credentials(&mut settings);
+        values.extend(secrets::mask_unknown(&mut settings));
+        values
+    }
+
+    /// Takes the values that a recipe masks from the user's own settings. A variable that is set takes precedence.
+    pub(super) fn restore_from(&mut self, own: &Self) {
+        let mut values = own.masked_values();
+        values.retain(|value| value.variable().is_none_or(|name| env::var_os(name).is_none()));
+        secrets::restore(&mut self.settings, &values);
+    }
+
+    /// The user's configuration file, in which the masked values are written.
+    pub fn file_with_values(&self) -> PathBuf {
+        let file = self.values_from.as_deref().or(self.origin().map(|(file, _)| file.as_path()));
+        file.map_or_else(|| self.folder.join("experiments.toml"), Path::to_owned)
+    }
+
+    /// Whether the settings contain a mask, whose value only the user's configuration file has.
+    pub fn has_masks(&self) -> bool {
+        secrets::first_mask(&self.settings).is_some()
+    }
+
+    /// The variables that replace the credentials that are written in the settings.
+    pub fn written_variables(&self) -> BTreeSet<String> {
+        self.masked_values().iter().filter_map(Masked::variable).map(str::to_owned).collect_btree()
     }
 
     /// Removes the fingerprints, which a configuration file cannot contain, and returns them by variable.
@@ -190,8 +237,13 @@ impl SystemSettings {
     /// The settings with the value of each `{env:NAME}`.
     ///
     /// # Errors
-    /// If a variable is not set, or the settings were not loaded by [`Config::read`](super::Config::read).
+    /// If a variable is not set, a masked value was not found, or the settings were not loaded by
+    /// [`Config::read`](super::Config::read).
     pub fn resolved(&self) -> Result<Self, VariableError> {
+        if let Some((setting, mask)) = secrets::first_mask(&self.settings) {
+            let file = labctl_text::shown_path(&self.file_with_values());
+            return Err(VariableError::Masked { setting, mask, file });
+        }
         let mut resolved = self.clone();
         secrets::expand(&mut resolved.settings, |name| self.variable(name))?;
         Ok(resolved)
@@ -213,10 +265,30 @@ impl SystemSettings {
         self.reads_environment = true;
     }
 
-    /// The credentials that are written in the settings, and the values that the settings take from the environment.
+    /// The values that must not be saved or printed: those that [`Self::masked`] replaces, those from the environment, and
+    /// those of the user's project.
     pub fn secrets(&self) -> Secrets {
-        let written = secrets::mask(&mut self.settings.clone()).into_keys();
-        written.chain(self.variables().iter().filter_map(|name| self.variable(name).ok())).collect()
+        let mut found = Secrets::default();
+        for value in self.masked_values() {
+            value.add_to(&mut found);
+        }
+        let ordinary = secrets::ordinary_references(&self.settings);
+        for name in self.variables() {
+            match self.variable(&name) {
+                Ok(value) if ordinary.contains(&name) => found.add_private(&name, &value),
+                Ok(value) => found.add_credential(&name, &value),
+                Err(_) => {}
+            }
+        }
+        if self.has_paths() {
+            // A local node may load `.env` itself.
+            let working_folder = self.settings.get("start").and_then(|start| start["folder"].as_str());
+            for folder in [""].into_iter().chain(working_folder) {
+                found.add_env_file(&self.folder.join(folder).join(".env"), &[]);
+            }
+            found.merge(Secrets::of_projects());
+        }
+        found
     }
 
     /// Whether the kind has no settings.

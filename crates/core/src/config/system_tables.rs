@@ -206,6 +206,9 @@ fn read_system(
         if settings.has_paths() || table.has("start") {
             settings.set_folder(PathBuf::read(&mut table, "relative_to", PathBuf::new(), problems));
         }
+        if table.has("values_from") {
+            settings.values_from = Some(PathBuf::read(&mut table, "values_from", PathBuf::new(), problems).into());
+        }
         table.finish(problems);
         settings
     })?;

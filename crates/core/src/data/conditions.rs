@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::Manifest;
 use crate::collections::CollectBTree as _;
-use crate::config::{BackendChoice, Experiment, MAX_SEED};
+use crate::config::{BackendChoice, Experiment, MASKED_VALUES, MAX_SEED};
 
 /// The number of differing settings that a message names.
 const MAX_NAMED_SETTINGS: usize = 3;
@@ -30,7 +30,7 @@ pub fn seed_of_round(seed: u64, round: u32) -> u64 {
 pub struct Conditions {
     seed: u64,
     config: String,
-    /// The fingerprint of each `{env:NAME}` that is not a credential.
+    /// The fingerprint of each `{env:NAME}` that is not a credential, and that of the masked values.
     variables: BTreeMap<String, String>,
     backend: String,
     node_sha256: Option<String>,
@@ -80,8 +80,10 @@ impl Conditions {
     /// Like [`Self::difference`], for the settings alone. The backend and the environment are ignored.
     #[doc(hidden)]
     pub fn setting_difference(ours: &Experiment, theirs: &Experiment) -> Option<String> {
-        let [ours, theirs] =
-            [ours, theirs].map(|side| Self { variables: BTreeMap::new(), ..Self::new(side, "", None) });
+        let [mut ours, mut theirs] = [ours, theirs].map(|side| Self::new(side, "", None));
+        for side in [&mut ours, &mut theirs] {
+            side.variables.retain(|name, _| name == MASKED_VALUES);
+        }
         if ours == theirs { None } else { Some(ours.difference(&theirs)) }
     }
 
@@ -114,6 +116,8 @@ impl Conditions {
         }
         if self.config != other.config {
             differences.push(self.config_difference(other));
+        } else if self.variables.get(MASKED_VALUES) != other.variables.get(MASKED_VALUES) {
+            differences.push("another masked value in a variable, header or command".to_owned());
         } else {
             // The settings are part of the salt, so only fingerprints with the same settings are comparable.
             differences.extend(self.variable_differences(other));

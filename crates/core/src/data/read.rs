@@ -43,6 +43,9 @@ impl RunData {
         };
         run.sort_rows();
         // Earlier releases saved credentials.
+        if let Some(listing) = run.logs.get_mut(COMPOSE_LOG) {
+            *listing = crate::input::masked_listing(&String::from_utf8_lossy(listing)).into_bytes();
+        }
         run.remove_credentials();
         Ok(run)
     }

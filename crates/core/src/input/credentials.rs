@@ -12,7 +12,7 @@ const SWITCHES: [&str; 22] = [
 const SCHEMES: [&str; 3] = ["bearer ", "basic ", "token "];
 
 const QUOTES: [char; 2] = ['"', '\''];
-const MASK: &str = "***";
+pub(crate) const MASK: &str = "***";
 
 /// A part of a text that has the form of a credential.
 pub(crate) struct Credential {
@@ -23,12 +23,17 @@ pub(crate) struct Credential {
 
 /// The credentials in a well-formed `text`, in order. `label` is the name of the header, variable or option.
 pub(crate) fn credentials(label: &str, text: &str) -> Vec<Credential> {
+    credentials_named(is_secret_name, label, text)
+}
+
+/// Like [`credentials`], with the given test for the name of a credential.
+pub(crate) fn credentials_named(is_secret: fn(&str) -> bool, label: &str, text: &str) -> Vec<Credential> {
     let mut found = Vec::new();
-    if is_secret_name(label) {
+    if is_secret(label) {
         found.push(Credential { name: label.to_owned(), range: after_scheme(text, 0)..text.len() });
     } else {
         found.extend(url_passwords(text));
-        found.extend(named_values(text).filter(|value| !value.is_ambiguous).map(|value| value.credential));
+        found.extend(named_values(is_secret, text).filter(|value| !value.is_ambiguous).map(|value| value.credential));
     }
     found.retain(|credential| !is_switch(&text[credential.range.clone()]));
     found.sort_by_key(|credential| credential.range.start);
@@ -40,7 +45,9 @@ pub(crate) fn credentials(label: &str, text: &str) -> Vec<Credential> {
 /// The input may be malformed, so the end of a password is uncertain. The mask covers too much rather than too little.
 pub fn without_passwords(line: &str) -> String {
     let mut masked = line.to_owned();
-    if let Some(value) = named_values(line).find(|value| !is_switch(&line[value.credential.range.clone()])) {
+    if let Some(value) =
+        named_values(is_secret_name, line).find(|value| !is_switch(&line[value.credential.range.clone()]))
+    {
         masked.replace_range(value.start.., MASK);
     }
     if let Some(start) = line.find("://").map(|scheme_end| scheme_end + "://".len())
@@ -52,7 +59,7 @@ pub fn without_passwords(line: &str) -> String {
     masked
 }
 
-fn is_switch(value: &str) -> bool {
+pub(super) fn is_switch(value: &str) -> bool {
     SWITCHES.iter().any(|word| word.eq_ignore_ascii_case(value))
 }
 
@@ -78,14 +85,14 @@ struct NamedValue {
 }
 
 /// The values in `token=abc`, `--password 'a b'`, `"--token", "abc"`, `Authorization: Bearer abc` and `"secret": "abc"`.
-fn named_values(text: &str) -> impl Iterator<Item = NamedValue> {
-    text.match_indices(['=', ':', ' ', ',']).filter_map(|(index, separator)| {
+fn named_values(is_secret: fn(&str) -> bool, text: &str) -> impl Iterator<Item = NamedValue> {
+    text.match_indices(['=', ':', ' ', ',']).filter_map(move |(index, separator)| {
         let follows_option = matches!(separator, " " | ",");
         let before = if follows_option { &text[..index] } else { text[..index].trim_end_matches(' ') };
         let before = before.trim_end_matches(QUOTES);
         let name = &before[before.trim_end_matches(|c: char| c.is_ascii_alphanumeric() || "_-".contains(c)).len()..];
         let is_pwd = name.eq_ignore_ascii_case("pwd");
-        if follows_option && !name.starts_with("--") || !is_secret_name(name) && !is_pwd {
+        if follows_option && !name.starts_with("--") || !is_secret(name) && !is_pwd {
             return None;
         }
         let after = &text[index + 1..];
@@ -108,7 +115,7 @@ fn named_values(text: &str) -> impl Iterator<Item = NamedValue> {
     })
 }
 
-fn after_scheme(text: &str, start: usize) -> usize {
+pub(super) fn after_scheme(text: &str, start: usize) -> usize {
     for scheme in SCHEMES {
         if text.get(start..start + scheme.len()).is_some_and(|word| word.eq_ignore_ascii_case(scheme)) {
             return start + scheme.len();

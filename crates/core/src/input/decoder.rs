@@ -74,6 +74,11 @@ pub fn text_of(file: &Path) -> String {
     if file.is_file() { decode_text(&read_file(file, MIB).unwrap_or_default()) } else { String::new() }
 }
 
+/// Whether a small file is UTF-16 text, which other programs may not read.
+pub fn is_utf16(file: &Path) -> bool {
+    file.is_file() && matches!(Encoding::detect(&read_file(file, MIB).unwrap_or_default()), Encoding::Utf16(_))
+}
+
 /// A reader that yields UTF-8 without a byte-order mark. Every line, including the last, ends with `\n`.
 pub(super) struct Decoder<'a> {
     source: Box<dyn Read + 'a>,

@@ -4,22 +4,30 @@
 //! streams the rows of a delimited file, [`read_file`] loads any other file within a size limit, and [`excerpt()`] makes a
 //! piece of the input safe to quote in an error message.
 
+mod command;
 mod credentials;
 mod decoder;
+mod dotenv;
 mod excerpt;
 mod file;
+mod harmless;
 mod history;
+mod listing;
 mod number;
 mod table;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use credentials::{Credential, credentials};
+pub(crate) use command::hidden_arguments;
+pub(crate) use credentials::{Credential, MASK, credentials, credentials_named};
 pub use credentials::{is_secret_name, without_passwords};
 pub(crate) use decoder::Encoding;
-pub use decoder::{decode_text, encoding_warning, text_of};
+pub use decoder::{decode_text, encoding_warning, is_utf16, text_of};
+pub use dotenv::dotenv;
 pub use excerpt::excerpt;
 pub use file::{MIB, read_file, read_limited};
+pub(crate) use harmless::{is_harmless, is_path, is_prose, may_name_credential};
 pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history, read_history_within};
+pub use listing::masked_listing;
 pub use number::{NumberError, NumberFormat};
 pub use table::{Header, Row, Rows, Table, TableError};

@@ -1,5 +1,6 @@
 //! Template variables that describe the measured nodes: their services, endpoints, environment and source files.
 
+use labctl_core::config::with_stars;
 use labctl_core::data::Manifest;
 use labctl_core::model::SystemName;
 use serde::Serialize;
@@ -87,9 +88,9 @@ fn endpoints(settings: &Value) -> Vec<Endpoint> {
             Some("followers") => "followers",
             _ => usual_nodes,
         };
-        let body = table.get("json").map(|json| format!(" The body is {}.", code(&json.to_string())));
+        let body = table.get("json").map(|json| format!(" The body is {}.", code(&with_stars(&json.to_string()))));
         endpoints.push(Endpoint {
-            request: code(request),
+            request: code(&with_stars(request)),
             served_by,
             purpose: format!("{purpose}{}", body.unwrap_or_default()),
         });

@@ -1,6 +1,6 @@
 //! The nodes' environment variables, with the values of this experiment.
 
-use labctl_core::config::{Experiment, labnode_environment};
+use labctl_core::config::{Experiment, labnode_environment, with_stars};
 use labctl_core::data::Manifest;
 use serde::Serialize;
 use serde_json::Value;
@@ -109,7 +109,7 @@ pub(super) fn of_mapping(report: &Report, manifest: &Manifest, settings: &Value)
             "{role}" => roles(manifest),
             // A path on the author's disk.
             _ if template.starts_with('/') && position.is_none() => "a path".to_owned(),
-            _ => code(&fill(template, &manifest.config)),
+            _ => code(&with_stars(&fill(template, &manifest.config))),
         };
         variables.push((position.unwrap_or(usize::MAX), Variable::new(name, value, meaning)));
     }

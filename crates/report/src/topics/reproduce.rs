@@ -6,7 +6,7 @@ use crate::layout::document::{Block, Table};
 use crate::layout::number::{count, fixed, grouped, listed, maybe};
 use crate::model::{Report, RunReport};
 use crate::prose::labels;
-use crate::recipe::RECIPE;
+use crate::recipe::{RECIPE, Recipe};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 use labctl_core::config::BackendChoice;
 use labctl_core::data::{HostFacts, Manifest};
@@ -20,17 +20,17 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(RunReport { manifest, .. }) = report.runs.first() else { return Ok(Vec::new()) };
     let mut blocks = Vec::new();
     // If TOML cannot represent the configuration, the SHA-256 in the table of conditions still identifies it.
-    if let Some(text) = page.inputs.recipe.map(str::to_owned) {
+    if let Some(recipe) = page.inputs.recipe {
         let report_dir = page.inputs.presentation.report_dir.as_deref();
         let place = if report_dir.is_some() { "where labctl was run" } else { "that contains this report" };
         blocks.extend([
             Block::paragraph(format!(
                 "Run this command in the directory {place}. The command saves its results in `rerun/`.{}",
-                variables_to_set(manifest)
+                masked_values(recipe)
             )),
             Block::Code { language: "sh", text: command(report, manifest, report_dir.unwrap_or(Path::new(""))) },
             Block::paragraph(format!("`{RECIPE}` is saved with this report and contains the complete configuration:")),
-            Block::Code { language: "toml", text },
+            Block::Code { language: "toml", text: recipe.text.clone() },
         ]);
     }
     blocks.push(Block::List { items: reproduces(report, manifest) });
@@ -59,14 +59,17 @@ fn command(report: &Report, manifest: &Manifest, report_dir: &Path) -> String {
         .to_string()
 }
 
-/// A sentence about the environment variables that replace the credentials, if there are any.
-fn variables_to_set(manifest: &Manifest) -> String {
-    let names = manifest.config.system.settings.masked().variables();
-    if names.is_empty() {
-        return String::new();
+/// Says where the values come from that the recipe does not contain.
+fn masked_values(recipe: &Recipe) -> String {
+    let mut text = String::new();
+    if let Some(file) = &recipe.values_from {
+        text += &format!(" The recipe reads its masked values from your own `{}`.", file.replace('`', "'"));
     }
-    let names = listed(names.iter().map(|name| format!("`{name}`")));
-    format!(" The report contains no credentials, so first set {names} in the environment.")
+    if !recipe.variables.is_empty() {
+        let names = listed(recipe.variables.iter().map(|name| format!("`{name}`")));
+        text += &format!(" The report contains no credentials, so first set {names} in the environment.");
+    }
+    text
 }
 
 /// States which results are reproducible and which are not.

@@ -12,6 +12,7 @@ use crate::layout::figures::{Figures, Legend};
 use crate::model::{Report, RunDetails, RunReport};
 use crate::options::Presentation;
 use crate::prose::several_runs::quorums_where;
+use crate::recipe::Recipe;
 use crate::summary::SummaryRow;
 
 const POLLING_NOTE: &str = "This system has no replication trace (a record of when each write reached each follower), \
@@ -83,8 +84,8 @@ pub(crate) struct Inputs<'a> {
     /// One entry per run and read quorum. Empty if the workload has no reads.
     pub(crate) reads: &'a [&'a ClientReads],
     pub(crate) presentation: &'a Presentation,
-    /// The text of `recipe.toml`, if TOML can represent the configuration.
-    pub(crate) recipe: Option<&'a str>,
+    /// `recipe.toml`, if TOML can represent the configuration.
+    pub(crate) recipe: Option<&'a Recipe>,
 }
 
 impl Topic {

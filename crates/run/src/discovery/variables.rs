@@ -10,8 +10,8 @@ use super::conventions::{
 use super::error::Incomplete;
 use super::hints::Hints;
 use crate::mapping::{DelayUnit, Delays, QuorumSetting, Timeouts};
-use labctl_clusters::{ProjectReader, Service, dotenv};
-use labctl_core::input::text_of;
+use labctl_clusters::{ProjectReader, Service};
+use labctl_core::input::{dotenv, text_of};
 
 const PER_WRITE_ADVICE: &str = "a node that receives W with each write instead needs a mapping with \
     `quorum = \"per_write\"` in experiments.toml; see \"Append-only logs\" in labctl's manual, docs/http.md";

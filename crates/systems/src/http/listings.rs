@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 use crate::explained::Explained;
 use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
-use labctl_core::input::without_passwords;
+use labctl_core::input::{masked_listing, without_passwords};
 use labctl_core::model::{ContainerSpec, Hosting, NodeId, ProjectSpec};
 
 /// The settings of a service that are quoted. Others, such as a command, can spread a credential over several lines.
@@ -75,7 +75,7 @@ fn excerpt(text: &str, services: &[String]) -> Option<String> {
         shown.pop_if(|line| line.ends_with(':') && QUOTED_SETTINGS.contains(&key(line)));
         quoted.extend(shown);
     }
-    Some(quoted.iter().map(|line| without_passwords(line) + "\n").collect())
+    Some(masked_listing(&quoted.join("\n")))
 }
 
 /// Splits a block into its entries, each with the lines that are nested in it.
@@ -114,7 +114,7 @@ mod tests {
     fn quotes_two_services_without_credentials() {
         let text = excerpt(FILE, &["leader".to_owned(), "f1".to_owned()]).unwrap_or_default();
         let start = "services:\n  leader:\n    build: .\n    environment:\n    - QUORUM=${W:-3}\n    - API_TOKEN=***\n  \"f1\":\n";
-        assert!(text.starts_with(start) && text.ends_with("DB: postgres://***@db/x\n"), "{text}");
+        assert!(text.starts_with(start) && text.ends_with("DB: ***\n"), "{text}");
         assert!(!text.contains("hunter2"), "{text}");
     }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use toml::Spanned;
 use toml::de::DeValue;
 
-use labctl_core::config::{Problems, variable_name};
+use labctl_core::config::{Problems, is_mask, variable_name};
 use labctl_core::model::{Accepted as _, Text};
 
 /// Text with `{placeholders}`. Literal braces are written `{{` and `}}`.
@@ -140,6 +140,8 @@ impl TryFrom<String> for Template {
                     after.split_once('}').ok_or_else(|| format!("a {{ without a }} after it; {BRACES}"))?;
                 if name.starts_with("env:") {
                     variable_name(name).ok_or_else(|| format!("{{{name}}}: {VARIABLE_NAME}"))?;
+                }
+                if name.starts_with("env:") || is_mask(name) {
                     // `system_of` substitutes variables. A template itself never reads the environment.
                     literal.push_str(&format!("{{{name}}}"));
                     rest = after;

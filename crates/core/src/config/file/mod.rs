@@ -55,11 +55,17 @@ impl Config {
     /// # Errors
     /// If the file is unreadable or invalid. The error includes the location of every problem.
     pub fn read(path: &Path, kinds: &dyn SystemKinds) -> Result<Self, ConfigError> {
-        let bytes = input::read_file(path, MAX_CONFIG_BYTES)
-            .map_err(|source| ConfigError::Read { path: path.into(), source })?;
-        let mut config = Self::from_bytes(bytes, path, kinds)?;
+        let mut config = Self::from_bytes(read_bytes(path)?, path, kinds)?;
         let measured = config.experiments.values_mut().map(|experiment| &mut experiment.system);
-        config.systems.values_mut().chain(measured).for_each(|system| system.settings.allow_environment());
+        for system in config.systems.values_mut().chain(measured) {
+            system.settings.allow_environment();
+            // Without the file, a recipe still works if variables supply its credentials.
+            if let Some(file) = system.settings.values_from.clone().filter(|file| file.exists())
+                && let Some(own) = Self::from_bytes(read_bytes(&file)?, &file, kinds)?.systems.get(&system.name)
+            {
+                system.settings.restore_from(&own.settings);
+            }
+        }
         for (name, experiment) in &mut config.experiments {
             experiment.system.settings.origin = Some(Box::new((path.into(), name.clone())));
         }
@@ -99,6 +105,10 @@ impl Config {
         self.experiments.extend(experiments);
         Ok(())
     }
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, ConfigError> {
+    input::read_file(path, MAX_CONFIG_BYTES).map_err(|source| ConfigError::Read { path: path.into(), source })
 }
 
 /// Decodes a file as UTF-8, which TOML requires.

@@ -24,7 +24,7 @@ pub(super) fn written_credentials(label: &str, text: &str) -> Vec<Credential> {
 }
 
 /// The parts of `value` outside placeholders such as `{key}`.
-fn literals(value: &str) -> Vec<Range<usize>> {
+pub(super) fn literals(value: &str) -> Vec<Range<usize>> {
     let mut parts = Vec::new();
     let mut start = 0;
     for placeholder in super::variables::placeholders(value) {

@@ -19,6 +19,13 @@ impl Spellings {
         Self(credential.chars().map(spellings).collect())
     }
 
+    /// The bytes with which an occurrence can start.
+    pub(super) fn first_bytes(&self) -> impl Iterator<Item = u8> {
+        let firsts = self.0.iter().take(1).flatten().map(|spelling| spelling.first().copied());
+        // An empty spelling is a backslash, after which any byte may follow.
+        firsts.flat_map(|first| first.map_or(0..=u8::MAX, |byte| byte..=byte)).chain(*b"\\UX")
+    }
+
     /// The length of the credential, or of its truncated start, if `text` begins with it.
     pub(super) fn length_at(&self, text: &[u8]) -> Option<usize> {
         // Most positions of a long log fail this test, which needs no allocation.

@@ -11,6 +11,14 @@ fn masked(settings: &Value) -> Value {
     SystemSettings::of(settings).masked().parse().unwrap()
 }
 
+fn secrets(credentials: &[&str]) -> Secrets {
+    let mut secrets = Secrets::new();
+    for credential in credentials {
+        secrets.add_credential("TOKEN", credential);
+    }
+    secrets
+}
+
 #[test]
 fn credentials_become_references() {
     for (key, text, expected) in [
@@ -31,7 +39,7 @@ fn credentials_become_references() {
 }
 
 #[test]
-fn other_values_are_unchanged() {
+fn other_values_are_no_credentials() {
     let settings = json!({
         "environment": {
             "AUTH": "off", "TOKEN_FILE": "/run/token", "KEY": "k", "AUTHOR": "me", "BYPASS": "cache", "PASSWORD": "",
@@ -41,7 +49,54 @@ fn other_values_are_unchanged() {
         "write": { "json": { "key": "{key}", "token": "{value}" }, "ok": "{token: .token} | .token==1" },
         "start": { "command": ["node", "--auth", "--port", "{port}"] },
     });
-    assert_eq!(masked(&settings), settings);
+    assert!(mask_credentials(&mut settings.as_object().unwrap().clone()).is_empty());
+}
+
+#[test]
+fn values_that_are_not_known_to_be_harmless_are_masked_and_restored() {
+    let marked = r#"{
+        "environment": {
+            "MODE": "«fast»", "JWT_KEY": "«1234»", "ID": "«Qx7f3k-»{name}", "BRACES": "«a{{b}}»", "WORKERS": "4",
+            "NAME": "kv-{index}", "DATA": "{folder}/kv.db", "DELAY": "0.0{index}", "SELF": "http://{host}:{port}",
+            "DB": "postgres://me:{env:PASSWORD}@db/app", "DSN": "«host=db password=»{env:MINE}"
+        },
+        "session": ["python3", "adapter.py", "«first»"],
+        "start": { "command": ["sh", "-c", "exec ./node --port {port} --signer=«Qx7f3k»"] },
+        "write": {
+            "request": "PUT /?key={key}&op=set&my_key=«abc»",
+            "headers": { "x-key": "«abc»", "x-write-id": "{write}", "content-type": "text/plain" },
+            "json": { "key": "user-{key}", "op": "put_value", "pin": "«1234»" }
+        },
+        "ready": { "request": "GET /?key=ping" }
+    }"#;
+    let settings: Value = serde_json::from_str(&marked.replace(['«', '»'], "")).unwrap();
+    let expected: Value =
+        serde_json::from_str(&Vec::from_iter(marked.split(['«', '»']).step_by(2)).join("***")).unwrap();
+    let saved = masked(&settings);
+    assert_eq!(masked(&saved), saved);
+    let mut recipe = SystemSettings::of(&saved);
+    recipe.take_fingerprints();
+    assert_eq!(with_stars(&recipe.parse::<Value>().unwrap().to_string()), expected.to_string());
+    assert!(matches!(recipe.resolved(), Err(VariableError::Masked { .. })));
+    recipe.restore_from(&SystemSettings::of(&settings));
+    assert_eq!(recipe.parse::<Value>().unwrap(), settings);
+}
+
+#[test]
+fn a_masked_value_still_distinguishes_settings() {
+    let [fast, slow] = ["fast", "slow"].map(|mode| json!({ "environment": { "MODE": mode } }));
+    assert_ne!(masked(&fast), masked(&slow));
+    assert_eq!(masked(&fast)["environment"], json!({ "MODE": "{masked:MODE}" }));
+}
+
+#[test]
+fn only_a_credential_is_masked_in_the_users_own_words() {
+    let mut secrets = secrets(&["s3cr3t/x"]);
+    secrets.add_private("STYLE", "semi-sync");
+    assert_eq!(secrets.redact("semi-sync"), "***");
+    let command = "--data data-semi-sync --report s3cr3t/x";
+    secrets.allow_values_in(command);
+    assert_eq!(secrets.redact(command), "--data data-semi-sync --report ***");
 }
 
 #[test]
@@ -52,10 +107,11 @@ fn equal_credentials_share_a_variable_and_expand_to_the_original() {
         "session": ["adapter", "--password", "one", "--password=two"],
     });
     let mut values = settings.as_object().unwrap().clone();
-    let names = mask(&mut values);
+    let credentials = mask_credentials(&mut values);
     assert_eq!(values["dump"]["headers"]["authorization"], "Bearer {env:API_TOKEN}");
     assert_eq!(values["session"], json!(["adapter", "--password", "{env:PASSWORD}", "--password={env:PASSWORD_2}"]));
-    expand(&mut values, |wanted| Ok(names.iter().find(|(_, name)| *name == wanted).unwrap().0.clone())).unwrap();
+    let written = |name: &str| &credentials.iter().find(|found| found.variable() == Some(name)).unwrap().written;
+    expand(&mut values, |name| Ok(unescaped(written(name)))).unwrap();
     assert_eq!(Value::Object(values), settings);
 }
 
@@ -80,13 +136,13 @@ fn settings_cannot_read_the_environment_by_default() {
 #[test]
 fn only_distinctive_values_are_redacted_from_free_text() {
     let settings = SystemSettings::of(&json!({ "environment": { "TOKEN": "s3cr3t/x", "PASSWORD": "postgres" } }));
-    let redacted = settings.secrets().redact_bytes(b"postgres: \xffs3cr3t/x, ?t=s3cr3t%2Fx");
-    assert_eq!(redacted, b"postgres: \xff***, ?t=***");
+    let redacted = settings.secrets().redact_bytes(b"postgres: \xffs3cr3t/x, ?t=s3cr3t%2Fx PASSWORD=postgres");
+    assert_eq!(redacted, b"postgres: \xff***, ?t=*** PASSWORD=***");
 }
 
 #[test]
 fn every_spelling_of_a_credential_is_redacted() {
-    let secrets = Secrets::from_iter([r#"Zx9/k+ é'7"p\L&"#.to_owned()]);
+    let secrets = secrets(&[r#"Zx9/k+ é'7"p\L&"#]);
     for spelling in [
         r#"Zx9\/k+ \u00e9'7\"p\\L\u0026"#,
         r#"Zx9/k+ \\u00c3\\u00a9'7\\\"p\\\\L&"#,
@@ -105,7 +161,7 @@ fn every_spelling_of_a_credential_is_redacted() {
 
 #[test]
 fn overlapping_credentials_are_redacted_together() {
-    let secrets = Secrets::from_iter(["abc-123", "123-xyz", "abc-12"].map(str::to_owned));
+    let secrets = secrets(&["abc-123", "123-xyz", "abc-12"]);
     assert_eq!(secrets.redact("<abc-123-xyz>"), "<***>");
 }
 
@@ -141,8 +197,12 @@ proptest! {
     #![proptest_config(Config { cases: 256, rng_seed: RngSeed::Fixed(1), ..Config::default() })]
 
     #[test]
-    fn masking_twice_changes_nothing(text in r#"(token=|--token |http://|u:|@|\{key\}|Bearer |&|é|abcd){0,8}"#) {
-        let once = masked(&json!({ "a": { "token": text, "other": text } }));
+    fn masking_twice_changes_nothing(text in r#"(token=|--token |http://|u:|@|\{key\}|Bearer |&|é|abcd|_key=| |\$\{){0,8}"#) {
+        let once = masked(&json!({
+            "a": { "token": text, "other": text, "request": text },
+            "environment": { "A": text },
+            "session": ["sh", text, "-c", text],
+        }));
         prop_assert_eq!(masked(&once), once);
     }
 }

@@ -13,7 +13,7 @@ use crate::input::{credentials, is_secret_name};
 /// Everything but the unreserved characters of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// The reason that `{env:NAME}` has no value.
+/// The reason that `{env:NAME}` or a masked value cannot be resolved.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VariableError {
     #[error("the environment variable {0} is not set; the system's settings need it for {{env:{0}}}")]
@@ -22,6 +22,11 @@ pub enum VariableError {
         "{{env:{0}}} is allowed only in the configuration file, because other files must not read your environment"
     )]
     NotAllowed(String),
+    #[error(
+        "`{setting}` has a masked value, which {file} does not contain; write the value in place of \
+         {mask}"
+    )]
+    Masked { setting: String, mask: String, file: String },
 }
 
 /// The variable that a placeholder names: `TOKEN` for `env:TOKEN`.
