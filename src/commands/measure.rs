@@ -207,7 +207,7 @@ mod tests {
             let words = ["measure", "postgres://db1", "--check"].into_iter().chain(arguments.split(' '));
             let matches = Measure::augment_args(Command::new("measure")).get_matches_from(words);
             let command = details_command("data", &Measure::from_arg_matches(&matches).unwrap());
-            assert_eq!(command.arguments().join(" "), format!("advise data {arguments}"));
+            assert_eq!(command.arguments().join(" ".as_ref()), *format!("advise data {arguments}"));
         }
     }
 }

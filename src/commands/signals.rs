@@ -3,9 +3,11 @@
 use std::future::pending;
 use std::process::Command;
 use std::sync::Arc;
+use std::{env, io, thread};
 
 use anyhow::Context;
 use labctl_core::platform::read_proc;
+use labctl_grading::STOPS_WITH_PARENT;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -40,6 +42,9 @@ pub(super) fn cancel_on_signal(activity: Activity) -> anyhow::Result<Cancellatio
     let mut hangup = hangup.transpose().context("cannot listen for SIGHUP")?;
     let cancel = CancellationToken::new();
     let token = cancel.clone();
+    if env::var_os(STOPS_WITH_PARENT).is_some() {
+        cancel_at_end_of_input(cancel.clone()).context("cannot watch the parent process")?;
+    }
     tokio::spawn(async move {
         loop {
             tokio::select! {
@@ -59,6 +64,15 @@ pub(super) fn cancel_on_signal(activity: Activity) -> anyhow::Result<Cancellatio
         }
     });
     Ok(cancel)
+}
+
+/// A detached thread reads the input, because a blocked task would delay the runtime's shutdown.
+fn cancel_at_end_of_input(cancel: CancellationToken) -> io::Result<()> {
+    let watch = move || {
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        cancel.cancel();
+    };
+    thread::Builder::new().spawn(watch).map(drop)
 }
 
 async fn receive(signal: Option<&mut Signal>) -> Option<()> {

@@ -120,9 +120,26 @@ fn announce(system: &dyn System, endpoints: &Endpoints) {
 /// Stops the cluster started by `labctl up`, and cleans up after killed runs.
 pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
     let mut found = stop_processes(&paths.data).await?;
+    let removed = remove_containers().await;
+    // This also removes the images of a killed class, which requires that their containers are gone.
     let ended = spawn_blocking(nodes::end_processes).await.context("ending processes")?;
     ended.iter().for_each(|done| say!("{done}"));
-    found += ended.len();
+    let (projects, has_looked) = removed?;
+    found += ended.len() + projects;
+    if let Some(pid) = DataFolder::holder(&paths.data) {
+        say!(
+            "a run is in progress as process {pid}, and `labctl down` leaves it alone; to stop it, press Ctrl-C in its \
+             terminal, after `fg` if you suspended it with Ctrl-Z"
+        );
+    } else if found == 0 && has_looked {
+        say!("no cluster is running");
+    }
+    Ok(Exit::Success)
+}
+
+/// Returns the number of clusters found, and whether every backend could be searched.
+async fn remove_containers() -> anyhow::Result<(usize, bool)> {
+    let mut found = 0;
     let mut has_looked = true;
     for (_, kind) in BACKENDS {
         let remove = move || kind.remove_all(&|text| note!("{text}"), &CancellationToken::new());
@@ -134,15 +151,7 @@ pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
         found += removed.len() + left_alone.len();
         has_looked &= not_looked.is_none();
     }
-    if let Some(pid) = DataFolder::holder(&paths.data) {
-        say!(
-            "a run is in progress as process {pid}, and `labctl down` leaves it alone; to stop it, press Ctrl-C in its \
-             terminal, after `fg` if you suspended it with Ctrl-Z"
-        );
-    } else if found == 0 && has_looked {
-        say!("no cluster is running");
-    }
-    Ok(Exit::Success)
+    Ok((found, has_looked))
 }
 
 /// Sends SIGTERM to the `labctl up` that holds this directory, and waits for it to exit.

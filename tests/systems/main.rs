@@ -9,6 +9,8 @@ mod adapter_restarts;
 mod assignment_node;
 mod backend_choice;
 mod cassandra;
+#[cfg(target_os = "linux")]
+mod class_robustness;
 mod closed_terminal;
 mod compose;
 mod conformance;

@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// Next to it is a marker: a symbolic link whose target identifies the owner. Unlike a file, a link is created
 /// atomically with its content. The marker is created before the directory and removed after it.
 #[derive(Debug)]
-pub(super) struct OwnedFolder {
+pub struct OwnedFolder {
     path: PathBuf,
     /// Removed after the folder.
     _mark: TempPath,
@@ -34,7 +34,7 @@ pub(super) struct OwnedFolder {
 
 impl OwnedFolder {
     /// Creates a directory with mode 0700 in the system's temporary directory.
-    pub(super) fn new() -> io::Result<Self> {
+    pub fn new() -> io::Result<Self> {
         Self::new_in(&env::temp_dir())
     }
 
@@ -49,7 +49,7 @@ impl OwnedFolder {
         Ok(Self { path, _mark: mark })
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         &self.path
     }
 }

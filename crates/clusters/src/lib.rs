@@ -32,11 +32,12 @@ pub use backend::{
 };
 pub use compose::{
     BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectInputs, ProjectReader,
-    Service, built_images, check_builder, default_compose_file, images_built_from, is_invalid_project,
+    Service, TemporaryImages, built_images, check_builder, default_compose_file, images_built_from, is_invalid_project,
     network_error, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;
+pub use folder::OwnedFolder;
 pub use image_limit::ImageLimit;
 pub use list::{BACKENDS, choose, choose_isolated, predict_backend};
 pub use owner::{Owner, OwnerStatus};

@@ -198,12 +198,14 @@ impl Assignment<'_> {
 
     /// The command that checks one submission.
     pub(crate) fn command(&self, folder: Option<&Path>, mapping: Option<&str>) -> Suggestion {
-        Suggestion::new("conformance")
+        let mut command = Suggestion::new("conformance")
             .arg(self.label)
             .path_unless("--config", self.config_path, "experiments.toml")
-            .optional("--backend", self.backend)
-            .optional("--in", folder.map(Path::display))
-            .optional("--mapping", mapping)
+            .optional("--backend", self.backend);
+        if let Some(folder) = folder {
+            command = command.path("--in", folder);
+        }
+        command.optional("--mapping", mapping)
     }
 }
 

@@ -51,7 +51,7 @@ mod version;
 pub use assignment_tests::AssignmentTests;
 pub use candidate::{Assignment, Candidate};
 pub use checks::{CHECKS, Check, CheckedQuorum, not_judged};
-pub use class::{Class, ClassOptions, Roster, read_reports};
+pub use class::{Class, ClassOptions, Roster, STOPS_WITH_PARENT, read_reports};
 pub use feedback::Issue;
 pub use formats::{GradeFiles, MarkedNodes, OUTPUTS, OutputFile, OutputFormat};
 pub use grade::Grade;

@@ -112,9 +112,26 @@ pub fn without_controls(text: &str) -> String {
     text.replace("\r\n", "\n").replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), " ")
 }
 
+/// A file's name on one line, with control characters and invalid UTF-8 escaped, so that different names remain different.
+pub fn escaped_name(name: &[u8]) -> String {
+    let mut escaped = String::new();
+    for chunk in name.utf8_chunks() {
+        for c in chunk.valid().chars() {
+            if c.is_control() { escaped.extend(c.escape_debug()) } else { escaped.push(c) }
+        }
+        escaped += &chunk.invalid().escape_ascii().to_string();
+    }
+    escaped
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_escaped_name_is_one_printable_line() {
+        assert_eq!(escaped_name(b"caf\xe9 \xc3\xa9\x1b[1m\n"), r"caf\xe9 é\u{1b}[1m\n");
+    }
 
     #[test]
     fn only_line_ends_and_tabs_remain_of_the_control_characters() {

@@ -48,7 +48,8 @@ pub(super) use project::control_port;
 pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
 pub use user_config::{ProjectReader, default_compose_file};
-pub use user_images::{built_images, check_builder, images_built_from, remove_images};
+pub(crate) use user_images::remove_recorded_images;
+pub use user_images::{TemporaryImages, built_images, check_builder, images_built_from, remove_images};
 pub use user_inputs::ProjectInputs;
 pub use user_services::Service;
 

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, getpid, kill_process};
 
 use super::protocol::COMMAND;
+use crate::compose::remove_recorded_images;
 use crate::folder::orphaned;
 use crate::{Owner, OwnerStatus};
 use labctl_core::platform;
@@ -60,6 +61,9 @@ pub fn end_orphans() -> Orphans {
         }
     }
     for folder in folders {
+        if !remove_recorded_images(&folder.path) {
+            continue;
+        }
         match folder.remove() {
             Ok(()) => orphans.folders.push(folder.path),
             Err(error) => orphans.left.push(format!("{}: {error}", folder.path.display())),

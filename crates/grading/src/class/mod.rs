@@ -11,16 +11,16 @@ mod sandbox;
 mod tests;
 
 use std::num::NonZeroU32;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use labctl_clusters::{ClusterError, images_built_from, remove_images};
+use labctl_clusters::{ClusterError, OwnedFolder, TemporaryImages};
 use labctl_core::config::CheckName;
 use labctl_core::model::Hosting;
 use labctl_core::programs::shell_word;
 use labctl_run::systems::system_of;
-use tempfile::TempDir;
 use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
@@ -29,6 +29,7 @@ pub(crate) use self::identity::{merge_into_class, recover_sources};
 use self::passes::{Passes, Task};
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
+pub use self::sandbox::STOPS_WITH_PARENT;
 use self::sandbox::Sandbox;
 use crate::candidate::Assignment;
 use crate::checks::not_judged;
@@ -198,7 +199,11 @@ impl Class<'_> {
     }
 
     /// Returns the submission's directory and, for a repository, the clone that must outlive its use.
-    async fn fetch(&self, source: &Source, cancel: &CancellationToken) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
+    async fn fetch(
+        &self,
+        source: &Source,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<(PathBuf, Option<OwnedFolder>)> {
         match source {
             Source::Folder(folder) => Ok((folder.clone(), None)),
             Source::Repository(url) => {
@@ -266,6 +271,19 @@ impl Class<'_> {
         grade
     }
 
+    /// Compose needs a UTF-8 path. Returns a link to a directory that has none, and the directory that contains the link.
+    fn link_for_compose(&self, folder: &Path, mapping: Option<&str>) -> anyhow::Result<Option<(PathBuf, OwnedFolder)>> {
+        let folder = std::path::absolute(folder)?;
+        if folder.to_str().is_some() || self.assignment.compose_file_in(Some(&folder), mapping)?.is_none() {
+            return Ok(None);
+        }
+        let place = OwnedFolder::new()?;
+        // A project's default name comes from its directory.
+        let link = place.path().join(&*folder.file_name().unwrap_or_default().to_string_lossy());
+        symlink(folder, &link)?;
+        Ok(Some((link, place)))
+    }
+
     /// An error means that the submission could not be judged.
     async fn grade_folder(
         &self,
@@ -276,17 +294,19 @@ impl Class<'_> {
         sandbox: &Sandbox,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Grade> {
+        let link = self.link_for_compose(folder, mapping)?;
+        let folder = link.as_ref().map_or(folder, |(link, _)| link);
         let compose_file = self.assignment.compose_file_in(Some(folder), mapping)?;
-        let images = || block_in_place(|| compose_file.as_deref().map(images_built_from).unwrap_or_default());
-        let (existing_images, time_left) = (images(), self.time_left());
+        let time_left = self.time_left();
         ensure!(!time_left.is_zero(), OUT_OF_TIME);
+        let images = block_in_place(|| compose_file.as_deref().map(TemporaryImages::of)).transpose()?;
 
         let mut arguments = self.assignment.command(Some(folder), mapping).arguments().to_vec();
-        arguments.extend(checks.iter().map(|check| format!("--only={check}")));
-        arguments.push(format!("--seed={}", self.grader.seed));
-        arguments.push(format!("--jobs={jobs}"));
+        arguments.extend(checks.iter().map(|check| format!("--only={check}").into()));
+        arguments.push(format!("--seed={}", self.grader.seed).into());
+        arguments.push(format!("--jobs={jobs}").into());
         let grade = sandbox.check(&arguments, time_left, cancel).await;
-        block_in_place(|| remove_images(images().difference(&existing_images)));
+        block_in_place(|| drop(images));
         grade
     }
 }

@@ -4,8 +4,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::bail;
+use labctl_clusters::OwnedFolder;
 use labctl_text::without_controls;
-use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::time::timeout;
 
@@ -19,8 +19,8 @@ pub(super) fn without_credentials(url: &str) -> String {
 }
 
 /// Clones the latest commit into a temporary directory.
-pub(super) async fn clone(url: &str, time_left: Duration) -> anyhow::Result<TempDir> {
-    let folder = tempfile::Builder::new().prefix("labctl-class-").tempdir()?;
+pub(super) async fn clone(url: &str, time_left: Duration) -> anyhow::Result<OwnedFolder> {
+    let folder = OwnedFolder::new()?;
     let mut git = Command::new("git");
     git.args(["clone", "--quiet", "--depth", "1", "--", url]).arg(folder.path());
     git.env("GIT_TERMINAL_PROMPT", "0").stdin(Stdio::null()).kill_on_drop(true);

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
 use labctl_core::input::{MIB, Row, Table, encoding_warning, excerpt, read_file};
+use labctl_text::escaped_name;
 
 use super::columns::Columns;
 use super::repository::without_credentials;
@@ -89,9 +90,10 @@ impl Roster {
     fn read_directory(&mut self, directory: &Path) -> anyhow::Result<()> {
         for entry in fs::read_dir(directory)? {
             let entry = entry?;
-            let (name, path) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
+            let (name, path) = (escaped_name(entry.file_name().as_encoded_bytes()), entry.path());
             let archive = ARCHIVE_SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix));
-            let location = Some(path.display().to_string());
+            let location =
+                Some(path.to_str().map_or_else(|| directory.join(&name).display().to_string(), str::to_owned));
             let source = match archive {
                 _ if is_clutter(&name) => continue,
                 _ if path.is_dir() => Source::Folder(path),
@@ -199,6 +201,7 @@ impl Roster {
             let name = location.trim_end_matches('/').trim_end_matches(".git").rsplit(['/', ':']).next();
             student = name.filter(|name| !name.is_empty()).map_or_else(|| format!("line {line}"), str::to_owned);
         }
+        student = escaped_name(student.as_bytes());
         while !self.names.insert(student.clone()) {
             self.warnings.push(format!("{student} appears again on line {line}; both rows are graded"));
             student = format!("{student} (line {line})");

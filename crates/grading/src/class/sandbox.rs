@@ -18,6 +18,10 @@ use tokio_util::sync::CancellationToken;
 use crate::finding::OUT_OF_TIME;
 use crate::grade::Grade;
 
+/// The variable that makes labctl treat the end of its standard input like SIGTERM. The parent holds the other end of that
+/// pipe, so a grader stops even if its parent is killed.
+pub const STOPS_WITH_PARENT: &str = "LABCTL_STOPS_WITH_PARENT";
+
 /// Time for the child to stop its nodes, first after its deadline and again after SIGTERM.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
 /// Runs a command in a network namespace that has only a loopback interface.
@@ -52,15 +56,18 @@ impl Sandbox {
     /// Runs labctl with `arguments` and parses its report.
     pub(super) async fn check(
         &self,
-        arguments: &[String],
+        arguments: &[OsString],
         limit: Duration,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Grade> {
         let mut command = Command::new(&self.launcher[0]);
         command.args(&self.launcher[1..]).args(arguments);
         command.arg("--format=json").arg(format!("--deadline={}s", limit.as_millis().div_ceil(1_000)));
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-        let child = command.spawn().context("cannot start labctl for the submission")?;
+        command.env(STOPS_WITH_PARENT, "1").stdin(Stdio::piped());
+        command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        let mut child = command.spawn().context("cannot start labctl for the submission")?;
+        // Waiting for the child would close this pipe.
+        let _input = child.stdin.take();
         let pid = child.id().and_then(|pid| Pid::from_raw(pid.cast_signed()));
         let mut exit = pin!(child.wait_with_output());
         let Some(Ok(output)) = cancel.run_until_cancelled(timeout(limit + SHUTDOWN_GRACE, &mut exit)).await else {

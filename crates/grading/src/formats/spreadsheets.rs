@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::slice;
 
 use labctl_core::config::Marking;
+use labctl_text::without_controls;
 
 use super::marked::{MarkedNodes, scaled};
 use crate::grade::{Grade, KEPT};
@@ -55,6 +56,7 @@ pub(super) fn gradebook(grades: &[Grade], marking: &Marking) -> String {
 
 /// Quotes a cell. A leading apostrophe prevents a spreadsheet from evaluating it as a formula.
 fn text_cell(text: &str) -> String {
+    let text = without_controls(text);
     let guard = if text.trim_start().starts_with(['=', '+', '-', '@']) { "'" } else { "" };
     format!("\"{guard}{}\"", text.replace('"', "\"\""))
 }

@@ -14,6 +14,7 @@ mod instructions;
 mod names;
 mod plan;
 mod recipe;
+mod temporary;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -27,6 +28,8 @@ pub use self::builder::check_builder;
 use self::names::image_name;
 pub use self::names::{built_images, images_built_from, remove_images};
 use self::plan::Plan;
+pub use self::temporary::TemporaryImages;
+pub(crate) use self::temporary::remove_recorded_images;
 use super::project::Project;
 use super::pull::{fetch, fetch_for_platform};
 use super::user_config::own_config;

@@ -48,7 +48,7 @@ pub(super) fn image_name(file: &Path, service: &str) -> String {
     prefix(file) + &name
 }
 
-fn prefix(file: &Path) -> String {
+pub(super) fn prefix(file: &Path) -> String {
     let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
     let mut identity = file.as_os_str().as_encoded_bytes().to_vec();
     // In labctl's image, every project has the same path.
