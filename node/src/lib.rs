@@ -49,7 +49,7 @@ moved! {
     clock: {Clock, MAX_DURATION, elapsed_us}
     delay: {
         Delays, Distribution, FAMILIES, Family, LinkDelays, LinkPath, MAX_FOLLOWERS, Millis, Number, OrderedDirection,
-        OrderedLink, Parameters, Part, Uniform, named_stream, quantiles_of, seeded_delay_us
+        OrderedLink, Parameters, Part, Uniform, named_stream, measured_distribution, seeded_delay_us
     }
     limits: {MARK, met, note}
     poison: {ignore_poison}

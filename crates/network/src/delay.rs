@@ -18,7 +18,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::{Rng, SeedableRng};
 
 pub use distribution::{Distribution, Family, Parameters, Part};
-pub use empirical::quantiles_of;
+pub use empirical::measured_distribution;
 pub use families::FAMILIES;
 pub use ordered::{OrderedDirection, OrderedLink};
 pub use parameter::{Millis, Number};

@@ -13,8 +13,8 @@ use super::delays_file;
 use super::reader::{Fields, Problems};
 use super::setting::Setting;
 use crate::model::{
-    Accepted, Distribution, FAMILIES, Family, Millis, Number, Parameters, Part, accepts, as_uniform_ms, one_of,
-    quantiles_of, uniform_between, uniform_ms,
+    Accepted, Distribution, FAMILIES, Family, Millis, Number, Parameters, Part, accepts, as_uniform_ms,
+    measured_distribution, one_of, uniform_between, uniform_ms,
 };
 
 impl Setting for Option<Distribution> {
@@ -103,7 +103,7 @@ fn read_quantiles(
     let measured = reported(measured, file.span.clone(), &path, problems)?;
     problems.measured.insert(path.clone(), format!("{}: {measured}", name.display()));
     let too_few = |_| format!("{}: must have at least two delays", name.display());
-    let distribution = quantiles_of(measured.delays).and_then(|sample| new(sample).map_err(too_few));
+    let distribution = measured_distribution(measured.delays, usize::MAX).map_err(too_few);
     reported(distribution, file.span, &path, problems)
 }
 
@@ -123,10 +123,10 @@ fn read_parts(
         problems.add(span, format!("{path} must be {PARTS}"));
         return None;
     };
-    let read: Vec<Option<Part>> =
+    let read: Vec<Option<Vec<Part>>> =
         tables.into_iter().map(|table| read_part(fields, table, format!("{path}."), problems)).collect();
     let parts = read.into_iter().collect::<Option<Vec<_>>>()?;
-    reported(new(parts), span, &path, problems)
+    reported(new(parts.concat()), span, &path, problems)
 }
 
 fn read_part<'i>(
@@ -134,11 +134,13 @@ fn read_part<'i>(
     table: Spanned<DeValue<'i>>,
     path: String,
     problems: &mut Problems<'_>,
-) -> Option<Part> {
+) -> Option<Vec<Part>> {
     let mut fields = fields.nested(table, path, problems);
     let weight = read_number(&mut fields, &Part::WEIGHT, problems);
-    let distribution = read_table(fields, problems);
-    Part::new(weight?, distribution?).ok()
+    // A large file is read as a mixture, and mixtures cannot be nested.
+    let is_file = fields.table.contains_key("file");
+    let distribution = read_table(fields, problems)?;
+    if is_file { Part::spread(weight?, distribution).ok() } else { Some(vec![Part::new(weight?, distribution).ok()?]) }
 }
 
 #[expect(clippy::expect_used, reason = "these bounds are valid")]

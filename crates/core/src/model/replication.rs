@@ -3,7 +3,7 @@
 
 pub use labctl_network::delay::{
     Delays, Distribution, FAMILIES, Family, LinkDelays, Millis, Number, OrderedDirection, OrderedLink, Parameters,
-    Part, Uniform, named_stream, quantiles_of,
+    Part, Uniform, measured_distribution, named_stream,
 };
 pub use labctl_network::proxy::Order as ProxyOrder;
 pub use labctl_network::replication::{CatchUp, LinkOrder, ReplicationOrder};

@@ -62,8 +62,10 @@ pub struct Part {
 }
 
 impl Part {
+    const MIN_WEIGHT: f64 = 0.000_001;
+
     /// The valid range of [`Part::weight`].
-    pub const WEIGHT: Number = Number::plain("weight", "a weight", 0.000_001, 1_000_000.0);
+    pub const WEIGHT: Number = Number::plain("weight", "a weight", Self::MIN_WEIGHT, 1_000_000.0);
 
     /// Creates a component. Its weight is relative to the other components.
     ///
@@ -71,6 +73,23 @@ impl Part {
     /// Fails if the weight is out of range.
     pub fn new(weight: f64, distribution: Distribution) -> Result<Self, String> {
         Ok(Self { weight: Self::WEIGHT.check(weight)?, distribution })
+    }
+
+    /// The components that give `distribution` this weight: its own parts if it is a mixture, and otherwise itself.
+    ///
+    /// # Errors
+    /// Fails if the weight is out of range.
+    pub fn spread(weight: f64, distribution: Distribution) -> Result<Vec<Self>, String> {
+        let Values::Parts(parts) = distribution.values() else {
+            return Ok(vec![Self::new(weight, distribution)?]);
+        };
+        let total: f64 = parts.iter().map(Self::weight).sum();
+        let mut spread = Vec::new();
+        for part in parts {
+            let share = (weight * part.weight / total).max(Self::MIN_WEIGHT);
+            spread.push(Self::new(share, part.distribution.clone().plus(distribution.extra))?);
+        }
+        Ok(spread)
     }
 
     /// The weight relative to the other components.

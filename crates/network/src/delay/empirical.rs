@@ -1,15 +1,18 @@
 //! The empirical distribution of measured delays.
 
-use super::distribution::{Distribution, Family, Member, Parameters, Values, short};
+use super::distribution::{Distribution, Family, Member, Parameters, Part, Values, short};
+use super::mixture;
 use super::parameter::Millis;
 
-pub(super) static FAMILY: Family = Family {
-    name: "empirical",
-    parameters: Parameters::Quantiles(|quantiles| Ok(Distribution::new(&FAMILY, Empirical::new(quantiles)?))),
-};
+pub(super) static FAMILY: Family = Family { name: "empirical", parameters: Parameters::Quantiles(table) };
 
 /// Allows one quantile per 0.1%. The table must be small, because it is passed in an environment variable.
 const MAX_QUANTILES: usize = 1_001;
+
+/// The number of a table's steps that a finer table replaces.
+const REFINED_STEPS: usize = 10;
+/// The number of steps of that finer table.
+const TAIL_STEPS: usize = 100;
 
 /// A distribution that interpolates linearly between quantiles at evenly spaced probabilities from 0 to 1 inclusive.
 ///
@@ -38,22 +41,36 @@ impl Empirical {
     }
 }
 
-/// Converts an unsorted sample to a quantile table. An empirical distribution needs at least two values.
+fn table(quantiles: Vec<Millis>) -> Result<Distribution, String> {
+    Ok(Distribution::new(&FAMILY, Empirical::new(quantiles)?))
+}
+
+/// The distribution of an unsorted sample. A sample with more than `max_steps` intervals is reduced to quantiles.
+///
+/// One table would spread its whole last step up to the maximum, and so make a rare outlier frequent. The slowest values
+/// therefore get finer and finer tables, which are the parts of a mixture.
 ///
 /// # Errors
-/// Does not fail for valid delays.
-pub fn quantiles_of(mut sample: Vec<Millis>) -> Result<Vec<Millis>, String> {
+/// If there are fewer than two values.
+pub fn measured_distribution(mut sample: Vec<Millis>, max_steps: usize) -> Result<Distribution, String> {
     sample.sort_unstable_by(|a, b| a.get().total_cmp(&b.get()));
-    if sample.len() <= MAX_QUANTILES {
-        return Ok(sample);
+    let mut steps = max_steps.clamp(TAIL_STEPS, MAX_QUANTILES - 1);
+    if sample.len() <= steps + 1 {
+        return table(sample);
     }
-    let steps = (MAX_QUANTILES - 1) as f64;
-    let at = |i: usize| {
-        let value = interpolate(&sample, i as f64 / steps);
-        // Round to nanoseconds, which shortens the text without losing measured precision.
-        Millis::try_from(libm::round(value * 1e6) / 1e6)
-    };
-    (0..MAX_QUANTILES).map(at).collect()
+    let interval_percent = 100.0 / (sample.len() - 1) as f64;
+    let mut parts = Vec::new();
+    let mut rest = sample.as_slice();
+    while rest.len() > steps + 1 {
+        let kept_steps = steps - REFINED_STEPS;
+        let intervals = (rest.len() - 1) * kept_steps / steps;
+        let quantiles = (0..=kept_steps).map(|step| rest[(step * intervals + kept_steps / 2) / kept_steps]).collect();
+        parts.push(Part::new(intervals as f64 * interval_percent, table(quantiles)?)?);
+        rest = &rest[intervals..];
+        steps = TAIL_STEPS;
+    }
+    parts.push(Part::new((rest.len() - 1) as f64 * interval_percent, table(rest.to_vec())?)?);
+    mixture::of(parts)
 }
 
 impl Member for Empirical {
@@ -62,8 +79,7 @@ impl Member for Empirical {
     }
 
     fn in_words(&self) -> String {
-        let [median, p99] = [0.5, 0.99].map(|p| short(self.quantile_ms(p)));
-        format!("as measured (median {median} ms, p99 {p99} ms)")
+        as_measured(self)
     }
 
     /// The greatest probability whose quantile is at most `x_ms`.
@@ -94,6 +110,12 @@ impl Member for Empirical {
     }
 }
 
+/// Describes a distribution that consists of measured delays.
+pub(super) fn as_measured(member: &impl Member) -> String {
+    let [median, p99] = [0.5, 0.99].map(|p| short(member.quantile_ms(p)));
+    format!("as measured (median {median} ms, p99 {p99} ms)")
+}
+
 fn interpolate(sorted: &[Millis], p: f64) -> f64 {
     let position = p.clamp(0.0, 1.0) * (sorted.len() - 1) as f64;
     let below = libm::floor(position) as usize;
@@ -105,21 +127,21 @@ fn interpolate(sorted: &[Millis], p: f64) -> f64 {
 mod tests {
     use super::*;
 
-    fn from_sample(values: &[f64]) -> Empirical {
+    fn from_sample(values: &[f64]) -> Distribution {
         let sample = values.iter().map(|ms| Millis::try_from(*ms).unwrap()).collect();
-        Empirical::new(quantiles_of(sample).unwrap()).unwrap()
+        measured_distribution(sample, usize::MAX).unwrap()
     }
 
     #[test]
     fn a_small_sample_is_kept_and_interpolated() {
         let empirical = from_sample(&[30.0, 10.0, 20.0, 60.0]);
-        assert_eq!(empirical.quantiles.len(), 4);
+        assert_eq!(empirical.to_string(), "empirical(10,20,30,60)");
         assert_eq!(
             (empirical.quantile_ms(0.0), empirical.quantile_ms(0.5), empirical.quantile_ms(1.0)),
             (10.0, 25.0, 60.0)
         );
         assert_eq!((empirical.cdf(9.9), empirical.cdf(25.0), empirical.cdf(60.0)), (0.0, 0.5, 1.0));
-        assert!(!empirical.has_point_masses());
+        assert!(empirical.is_continuous());
     }
 
     #[test]
@@ -127,7 +149,7 @@ mod tests {
         let empirical = from_sample(&[5.0, 5.0, 5.0, 8.0]);
         assert_eq!((empirical.cdf(4.9), empirical.quantile_ms(0.6)), (0.0, 5.0));
         assert!((empirical.cdf(5.0) - 2.0 / 3.0).abs() < 1e-12);
-        assert!(empirical.has_point_masses());
+        assert!(!empirical.is_continuous());
         assert_eq!(from_sample(&[7.0, 7.0]).cdf(7.0), 1.0);
     }
 
@@ -135,10 +157,29 @@ mod tests {
     fn a_large_sample_becomes_a_table_with_the_same_quantiles() {
         let values: Vec<f64> = (0..20_000).map(|i| f64::from(i * 7_919 % 20_000) / 10.0).collect();
         let empirical = from_sample(&values);
-        assert_eq!(empirical.quantiles.len(), MAX_QUANTILES);
+        assert!(empirical.in_words().starts_with("as measured (median "), "{}", empirical.in_words());
         for p in [0.0, 0.1, 0.5, 0.999, 1.0] {
-            assert!((empirical.quantile_ms(p) - p * 1_999.9).abs() < 0.001, "{p}");
+            assert!((empirical.quantile_ms(p) - p * 1_999.9).abs() < 0.1, "{p}");
         }
+    }
+
+    #[test]
+    fn outliers_keep_their_frequency() {
+        for outliers in [0, 1, 7, 150, 3_000] {
+            let delay_ms = |rank| if rank < outliers { 1500.0 } else { 1.0 + f64::from(rank) / 1e5 };
+            let distribution = from_sample(&(0..100_000).map(delay_ms).collect::<Vec<_>>());
+            let found = 1e5 * (1.0 - distribution.cdf(20.0));
+            assert!((found - f64::from(outliers)).abs() <= 0.1 * f64::from(outliers), "{found} for {outliers}");
+        }
+    }
+
+    #[test]
+    fn a_large_sample_can_be_a_part_of_a_mixture() {
+        let large = from_sample(&(0..=2_000).map(f64::from).collect::<Vec<_>>());
+        let offset = Millis::try_from(10.0).unwrap();
+        let mut parts = Part::spread(3.0, large.plus(offset)).unwrap();
+        parts.extend(Part::spread(1.0, "constant(5000)".parse().unwrap()).unwrap());
+        assert!((mixture::of(parts).unwrap().cdf(1_010.0) - 0.375).abs() < 1e-9);
     }
 
     #[test]

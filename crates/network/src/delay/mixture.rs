@@ -1,11 +1,13 @@
 //! A weighted mixture of distributions.
 
 use super::distribution::{Distribution, Family, Member, Parameters, Part, Values, short};
+use super::empirical::as_measured;
 
-pub(super) static FAMILY: Family = Family {
-    name: "mixture",
-    parameters: Parameters::Parts(|parts| Ok(Distribution::new(&FAMILY, Mixture::new(parts)?))),
-};
+pub(super) static FAMILY: Family = Family { name: "mixture", parameters: Parameters::Parts(of) };
+
+pub(super) fn of(parts: Vec<Part>) -> Result<Distribution, String> {
+    Ok(Distribution::new(&FAMILY, Mixture::new(parts)?))
+}
 
 const MAX_PARTS: usize = 16;
 
@@ -27,6 +29,14 @@ impl Mixture {
         }
         let total = parts.iter().map(Part::weight).sum();
         Ok(Self { parts, total })
+    }
+
+    /// Whether each part is a table that starts where the previous one ends, as for one large sample.
+    fn is_one_sample(&self) -> bool {
+        let is_table = |part: &Part| matches!(part.distribution().values(), Values::Quantiles(_));
+        let adjoins =
+            |pair: &[Part]| pair[0].distribution().upper_bound_ms() == Some(pair[1].distribution().quantile_ms(0.0));
+        self.parts.iter().all(is_table) && self.parts.windows(2).all(adjoins)
     }
 
     /// The weighted mean of a function of the parts.
@@ -64,6 +74,9 @@ impl Member for Mixture {
     }
 
     fn in_words(&self) -> String {
+        if self.is_one_sample() {
+            return as_measured(self);
+        }
         let part =
             |part: &Part| format!("{} % {}", short(part.weight() / self.total * 100.0), part.distribution().in_words());
         self.parts.iter().map(part).collect::<Vec<_>>().join(" or ")
