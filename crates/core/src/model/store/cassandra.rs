@@ -1,7 +1,9 @@
 //! Cassandra's consistency levels. See <https://cassandra.apache.org/doc/latest/cassandra/architecture/dynamo.html>.
 
 use super::definition::Target::Leader;
-use super::definition::{Instructions, SettingRequest, StoreModel, replication_factor_premise};
+use super::definition::{
+    Instructions, SettingRequest, StoreModel, replication_factor_premise, with_replication_factor,
+};
 use super::rules::Rules;
 
 pub(super) const CASSANDRA: StoreModel = StoreModel {
@@ -58,7 +60,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
     Instructions {
         conditions,
         prepare: vec![Leader.step(
-            format!("In cqlsh, note the current level. If the total replication factor is not {nodes}, see the first condition:"),
+            format!("In cqlsh, note the current level, and continue only if the keyspace's total replication factor is {nodes}:"),
             &["CONSISTENCY", "SELECT keyspace_name, replication FROM system_schema.keyspaces;"],
         )],
         apply: vec![Leader.step(
@@ -67,6 +69,6 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         )],
         verify: vec![Leader.step(format!("The level must be {write}, and a write must succeed:"), &["CONSISTENCY"])],
         undo: vec![Leader.step("Restore the driver's previous levels. The default in cqlsh is:", &["CONSISTENCY ONE"])],
-        setting: Some(setting),
+        setting: Some(with_replication_factor(&setting, nodes)),
     }
 }

@@ -111,6 +111,11 @@ pub(super) fn replication_factor_premise(nodes: u32) -> String {
     )
 }
 
+/// A setting together with the replication factor that the user must verify.
+pub(super) fn with_replication_factor(setting: &str, nodes: u32) -> String {
+    format!("{setting} (only if the replication factor is {nodes})")
+}
+
 /// A write quorum over named followers.
 #[derive(Debug, Clone, Copy)]
 pub struct AskedQuorum<'a> {

@@ -1,7 +1,9 @@
 //! Kafka's in-sync replicas. See <https://kafka.apache.org/documentation/#replication>.
 
 use super::definition::Target::Leader;
-use super::definition::{Instructions, SettingRequest, StoreModel, replication_factor_premise};
+use super::definition::{
+    Instructions, SettingRequest, StoreModel, replication_factor_premise, with_replication_factor,
+};
 use super::rules::Rules;
 
 pub(super) const KAFKA: StoreModel = StoreModel {
@@ -22,9 +24,10 @@ const TOPICS: &str = r#"kafka-topics.sh --bootstrap-server "$BROKER" --topic "$T
 const CONFIGS: &str = r#"kafka-configs.sh --bootstrap-server "$BROKER" --entity-type topics --entity-name "$TOPIC""#;
 
 fn instructions(request: &SettingRequest<'_>) -> Instructions {
+    let nodes = request.nodes();
     let minimum = format!("min.insync.replicas={}", request.quorum + 1);
     Instructions {
-        setting: Some(format!("acks=all, {minimum}")),
+        setting: Some(with_replication_factor(&format!("acks=all, {minimum}"), nodes)),
         conditions: vec![
             "Every producer must use acks=all, and unclean.leader.election.enable must be false.".to_owned(),
             "The controller quorum must survive the same failures as the brokers.".to_owned(),
@@ -35,8 +38,8 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         ],
         prepare: vec![Leader.step(
             format!(
-                "Set BROKER and TOPIC. Note the configuration, and continue only if each Isr lists {} brokers:",
-                request.nodes()
+                "Set BROKER and TOPIC. Note the configuration, and continue only if ReplicationFactor is {nodes} and \
+                 each Isr lists {nodes} brokers:"
             ),
             &[&format!("{TOPICS} --describe")],
         )],

@@ -12,10 +12,10 @@ fn each_store_counts_the_quorum_in_its_own_notation() {
         ("redis", 2, Some("WAIT 2 1000")),
         ("mongodb", 2, Some(r#"{ writeConcern: { w: "majority", j: true, wtimeout: 5000 } }"#)),
         ("mongodb", 3, Some("{ writeConcern: { w: 4, j: true, wtimeout: 5000 } }")),
-        ("kafka", 2, Some("acks=all, min.insync.replicas=3")),
-        ("cassandra", 2, Some("CONSISTENCY QUORUM")),
+        ("kafka", 2, Some("acks=all, min.insync.replicas=3 (only if the replication factor is 5)")),
+        ("cassandra", 2, Some("CONSISTENCY QUORUM (only if the replication factor is 5)")),
         ("cassandra", 3, None),
-        ("cassandra", 4, Some("CONSISTENCY ALL")),
+        ("cassandra", 4, Some("CONSISTENCY ALL (only if the replication factor is 5)")),
         ("etcd", 2, Some("a cluster of 5 members")),
         ("etcd", 1, None),
     ] {
@@ -39,6 +39,17 @@ fn every_setting_can_be_prepared_verified_and_undone() {
         let Instructions { prepare, apply, verify, undo, .. } = store.instructions(&request).unwrap();
         assert!([prepare, apply, verify, undo].iter().all(|steps| !steps.is_empty()), "{}", store.name);
         assert!(![store.words, store.remark, store.successor].contains(&""), "{}", store.name);
+    }
+}
+
+#[test]
+fn the_replication_factor_is_verified_and_never_changed() {
+    let request = SettingRequest { quorum: 3, followers: 5, names: None, slowest_ms: 1.0, typical_ms: 1.0 };
+    for store in ["kafka", "cassandra"] {
+        let steps = StoreModel::named(store).unwrap().instructions(&request).unwrap();
+        let check = steps.prepare[0].text.to_lowercase();
+        assert!(check.contains("continue only if") && check.contains("factor is 6"), "{check}");
+        assert!(!format!("{:?}", steps.apply).to_lowercase().contains("factor"), "{store}");
     }
 }
 
