@@ -1,5 +1,7 @@
 //! The workload, delays and limits of the experiment that `labctl advise` writes.
 
+use labctl::model::Distribution;
+
 use crate::advised_latency::{histogram, netperf};
 use crate::advising::{json, words, write};
 use crate::lab::Lab;
@@ -16,10 +18,9 @@ fn written(input: &str, options: &str) -> (Lab, String) {
 #[test]
 fn spikes_get_their_share_of_the_writes() {
     for (spike_ms, verdict) in [(1.0, "passes"), (100.0, "fails")] {
-        let (lab, output) =
-            written(&format!("a :{}", format!("{} {spike_ms}", " 1".repeat(14)).repeat(20)), "--p99 20ms");
+        let (lab, output) = written(&format!("a :{}", format!("{} {spike_ms}", " 1".repeat(14)).repeat(20)), "");
         lab.ok(&words("run all --rounds 3 --config a.toml --backend sim --no-report"));
-        let row = &json(&lab, "advise data --config a.toml")["quorums"][0];
+        let row = &json(&lab, "advise data --config a.toml --p99 20ms")["quorums"][0];
         assert_eq!((row["p99_ms"].as_f64(), row["limits"][0]["verdict"].as_str()), (Some(spike_ms), Some(verdict)));
         assert!(output.contains("5 writes/s in 3 runs of 20 s. It takes up to 1 minute,"), "{output}");
     }
@@ -52,23 +53,33 @@ fn the_delays_keep_their_tail() {
     assert_eq!(quantiles(&netperf(1).replace("MAX_LATENCY=180000\n", "")).len(), 101);
     assert_eq!(quantiles(&format!("a : 400 -{}", " 1".repeat(299))), [vec![1.0; 299], vec![400.0]].concat());
     assert_eq!(quantiles("a : 7"), [7.0; 2]);
-    assert_eq!(quantiles(&format!("a :{}", " 1".repeat(3000))).len(), 1001);
     assert_eq!(quantiles(&histogram(&[("0.002", 999), ("0.5", 1000), ("+Inf", 1000)]))[999..], [2.0, 500.0]);
-    let one_of_many = quantiles(&netperf(23));
-    assert_eq!((one_of_many.len(), one_of_many[396]), (401, 1.2));
+}
+
+#[test]
+fn a_rare_outlier_stays_rare_in_the_experiment() {
+    let probes = format!("a : 1500{}", " 1".repeat(19_999));
+    let buckets = histogram(&[("0.001", 19_999), ("1.5", 20_000), ("+Inf", 20_000)]);
+    for input in [probes, buckets] {
+        let delay = experiment(&written(&input, "").0)["network"]["follower"]["f1"]["delay"].clone();
+        let delay: Distribution = delay.try_into().unwrap();
+        let outliers = 20_000.0 * (1.0 - delay.cdf(20.0));
+        assert!((0.9..1.1).contains(&outliers), "{outliers}");
+    }
 }
 
 const EXTREMES: &str = "a : xmt/rcv/%loss = 300/300/0%, min/avg/max = 80/81/120\n";
 
 #[test]
-fn limits_are_omitted_only_if_assumed_delays_would_decide_them() {
+fn limits_are_omitted_unless_the_round_trips_confirm_them() {
     for (input, options, has_limits) in [
         (EXTREMES, "--p99 200ms", true),
-        (EXTREMES, "--p99 50ms", true),
+        (EXTREMES, "--p99 50ms", false),
         (EXTREMES, "--p99 130ms --store mongodb", true),
         (&netperf(1), "--p99 2ms --store mongodb", true),
         (&netperf(3), "--p99 20ms", true),
-        ("a : 1 2 3", "--p99 20ms", true),
+        ("a : 1 2 3", "--p99 20ms", false),
+        ("a : 1 2 3", "--survive 1 --writes-may-pause", true),
         (EXTREMES, "--median 100ms --survive 1 --writes-may-pause", false),
         (EXTREMES, "--p99 200ms --store mongodb", false),
         (&netperf(3), "--p99 20ms --store kafka", false),
@@ -76,7 +87,7 @@ fn limits_are_omitted_only_if_assumed_delays_would_decide_them() {
         let (lab, output) = written(input, options);
         assert_eq!(experiment(&lab).get("expect").is_some(), has_limits, "{options}");
         for text in [output, lab.read("a.toml")] {
-            assert_eq!(text.contains("has no limits, because a summary"), !has_limits, "{text}");
+            assert_eq!(text.contains("has no limits, because"), !has_limits, "{text}");
         }
     }
 }

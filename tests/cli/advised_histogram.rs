@@ -1,10 +1,8 @@
-//! The loss that `labctl advise` reads from a Prometheus histogram, and its warnings about histograms.
+//! The loss that `labctl advise` reads from a Prometheus histogram, and the verdicts of a histogram that cannot show it.
 
 use serde_json::{Value, json};
 
-use crate::advised_latency::{advise, histogram, range_query, verdicts};
-use crate::advising::write;
-use crate::lab::Lab;
+use crate::advised_latency::{advise, bucket_lines, verdicts};
 
 const SMOKEPING: &str = "smokeping_response_duration_seconds_bucket";
 const REQUESTS: &str = "smokeping_requests_total";
@@ -25,7 +23,7 @@ fn series(name: &str, bound: Option<&str>, count: u32) -> Value {
 
 /// The same buckets in the text format.
 fn text(name: &str) -> String {
-    histogram(&[("0.001", 950), ("+Inf", 950)]).replace("rtt_seconds_bucket", name)
+    bucket_lines(&[("0.001", 950), ("+Inf", 950)]).replace("rtt_seconds_bucket", name)
 }
 
 #[test]
@@ -44,43 +42,32 @@ fn requests_without_a_response_are_lost() {
 }
 
 #[test]
-fn a_warning_appears_only_where_it_applies_and_changes_no_verdict() {
-    const WARNINGS: [&str; 5] = ["only responses", REQUESTS, "different periods", "last step", "connection setup"];
-    let named = ["0.001", "+Inf"].map(|bound| json!({ "__name__": SMOKEPING, "host": "a", "le": bound }));
-    let unnamed = ["0.001", "+Inf"].map(|bound| json!({ "host": "a", "le": bound }));
+fn a_histogram_that_cannot_show_its_loss_confirms_no_limit() {
     let with_requests = format!("{}{REQUESTS}{{host=\"a\"}} 950\n", text(SMOKEPING));
-    for (input, expected) in [
-        (with_requests.clone(), &[][..]),
-        (instant_query("", &[("", 950)]), &[]),
-        (instant_query(SMOKEPING, &[(REQUESTS, 950)]), &[]),
-        (instant_query("", &[(REQUESTS, 950)]), &["different periods"]),
-        (text(SMOKEPING), &["only responses", REQUESTS]),
-        (with_requests + &text(SMOKEPING).replace("\"a\"", "\"b\""), &["only responses", REQUESTS]),
-        (instant_query(SMOKEPING, &[]), &["only responses", REQUESTS]),
-        (instant_query("", &[]), &["only responses", REQUESTS]),
-        (text("rtt_seconds_bucket"), &["only responses"]),
-        (range_query(&named, |_| 950.0), &["only responses", REQUESTS]),
-        (range_query(&unnamed, |_| 950.0), &["only responses", REQUESTS, "last step"]),
-        (range_query(&unnamed, |step| f64::from(50 * step)), &["only responses", REQUESTS, "last step"]),
-        (text(ETCD), &["connection setup"]),
-        (instant_query(ETCD, &[]), &["connection setup"]),
-        (instant_query("", &[]).replace("host", "To"), &["connection setup"]),
+    for (input, reason) in [
+        (with_requests.clone(), None),
+        (instant_query("", &[("", 950)]), None),
+        (instant_query(SMOKEPING, &[(REQUESTS, 950)]), None),
+        (instant_query("", &[(REQUESTS, 90_000)]), Some("applies a function")),
+        (text(SMOKEPING), Some("does not count the requests")),
+        (instant_query("", &[]), Some("does not count the requests")),
+        (text("rtt_seconds_bucket"), Some("does not count the requests")),
+        (with_requests.clone() + &with_requests.replace("host", "job=\"b\",host"), Some("several series")),
+        (text(ETCD), Some("connection setup")),
+        (instant_query("", &[]).replace("host", "To"), Some("connection setup")),
     ] {
-        let advice = advise(&input, "--p99 500ms");
-        let conditions = advice["conditions"].to_string();
-        assert_eq!(
-            WARNINGS.into_iter().filter(|part| conditions.contains(part)).collect::<Vec<_>>(),
-            expected,
-            "{input}"
-        );
-        assert_eq!(verdicts(&advice)[0], "passes", "{input}");
+        let advice = advise(&input, "--median 500ms --p99 500ms");
+        for limit in advice["quorums"][0]["limits"].as_array().unwrap() {
+            assert_eq!(limit["verdict"], if reason.is_some() { "not judged" } else { "passes" }, "{input}");
+            assert!(reason.is_none_or(|reason| limit["why"].as_str().unwrap().contains(reason)), "{limit}");
+        }
+        assert_eq!(advice["followers"][0]["lost"].is_null(), reason.is_some(), "{input}");
     }
 }
 
 #[test]
-fn several_files_share_one_warning() {
-    let lab = Lab::new("");
-    write(&lab, "a.txt", &text(SMOKEPING));
-    write(&lab, "b.txt", &text(SMOKEPING).replace("\"a\"", "\"b\""));
-    assert_eq!(lab.ok(&["advise", "--ping", "a.txt", "--ping", "b.txt"]).matches(REQUESTS).count(), 1);
+fn slow_responses_fail_a_limit_unless_they_include_connection_setup() {
+    let buckets = bucket_lines(&[("0.01", 0), ("0.1", 950), ("+Inf", 950)]);
+    assert_eq!(verdicts(&advise(&buckets, "--p99 5ms")), ["fails"]);
+    assert_eq!(verdicts(&advise(&buckets.replace("rtt_seconds_bucket", ETCD), "--p99 5ms")), ["not judged"]);
 }

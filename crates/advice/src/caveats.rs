@@ -7,15 +7,12 @@ use labctl_metrics::in_three_digits;
 use labctl_report::number::{count, listed};
 
 use crate::evaluate::{QuorumRow, median};
+use crate::gap::Scope;
 use crate::guarantee;
-use crate::latency::Pairing;
 use crate::leader_move;
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
 use crate::workload::{self, RATE_PER_S};
-
-/// The smallest sample whose maximum exceeds the true median with 95% confidence: 0.5^5 < 0.05.
-const MIN_SAMPLES_FOR_MEDIAN: u64 = 5;
 
 /// The conditions under which `row`, a quorum of the `voters`, meets the limits.
 pub fn conditions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Vec<String> {
@@ -29,10 +26,7 @@ pub fn conditions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> 
     let degraded = nearest.and_then(|nearest| degraded_latency(question, row, &nearest.label));
     let slow_leader = leader_move::condition(question, voters, row);
     let zone_outage = remote_zone_outage(question, voters, row);
-    [slow_leader, selection, failover(question, row), zone_outage, degraded, small_sample(question)]
-        .into_iter()
-        .flatten()
-        .collect()
+    [slow_leader, selection, failover(question, row), zone_outage, degraded].into_iter().flatten().collect()
 }
 
 fn failover(question: &Question, row: &QuorumRow) -> Option<String> {
@@ -72,20 +66,12 @@ fn degraded_latency(question: &Question, row: &QuorumRow, nearest: &str) -> Opti
     Some(format!("While {nearest} is down, the {name}{value} exceeds your limit."))
 }
 
-fn small_sample(question: &Question) -> Option<String> {
-    let samples = question.replicas.iter().filter_map(|replica| replica.delay.samples()).min()?;
-    (question.limits.median_ms.is_some() && samples < MIN_SAMPLES_FOR_MEDIAN).then(|| {
-        format!("The median is based on only {}. Measure for longer before relying on it.", count(samples, "sample"))
-    })
-}
-
 /// How the table was computed.
-pub(crate) fn assumptions(question: &Question, pairing: Pairing, rows: &[QuorumRow]) -> Vec<String> {
-    let mut lines = vec![method(question, pairing)];
-    let has_figures = rows.iter().any(|row| row.latency.median.finite_ms().or(row.latency.p99.finite_ms()).is_some());
-    if question.has_summary() && has_figures {
-        lines.push("Latencies are interpolated between the points of a summary. The verdicts use bounds, which assume that no \
-             round trip is faster than its lowest point or, for the median, slower than its highest.".to_owned());
+pub(crate) fn assumptions(question: &Question, has_rounds: bool) -> Vec<String> {
+    let mut lines = Vec::from_iter(method(question, has_rounds));
+    if let Some(scope) = question.scope.iter().find(|scope| scope.is_about_disk()) {
+        let nodes = if *scope == Scope::WithoutDisk { "the leader and the followers" } else { "the leader" };
+        lines.push(format!("Disk and processing time on {nodes} is not included; add it with --work."));
     }
     if !question.rounds(0).is_empty() {
         lines.push("The saved runs include W=0, which this advice does not consider.".to_owned());
@@ -120,19 +106,23 @@ pub(crate) fn assumptions(question: &Question, pairing: Pairing, rows: &[QuorumR
     lines
 }
 
-fn method(question: &Question, pairing: Pairing) -> String {
-    match (&question.basis, pairing) {
-        (Basis::Runs(runs), _) => format!("Latencies were measured in {}; only the measured W are listed.", count(runs.len() as u64, "saved run")),
-        (Basis::Model(experiment), _) => format!(
+fn method(question: &Question, has_rounds: bool) -> Option<String> {
+    Some(match &question.basis {
+        Basis::Runs(runs) => format!(
+            "Latencies were measured in {}; only the measured W are listed.",
+            count(runs.len() as u64, "saved run")
+        ),
+        Basis::Model(experiment) => format!(
             "Latencies are predicted for {} links at {}{}.",
             experiment.link_order().name(),
             load(&experiment.workload),
             if experiment.link_order() == LinkOrder::Ordered { "; a slow write delays those behind it" } else { "" }
         ),
-        (_, Pairing::All) => "Latencies are estimated round by round, so they include delays that the followers share.".to_owned(),
-        (_, Pairing::Some) => "Some rounds are incomplete. Each latency is the slower of two estimates: round by round, and assuming independent delays.".to_owned(),
-        (_, Pairing::None) => "Estimates assume that the followers' delays are independent. Shared stalls would raise the p99.".to_owned(),
-    }
+        Basis::RoundTrips if has_rounds => {
+            "Latencies are estimated round by round, so they include delays that the followers share.".to_owned()
+        }
+        Basis::RoundTrips => return None,
+    })
 }
 
 fn load(workload: &Workload) -> String {

@@ -1,11 +1,9 @@
 //! Computes the latency, fault tolerance and verdicts of one W.
 
 use labctl_core::config::{Successor, Survive};
-use labctl_metrics::{
-    FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, in_three_digits, judge_for,
-};
+use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, judge_for};
 
-use crate::latency::{Estimate, Pairing, Sampled, WriteLatency, predict, quantile};
+use crate::latency::{Estimate, Sampled, WriteLatency, predict, quantile};
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
 use crate::runs;
@@ -42,7 +40,7 @@ pub fn evaluate(question: &Question, voters: &[&Replica], quorum: u32) -> Quorum
 
 /// The median round trip to one follower, counting lost probes as slowest.
 pub(crate) fn median(replica: &Replica) -> Estimate {
-    Sampled::new(&[replica]).latency(1).median
+    Sampled::new(&[replica]).of_sample(1, 0.5)
 }
 
 /// Shares the preparation of the samples between all W.
@@ -63,13 +61,8 @@ impl<'a> Evaluator<'a> {
     pub(crate) fn new(question: &'a Question, voters: &[&'a Replica]) -> Self {
         let group = |replicas: Vec<&'a Replica>| Group { samples: Sampled::new(&replicas), replicas };
         let medians: Vec<f64> = voters.iter().map(|voter| median(voter).lower_ms).collect();
-        let unresponsive = voters
-            .iter()
-            .copied()
-            .zip(&medians)
-            .filter(|(_, ms)| ms.is_infinite())
-            .map(|(voter, _)| voter.label.as_str())
-            .collect();
+        let unresponsive =
+            voters.iter().filter(|voter| voter.delay.loss_rate() >= 0.5).map(|voter| voter.label.as_str()).collect();
         let mut others = voters.to_vec();
         if let Some((nearest, _)) = medians.into_iter().enumerate().min_by(|a, b| a.1.total_cmp(&b.1)) {
             others.remove(nearest);
@@ -77,8 +70,8 @@ impl<'a> Evaluator<'a> {
         Self { question, all: group(voters.to_vec()), without_nearest: group(others), unresponsive }
     }
 
-    pub(crate) fn pairing(&self) -> Pairing {
-        self.all.samples.pairing()
+    pub(crate) fn has_rounds(&self) -> bool {
+        self.all.samples.has_rounds()
     }
 
     pub(crate) fn row(&self, quorum: u32) -> QuorumRow {
@@ -97,10 +90,7 @@ impl<'a> Evaluator<'a> {
 
         let guarantee = min_durable.is_some_and(|min| quorum == 0 || quorum >= min) && measured_loss.unwrap_or(0) == 0;
         let tolerated = rules.follower_failures_tolerated(quorum, facts.followers);
-        let mut judged = self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss });
-        if self.all.replicas.iter().any(|voter| voter.delay.is_summary()) {
-            self.explain_interpolated_failures(&mut judged, &latency);
-        }
+        let judged = self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss });
         QuorumRow {
             quorum,
             followers: facts.followers,
@@ -114,28 +104,10 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// The usual reason says by how much the limit is exceeded, which an interpolated figure cannot show.
-    fn explain_interpolated_failures(&self, judged: &mut [JudgedLimit], latency: &WriteLatency) {
-        for (kind, limit) in LimitKind::all(&self.question.limits).zip(judged) {
-            let interpolated_ms = match kind {
-                LimitKind::Median(_) => latency.median.finite_ms(),
-                LimitKind::P99(_) => latency.p99.finite_ms(),
-                _ => None,
-            };
-            if let (Some(ms), LimitVerdict::Fails(reason)) = (interpolated_ms, &mut limit.verdict) {
-                *reason = format!(
-                    "the interpolated latency is {}, and even its lower bound is over the limit",
-                    in_three_digits(ms)
-                );
-            }
-        }
-    }
-
     fn estimated_facts(&self, latency: &WriteLatency, quorum: u32) -> LimitFacts {
-        let limits = &self.question.limits;
         LimitFacts {
-            median: latency.median.deciding_bound(0.5, limits.median_ms),
-            p99: latency.p99.deciding_bound(0.99, limits.p99_ms),
+            median: Ok(latency.median.evidence(0.5)),
+            p99: Ok(latency.p99.evidence(0.99)),
             none_lost_from: Some(1),
             ..LimitFacts::unknown(quorum, self.all.replicas.len() as u32)
         }
@@ -205,7 +177,7 @@ impl<'a> Evaluator<'a> {
         match &self.question.basis {
             _ if quorum == 0 => WriteLatency::from_quantiles(|_| Estimate::exact(0.0)),
             _ if quorum as usize > available => WriteLatency::from_quantiles(|_| Estimate::exact(f64::INFINITY)),
-            Basis::RoundTrips => group.samples.latency_for(awaited, &self.question.limits, round_trips),
+            Basis::RoundTrips => group.samples.latency(awaited).with_round_trips(round_trips),
             Basis::Model(experiment) => predict(experiment, &group.replicas, awaited).with_round_trips(round_trips),
             Basis::Runs(_) if available < total => {
                 WriteLatency::from_quantiles(|_| Estimate::unknown("not measured".to_owned()))

@@ -10,6 +10,7 @@
 mod caveats;
 mod evaluate;
 mod experiment;
+mod gap;
 mod guarantee;
 mod latency;
 mod leader_move;
@@ -27,6 +28,7 @@ mod workload;
 pub use caveats::conditions;
 pub use evaluate::{QuorumRow, evaluate};
 pub use experiment::{experiment_caveats, experiment_outline, experiment_toml};
+pub use gap::{Gap, Scope};
 pub use latency::{Estimate, WriteLatency};
 pub use question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
 pub use recommend::{Advice, FollowerRow, advise};

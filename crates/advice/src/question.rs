@@ -9,6 +9,7 @@ use labctl_core::model::{Followers, Millis, NodeId, Zones};
 use labctl_core::programs::shell_word;
 use labctl_report::number::count;
 
+use crate::gap::Scope;
 use crate::guarantee;
 use crate::replica::Replica;
 use crate::runs::MeasuredRun;
@@ -44,8 +45,8 @@ pub struct Question {
     pub earliest: Vec<Replica>,
     /// Whether a cluster manager chooses the follower to promote, so that the user needs no rule for it.
     pub has_manager: bool,
-    /// Whether the round trips include the followers' disk flush.
-    pub includes_disk: bool,
+    /// The restrictions that the verdict must state.
+    pub scope: Vec<Scope>,
     /// Sentences to print directly below the recommendation.
     pub warnings: Vec<String>,
     /// Sentences on how the input was read.
@@ -85,6 +86,7 @@ impl Question {
             ));
         }
         self.replicas.iter_mut().chain(&mut self.earliest).for_each(|replica| replica.delay.lengthen(work));
+        self.scope.retain(|scope| !scope.is_about_disk());
         self.notes.push(format!("Every round trip includes {work} ms of disk and processing time (--work)."));
         Ok(())
     }
@@ -253,11 +255,6 @@ impl Question {
             && !matches!(self.basis, Basis::Runs(_))
             && self.replicas.iter().any(is_remote);
         self.replicas.iter().filter(|replica| !remote_only || is_remote(replica)).collect()
-    }
-
-    /// Whether the round trips of a voter are known only from a summary.
-    pub(crate) fn has_summary(&self) -> bool {
-        self.voters().iter().any(|voter| voter.delay.is_summary())
     }
 
     /// The zones of the leader and of `voters`, which are numbered from f1. Empty unless every node has a zone.

@@ -6,6 +6,7 @@ use labctl_report::number::capitalized;
 
 use crate::caveats;
 use crate::evaluate::{Evaluator, QuorumRow, median};
+use crate::gap::{Gap, Scope};
 use crate::latency::{Curve, Estimate};
 use crate::question::{AdviceError, Basis, Question};
 use crate::replica::Replica;
@@ -26,6 +27,8 @@ pub struct Advice {
     pub conditions: Vec<String>,
     /// How the input was read and what was assumed.
     pub notes: Vec<String>,
+    /// The restrictions on the verdict.
+    pub(crate) scope: Vec<Scope>,
     pub(crate) verdicts: JudgedQuorums,
     /// Whether the saved runs were simulated.
     pub(crate) is_simulated: bool,
@@ -103,7 +106,8 @@ pub fn advise(question: &Question) -> Result<Advice, AdviceError> {
         store: question.store,
         instructions,
         conditions,
-        notes: [question.notes.clone(), caveats::assumptions(question, evaluator.pairing(), &rows)].concat(),
+        notes: [question.notes.clone(), caveats::assumptions(question, evaluator.has_rounds())].concat(),
+        scope: scope(question),
         verdicts: verdicts(question, &eligible),
         rows,
     })
@@ -140,8 +144,14 @@ fn instructions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Op
         followers: row.followers,
         names: names.as_deref(),
         slowest_ms: round_trips.chain(row.latency.p99.finite_ms()).fold(0.0, f64::max),
-        typical_ms: voters.iter().map(|voter| median(voter).lower_ms).filter(|ms| ms.is_finite()).fold(0.0, f64::max),
+        typical_ms: voters.iter().filter_map(|voter| Curve::new(&voter.delay).quantile_ms(0.5)).fold(0.0, f64::max),
     })
+}
+
+/// Only the restriction on the followers matters without a limit on latency.
+fn scope(question: &Question) -> Vec<Scope> {
+    let has_latency_limit = question.limits.median_ms.or(question.limits.p99_ms).is_some();
+    question.scope.iter().copied().filter(|scope| has_latency_limit || *scope == Scope::UnconfirmedStandbys).collect()
 }
 
 fn follower_row(replica: &Replica, voters: &[&Replica]) -> FollowerRow {
@@ -150,7 +160,7 @@ fn follower_row(replica: &Replica, voters: &[&Replica]) -> FollowerRow {
         server_name: replica.server_name.clone(),
         zone: replica.zone.clone(),
         samples: replica.delay.samples(),
-        lost: replica.delay.lost(),
+        lost: if replica.gap.is_some_and(Gap::hides_loss) { None } else { replica.delay.lost() },
         median: median(replica),
         in_quorum: voters.iter().any(|voter| std::ptr::eq(*voter, replica)),
     }

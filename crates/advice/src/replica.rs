@@ -2,6 +2,11 @@
 
 use labctl_core::model::{LinkDelays, Millis};
 
+use crate::gap::Gap;
+
+/// How to decide a limit that a file of round trips leaves open.
+pub(crate) const RECORD_WITH_FPING: &str = "probe all followers together with `fping -C 300 -p 200 -t 2000 -q HOST...`";
+
 /// One follower.
 #[derive(Debug, Clone)]
 pub struct Replica {
@@ -11,12 +16,25 @@ pub struct Replica {
     pub server_name: Option<String>,
     pub zone: Option<String>,
     pub delay: Delay,
+    /// Whether the probes may have been sent at other times than those to the other followers.
+    pub has_own_run: bool,
+    pub gap: Option<Gap>,
+    /// How to get the evidence that decides an inconclusive limit.
+    pub remedy: &'static str,
 }
 
 impl Replica {
     /// A follower with no server name and no zone.
     pub fn new(label: impl Into<String>, delay: Delay) -> Self {
-        Self { label: label.into(), server_name: None, zone: None, delay }
+        Self {
+            label: label.into(),
+            server_name: None,
+            zone: None,
+            delay,
+            has_own_run: false,
+            gap: None,
+            remedy: "measure for longer",
+        }
     }
 }
 
@@ -34,8 +52,30 @@ pub enum Delay {
 pub struct Probe {
     /// Probes that were sent to different followers at the same time have the same round.
     pub round: usize,
-    /// `None` if the probe was lost, which counts as slower than any limit.
+    /// The time for an experiment, if one was recorded.
     pub ms: Option<f64>,
+    /// The bounds that verdicts use. Both are infinite for a lost probe, which counts as slower than any limit.
+    pub lower_ms: f64,
+    pub upper_ms: f64,
+    /// Whether the probe only stands for time that has passed. It has its share in the quantiles, but is not a sample.
+    pub is_repeat: bool,
+}
+
+impl Probe {
+    /// An exact time, or `None` for a lost probe.
+    pub(crate) fn new(ms: Option<f64>) -> Self {
+        let bound_ms = ms.unwrap_or(f64::INFINITY);
+        Self { round: 0, ms, lower_ms: bound_ms, upper_ms: bound_ms, is_repeat: false }
+    }
+
+    /// A probe that may have taken any time from `ms` on, or may have been lost.
+    pub(crate) fn unknown(ms: Option<f64>) -> Self {
+        Self { lower_ms: ms.unwrap_or(0.0), upper_ms: f64::INFINITY, ..Self::new(ms) }
+    }
+
+    fn is_lost(&self) -> bool {
+        self.ms.is_none() && self.lower_ms > 0.0
+    }
 }
 
 /// Quantiles that a tool reported instead of individual probes.
@@ -51,7 +91,7 @@ pub struct Summary {
 impl Delay {
     /// One probe per round, in milliseconds, with `None` for a lost probe.
     pub fn from_rounds(times: impl IntoIterator<Item = Option<f64>>) -> Self {
-        Self::Probes(times.into_iter().enumerate().map(|(round, ms)| Probe { round, ms }).collect())
+        Self::Probes(times.into_iter().enumerate().map(|(round, ms)| Probe { round, ..Probe::new(ms) }).collect())
     }
 
     pub(crate) fn is_summary(&self) -> bool {
@@ -61,7 +101,7 @@ impl Delay {
     /// The number of probes sent, if known.
     pub fn samples(&self) -> Option<u64> {
         match self {
-            Self::Probes(probes) => Some(probes.len() as u64),
+            Self::Probes(probes) => Some(probes.iter().filter(|probe| !probe.is_repeat).count() as u64),
             Self::Summary(summary) => summary.samples,
             Self::Link(_) => None,
         }
@@ -70,16 +110,36 @@ impl Delay {
     /// The number of probes lost, if known.
     pub fn lost(&self) -> Option<u64> {
         match self {
-            Self::Probes(probes) => Some(probes.iter().filter(|probe| probe.ms.is_none()).count() as u64),
+            Self::Probes(probes) => {
+                Some(probes.iter().filter(|probe| probe.is_lost() && !probe.is_repeat).count() as u64)
+            }
             Self::Summary(summary) => summary.samples.map(|_| summary.lost),
             Self::Link(_) => None,
         }
     }
 
+    /// The fraction of the probes that are known to be lost.
+    pub(crate) fn loss_rate(&self) -> f64 {
+        let (lost, sent) = match self {
+            Self::Probes(probes) => (probes.iter().filter(|probe| probe.is_lost()).count() as u64, probes.len() as u64),
+            _ => self.lost().zip(self.samples()).unwrap_or_default(),
+        };
+        lost as f64 / sent.max(1) as f64
+    }
+
     /// Adds a constant to every round trip.
     pub fn lengthen(&mut self, extra: Millis) {
         match self {
-            Self::Probes(probes) => probes.iter_mut().flat_map(|probe| &mut probe.ms).for_each(|ms| *ms += extra.get()),
+            Self::Probes(probes) => {
+                for probe in probes {
+                    // The lower bound of a probe without a time shows whether it was lost.
+                    if let Some(ms) = &mut probe.ms {
+                        *ms += extra.get();
+                        probe.lower_ms += extra.get();
+                        probe.upper_ms += extra.get();
+                    }
+                }
+            }
             Self::Summary(summary) => summary.quantiles.iter_mut().for_each(|(_, ms)| *ms += extra.get()),
             Self::Link(link) => link.write = link.write.clone().plus(extra),
         }

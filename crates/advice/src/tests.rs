@@ -134,12 +134,13 @@ fn a_minimum_or_maximum_decides_a_limit() {
 }
 
 #[test]
-fn summaries_combine_as_independent_order_statistics() {
-    let quantiles = [0.0, 0.5, 0.99, 1.0].map(|p| (p, 100.0 * p)).to_vec();
+fn summaries_give_bounds_that_hold_for_any_dependence() {
+    let quantiles = (0..=100).map(|ms| (f64::from(ms) / 100.0, f64::from(ms))).collect();
     let uniform = Delay::Summary(Summary { quantiles, samples: None, lost: 0 });
-    let rows = advise(&cluster("", [uniform.clone(), uniform])).unwrap().rows;
-    assert_eq!(rows[0].latency.p99.ms, Some(90.0));
-    assert!((rows[1].latency.median.ms.unwrap() - 100.0 * 0.5_f64.sqrt()).abs() < 1e-5);
+    let rows = advise(&cluster("", vec![uniform; 3])).unwrap().rows;
+    let medians: Vec<_> =
+        rows.iter().map(|row| &row.latency.median).map(|ms| (ms.lower_ms, ms.ms, ms.upper_ms)).collect();
+    assert_eq!(medians, [(16.0, None, 50.0), (33.0, None, 67.0), (50.0, Some(67.0), 84.0)]);
 }
 
 #[test]

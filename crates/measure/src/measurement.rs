@@ -149,7 +149,6 @@ impl Measurement {
             earliest,
             store: StoreModel::named(&self.cluster.store),
             stalled: self.down.clone(),
-            includes_disk: true,
             notes: [&self.cluster.excluded[..], &[self.method()], &self.cluster.notes].concat(),
             ..Question::default()
         }

@@ -75,8 +75,9 @@ pub use latency::overhead::{
 pub use latency::pooled::{Exclusion, LatencySamples, MIN_WRITES_FOR_TREND, PooledLatency};
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_lives};
 pub use limits::{
-    AskedNetwork, FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts,
-    LimitKind, LimitVerdict, PredictedQuorum, QuorumChoice, RoundTime, decisive, in_three_digits, judge, judge_for,
+    AskedNetwork, FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN,
+    LEAST_SAMPLES_FOR_P99, LimitFacts, LimitKind, LimitVerdict, PredictedQuorum, QuorumChoice, RoundTime, decisive,
+    in_three_digits, judge, judge_for,
 };
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,

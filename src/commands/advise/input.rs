@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, bail};
 use labctl_advice::sources::{self, ProbeFile};
-use labctl_advice::{Basis, MeasuredRun, Question};
+use labctl_advice::{Basis, MeasuredRun, Question, Scope};
 use labctl_core::input::without_passwords;
 use labctl_measure::Measurement;
 
@@ -34,10 +34,7 @@ pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<(Question
         let is_same = question.store.is_some_and(|measured| measured.name == store.name);
         question.set_store(store);
         if matches!(question.basis, Basis::Runs(_)) && !is_same {
-            question.warnings.push(format!(
-                "Check that the saved runs measured {}; other systems have other latencies.",
-                store.title
-            ));
+            question.scope.push(Scope::OtherSystem);
         }
     }
     if let Some(work) = args.work {

@@ -40,7 +40,7 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     if measurement.is_some_and(|measurement| measurement.stopped_early.is_some()) {
         withdraw_recommendation(&mut advice, &question);
     }
-    add_hints(&mut advice, &question, args);
+    add_hints(&mut advice, args);
     advice.notes.extend(unused_paths(paths, args));
 
     let command = args
@@ -124,7 +124,7 @@ fn exit_code(advice: &Advice) -> Exit {
 }
 
 /// Mentions the options that would complete the advice.
-fn add_hints(advice: &mut Advice, question: &Question, args: &Advise) {
+fn add_hints(advice: &mut Advice, args: &Advise) {
     if advice.instructions.is_some() && advice.setting().is_none() {
         let voters = advice.followers.iter().filter(|follower| follower.in_quorum);
         let options: Vec<String> =
@@ -133,11 +133,6 @@ fn add_hints(advice: &mut Advice, question: &Question, args: &Advise) {
     }
     if advice.is_measured {
         return;
-    }
-    // A saved measurement already includes the time on every node.
-    if args.work.is_none() && !args.experiment.as_deref().is_some_and(Path::is_dir) {
-        let missing = if question.includes_disk { "the leader" } else { "the leader and the followers" };
-        advice.notes.push(format!("Disk and processing time on {missing} is not included; add it with --work."));
     }
     if args.write_experiment.is_none() && args.experiment.is_none() && args.named_experiment.is_none() {
         advice

@@ -1,27 +1,31 @@
 //! Converts measured round trips to the delay distributions of an experiment.
 
+use labctl_core::model::{Distribution, Millis, measured_distribution, uniform_between};
 use labctl_metrics::in_three_digits;
-use serde_json::{Value, json};
 
 use crate::latency::Curve;
-use crate::replica::Delay;
+use crate::replica::{Delay, Summary};
 use crate::workload::RATE_PER_S;
 
-/// The most intervals between the quantiles of one `empirical` distribution.
-const MAX_STEPS: usize = 1_000;
-/// The limit for all followers together. labnode receives their delays in one environment variable, and Linux limits
-/// a variable to 128 KiB.
-const MAX_TOTAL_STEPS: usize = 10_000;
+/// The most intervals between quantiles for all followers together, apart from their tails. labnode receives the delays
+/// in one environment variable, and Linux limits a variable to 128 KiB.
+const MAX_TOTAL_STEPS: usize = 7_500;
 
 /// The `delay` setting for one of the `followers`.
-pub(super) fn distribution(delay: &Delay, followers: usize) -> Value {
+pub(super) fn distribution(delay: &Delay, followers: usize) -> Result<Distribution, String> {
     if let Some([min_ms, max_ms]) = extremes_ms(delay) {
-        return json!({ "kind": "uniform", "min_ms": min_ms, "max_ms": max_ms });
+        return uniform_between(min_ms, max_ms);
     }
     let curve = Curve::new(delay);
-    let steps = steps(delay, followers);
+    let steps = match delay {
+        Delay::Probes(probes) => probes.iter().filter(|probe| probe.ms.is_some()).count().saturating_sub(1).max(1),
+        Delay::Summary(summary) => steps_for(summary),
+        Delay::Link(link) => return Ok(link.write.clone()),
+    };
     let quantiles = (0..=steps).filter_map(|step| curve.quantile_ms(step as f64 / steps as f64));
-    json!({ "kind": "empirical", "quantiles_ms": quantiles.map(round_to_microseconds).collect::<Value>() })
+    let sample = quantiles.map(|ms| Millis::try_from(round_to_microseconds(ms))).collect::<Result<_, _>>()?;
+    // With a multiple of 100, every percentile is one of the quantiles.
+    measured_distribution(sample, MAX_TOTAL_STEPS / followers / 100 * 100)
 }
 
 /// Describes the part of [`distribution`] that was not measured. `None` unless the delay is a summary.
@@ -51,16 +55,11 @@ fn extremes_ms(delay: &Delay) -> Option<[f64; 2]> {
     Some([min_ms, max_ms].map(round_to_microseconds))
 }
 
-/// The slowest value affects a whole step, so too few steps would make an outlier more frequent.
-fn steps(delay: &Delay, followers: usize) -> usize {
-    let wanted = match delay {
-        Delay::Probes(probes) => probes.iter().filter(|probe| probe.ms.is_some()).count().saturating_sub(1),
-        Delay::Summary(summary) if summary.quantiles.iter().any(|(fraction, _)| *fraction > 0.99) => MAX_STEPS,
-        _ => 100,
-    };
-    // With a multiple of 100, every percentile is one of the quantiles.
-    let allowed = MAX_TOTAL_STEPS / followers / 100 * 100;
-    wanted.min(allowed).clamp(1, MAX_STEPS)
+/// The slowest value affects a whole step, so a step must not be wider than the summary's last interval.
+fn steps_for(summary: &Summary) -> usize {
+    let tails = summary.quantiles.iter().map(|(fraction, _)| 1.0 - fraction).filter(|tail| *tail > 0.0);
+    let tail = tails.fold(1.0, f64::min);
+    [100, 1_000, 10_000, 100_000].into_iter().find(|steps| *steps as f64 * tail > 0.999).unwrap_or(1_000_000)
 }
 
 fn round_to_microseconds(ms: f64) -> f64 {

@@ -16,18 +16,18 @@ use labctl_systems::default_capabilities;
 use serde::Serialize;
 
 use crate::latency::Curve;
-use crate::question::{AdviceError, Question};
+use crate::question::{AdviceError, Basis, Question};
 use crate::recommend::Advice;
 use crate::replica::{Delay, Replica};
 use crate::workload::{self, RATE_PER_S};
 
 type WriteResult = Result<(), Box<dyn std::error::Error>>;
 
-const NO_LIMITS: &str = "The experiment has no limits, because a summary leaves a latency limit inconclusive, and assumed delays cannot decide it.";
+const NO_LIMITS: &str = "The experiment has no limits, because your round trips do not confirm a latency limit, and a run cannot replace that evidence.";
 
 /// Returns a complete configuration file with the question's delays and limits. Its default experiment runs the
-/// recommended W, or every W if none is recommended. In that case, it has no limits if a summary leaves a latency limit
-/// inconclusive.
+/// recommended W, or every W if none is recommended. In that case, it has no limits if measured round trips do not confirm
+/// a latency limit.
 ///
 /// # Errors
 /// If a delay cannot be represented in TOML.
@@ -85,16 +85,16 @@ pub fn experiment_caveats(question: &Question) -> Vec<String> {
     lines
 }
 
-/// Whether a verdict of the experiment would depend on the delays that it assumes for a summary. The other limits are
-/// then omitted too, because they alone would recommend a W.
+/// Whether the experiment could pass a limit that the round trips do not, because it lacks their stalls, losses and
+/// uncertainty. The other limits are then omitted too, because they alone would recommend a W.
 fn omits_limits(question: &Question, advice: &Advice) -> bool {
     let Expect { median_ms, p99_ms, .. } = question.limits;
     let round_trips = question.store.map_or(1, |store| store.max_round_trips);
     let mut estimates =
         advice.rows.iter().flat_map(|row| [(&row.latency.median, median_ms), (&row.latency.p99, p99_ms)]);
     advice.quorum.is_none()
-        && question.has_summary()
-        && estimates.any(|(estimate, limit)| limit.is_some_and(|limit| estimate.needs_better_input(limit, round_trips)))
+        && matches!(question.basis, Basis::RoundTrips)
+        && estimates.any(|(estimate, limit)| limit.is_some_and(|limit| !estimate.can_be_confirmed(limit, round_trips)))
 }
 
 /// Why the experiment cannot check the question's `survive` limit, if there is one.
@@ -233,7 +233,7 @@ fn write_delay(out: &mut String, replica: &Replica, followers: usize) -> WriteRe
         }
         return Ok(());
     }
-    Ok(writeln!(out, "delay = {}", inline(delays::distribution(&replica.delay, followers))?)?)
+    Ok(writeln!(out, "delay = {}", inline(delays::distribution(&replica.delay, followers)?)?)?)
 }
 
 fn inline(value: impl Serialize) -> Result<toml::Value, toml::ser::Error> {

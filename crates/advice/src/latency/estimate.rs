@@ -3,10 +3,15 @@
 use labctl_core::model::Millis;
 use labctl_metrics::RoundTime;
 
+use super::sampled::round_to_nanoseconds;
+
+/// Bounds that are further apart than this ratio give no single figure.
+const MAX_RATIO_FOR_FIGURE: f64 = 2.0;
+
 /// One latency quantile in milliseconds. An infinite value means that too many probes were lost.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Estimate {
-    /// `None` if the evidence gives only bounds.
+    /// The middle of the bounds if they are close, and otherwise `None`. No verdict depends on it.
     pub ms: Option<f64>,
     pub lower_ms: f64,
     pub upper_ms: f64,
@@ -20,7 +25,9 @@ impl Estimate {
     }
 
     pub(crate) fn between(lower_ms: f64, upper_ms: f64, reason: String) -> Self {
-        Self { ms: None, lower_ms, upper_ms, uncertainty: Some(reason) }
+        let is_close = upper_ms.is_finite() && upper_ms <= MAX_RATIO_FOR_FIGURE * lower_ms;
+        let ms = is_close.then(|| round_to_nanoseconds(lower_ms.midpoint(upper_ms)));
+        Self { ms, lower_ms, upper_ms, uncertainty: Some(reason) }
     }
 
     pub(crate) fn unknown(reason: String) -> Self {
@@ -32,21 +39,16 @@ impl Estimate {
         self.ms.filter(|ms| ms.is_finite())
     }
 
-    /// Whether the limit is inconclusive for a reason other than the unknown number of round trips per write. The estimate
-    /// must already [allow for](WriteLatency::with_round_trips) `round_trips`.
-    pub(crate) fn needs_better_input(&self, limit: Millis, round_trips: u32) -> bool {
+    /// Whether the network is known to meet the limit, or only the store's number of round trips per write is in doubt.
+    /// The estimate must already [allow for](WriteLatency::with_round_trips) `round_trips`.
+    pub(crate) fn can_be_confirmed(&self, limit: Millis, round_trips: u32) -> bool {
         let factor = f64::from(round_trips);
-        let decided_by_round_trips = self.upper_ms / factor..self.lower_ms * factor;
-        (self.lower_ms..self.upper_ms).contains(&limit.get()) && !decided_by_round_trips.contains(&limit.get())
+        self.upper_ms <= limit.get() || (self.upper_ms / factor..self.lower_ms * factor).contains(&limit.get())
     }
 
-    /// The bound that decides a limit on the `p` quantile, or the reason why neither bound does.
-    pub(crate) fn deciding_bound(&self, p: f64, limit: Option<Millis>) -> Result<Vec<RoundTime>, String> {
-        match limit {
-            Some(limit) if self.lower_ms > limit.get() => Ok(vec![RoundTime::exact(p, self.lower_ms)]),
-            Some(limit) if self.upper_ms <= limit.get() => Ok(vec![RoundTime::exact(p, self.upper_ms)]),
-            _ => Err(self.uncertainty.clone().unwrap_or_default()),
-        }
+    /// The evidence for a limit on the `p` quantile.
+    pub(crate) fn evidence(&self, p: f64) -> Vec<RoundTime> {
+        vec![RoundTime::between(p, self.lower_ms, self.upper_ms, self.uncertainty.clone())]
     }
 }
 
@@ -67,7 +69,11 @@ impl WriteLatency {
         if max > 1 {
             for estimate in [&mut self.median, &mut self.p99] {
                 estimate.upper_ms *= f64::from(max);
-                estimate.uncertainty.get_or_insert_with(|| format!("a write can take up to {max} round trips"));
+                let cause = format!("a write can take up to {max} round trips");
+                estimate.uncertainty = Some(match &estimate.uncertainty {
+                    Some(other) => format!("{cause}, and {other}"),
+                    None => format!("{cause}; measure the store with `labctl run`"),
+                });
             }
         }
         self

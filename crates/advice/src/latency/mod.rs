@@ -1,5 +1,6 @@
 //! Estimates write latency: the time until the W-th fastest follower responds.
 
+mod bounds;
 mod curve;
 mod estimate;
 mod model;
@@ -8,4 +9,4 @@ mod sampled;
 pub(crate) use curve::Curve;
 pub use estimate::{Estimate, WriteLatency};
 pub(crate) use model::predict;
-pub(crate) use sampled::{Pairing, Sampled, quantile};
+pub(crate) use sampled::{Sampled, quantile};

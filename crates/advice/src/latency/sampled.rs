@@ -1,155 +1,137 @@
 //! Write latency from measured round trips.
 //!
-//! Links often stall together, so probes from the same round stay together: each round counts as one write, whose latency
-//! is the W-th smallest of its round trips. Independence is assumed only where the rounds are unknown.
+//! Links often stall together, so probes that were sent together stay together: each round counts as one write, whose
+//! latency is the W-th smallest of its round trips. If the rounds are unknown, only the bounds of `bounds.rs` hold.
 
 use std::collections::BTreeMap;
 
-use labctl_core::config::Expect;
-use labctl_core::model::Millis;
-use labctl_metrics::{LEAST_SAMPLES_FOR_P99, quantile_ranks};
+use labctl_metrics::{LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99, quantile_ranks};
 
+use super::bounds::Links;
 use super::curve::Curve;
 use super::estimate::{Estimate, WriteLatency};
-use crate::replica::{Delay, Replica};
-
-const ONLY_BOUNDS: &str = "gives only bounds; record each round trip, as `fping -C 300` does";
-
-/// How many of the probes belong to a round that includes every follower.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Pairing {
-    All,
-    /// The estimate is the slower of two: one from the complete rounds, and one from all probes assuming independence.
-    Some,
-    None,
-}
+use crate::gap::Gap;
+use crate::replica::{Delay, Probe, Replica};
 
 /// The round trips to a set of followers.
 pub(crate) struct Sampled<'a> {
     replicas: Vec<&'a Replica>,
-    curves: Vec<Curve>,
-    /// The ascending round trips of each complete round. A lost probe is infinite.
-    rounds: Vec<Vec<f64>>,
+    /// Empty unless the probes are known to have been sent together.
+    rounds: Vec<Round>,
+    /// `None` if every round is complete, because the rounds then contain all the evidence.
+    links: Option<Links>,
+}
+
+/// The ascending bounds on the round trips of one round.
+struct Round {
+    lower_ms: Vec<f64>,
+    upper_ms: Vec<f64>,
+}
+
+impl Round {
+    /// A follower without a probe in this round may have taken any time.
+    fn new(probes: &[&Probe], followers: usize) -> Self {
+        let mut lower_ms: Vec<f64> = probes.iter().map(|probe| probe.lower_ms).collect();
+        let mut upper_ms: Vec<f64> = probes.iter().map(|probe| probe.upper_ms).collect();
+        lower_ms.resize(followers, 0.0);
+        upper_ms.resize(followers, f64::INFINITY);
+        lower_ms.sort_by(f64::total_cmp);
+        upper_ms.sort_by(f64::total_cmp);
+        Self { lower_ms, upper_ms }
+    }
 }
 
 impl<'a> Sampled<'a> {
     pub(crate) fn new(replicas: &[&'a Replica]) -> Self {
-        let mut rounds: BTreeMap<usize, Vec<f64>> = BTreeMap::new();
-        for replica in replicas {
-            let Delay::Probes(probes) = &replica.delay else { continue };
-            for probe in probes {
-                rounds.entry(probe.round).or_default().push(probe.ms.unwrap_or(f64::INFINITY));
-            }
-        }
-        let mut rounds: Vec<_> = rounds.into_values().filter(|times| times.len() == replicas.len()).collect();
-        rounds.iter_mut().for_each(|times| times.sort_by(f64::total_cmp));
+        let rounds = probes_by_round(replicas).unwrap_or_default();
+        let is_complete = !rounds.is_empty() && rounds.values().all(|probes| probes.len() == replicas.len());
         Self {
             replicas: replicas.to_vec(),
-            curves: replicas.iter().map(|replica| Curve::new(&replica.delay)).collect(),
-            rounds,
+            rounds: rounds.values().map(|probes| Round::new(probes, replicas.len())).collect(),
+            links: if is_complete { None } else { Some(Links::new(replicas)) },
         }
     }
 
-    pub(crate) fn pairing(&self) -> Pairing {
-        match self.rounds.len() as u64 {
-            0 => Pairing::None,
-            rounds if self.replicas.iter().all(|replica| replica.delay.samples() == Some(rounds)) => Pairing::All,
-            _ => Pairing::Some,
-        }
+    pub(crate) fn has_rounds(&self) -> bool {
+        !self.rounds.is_empty()
     }
 
     /// The latency of waiting for `quorum` followers, which must be between 1 and the number of followers.
     pub(crate) fn latency(&self, quorum: usize) -> WriteLatency {
-        self.latency_for(quorum, &Expect::default(), 1)
+        WriteLatency {
+            median: self.estimate(quorum, 0.5, "median", LEAST_SAMPLES_FOR_MEDIAN),
+            p99: self.estimate(quorum, 0.99, "p99", LEAST_SAMPLES_FOR_P99),
+        }
     }
 
-    /// Like [`Self::latency`], for writes that take up to `round_trips`. Bounds replace an interpolated figure if the
-    /// interpolation would decide one of the `limits`.
-    pub(crate) fn latency_for(&self, quorum: usize, limits: &Expect, round_trips: u32) -> WriteLatency {
-        let median = self.estimate_for(quorum, 0.5, limits.median_ms, round_trips);
-        let p99 = self.p99(quorum, limits.p99_ms, round_trips);
-        WriteLatency { median, p99 }.with_round_trips(round_trips)
-    }
-
-    fn p99(&self, quorum: usize, limit: Option<Millis>, round_trips: u32) -> Estimate {
-        let counts = self.replicas.iter().filter_map(|replica| Some((replica.delay.samples()?, &replica.label)));
-        match counts.min() {
-            Some((samples, label)) if samples < LEAST_SAMPLES_FOR_P99 => {
+    fn estimate(&self, quorum: usize, p: f64, statistic: &str, least_samples: u64) -> Estimate {
+        let counts = self.replicas.iter().filter_map(|replica| Some((replica.delay.samples()?, replica)));
+        match counts.min_by_key(|(samples, _)| *samples) {
+            Some((samples, Replica { label, remedy, .. })) if samples < least_samples => {
                 // A small sample cannot show that the tail is fast, but it can show that the tail is slow.
-                let p = quantile_ranks(samples as usize, 0.99).0.map(|rank| (rank - 1) as f64 / samples as f64);
-                let lower_ms = p.map_or(0.0, |p| self.estimate_for(quorum, p, limit, 1).lower_ms);
-                let reason = format!(
-                    "a p99 needs {LEAST_SAMPLES_FOR_P99} samples, but {label} has {samples}; measure for longer"
-                );
+                let p = quantile_ranks(samples as usize, p).0.map(|rank| (rank - 1) as f64 / samples as f64);
+                let lower_ms = p.map_or(0.0, |p| self.bounds(quorum, p).0);
+                let reason =
+                    format!("a {statistic} needs {least_samples} samples, but {label} has {samples}; {remedy}");
                 Estimate::between(lower_ms, f64::INFINITY, reason)
             }
-            _ => self.estimate_for(quorum, 0.99, limit, round_trips),
+            _ => self.of_sample(quorum, p),
         }
     }
 
-    fn estimate_for(&self, quorum: usize, p: f64, limit: Option<Millis>, round_trips: u32) -> Estimate {
-        let estimate = self.estimate(quorum, p);
-        if let Some(ms) = estimate.finite_ms()
-            && let Some(limit) = limit
-            && self.replicas.iter().any(|replica| replica.delay.is_summary())
-        {
-            let (lower_ms, upper_ms) = self.interpolation_bounds(quorum, p);
-            let per_round_trip_ms = limit.get() / f64::from(round_trips);
-            if (lower_ms..upper_ms).contains(&limit.get()) || (ms..upper_ms).contains(&per_round_trip_ms) {
-                return Estimate::between(lower_ms.min(ms), upper_ms, format!("a summary {ONLY_BOUNDS}"));
-            }
+    /// The `p` quantile of the sample itself, however small it is.
+    pub(crate) fn of_sample(&self, quorum: usize, p: f64) -> Estimate {
+        match self.bounds(quorum, p) {
+            (lower_ms, upper_ms) if lower_ms < upper_ms => Estimate::between(lower_ms, upper_ms, self.uncertainty()),
+            (ms, _) => Estimate::exact(ms),
         }
-        estimate
     }
 
-    fn estimate(&self, quorum: usize, p: f64) -> Estimate {
-        if let Some(index) = self.curves.iter().position(|curve| !curve.determines(p)) {
-            let (lower_ms, upper_ms) = self.bounds(quorum, p);
-            let label = &self.replicas[index].label;
-            return Estimate::between(lower_ms, upper_ms, format!("the summary for {label} {ONLY_BOUNDS}"));
-        }
-        let by_round = quantile(self.rounds.iter().map(|times| times[quorum - 1]).collect(), p).unwrap_or(0.0);
-        if self.pairing() == Pairing::All {
-            return Estimate::exact(by_round);
-        }
-        let independent = self.invert(p, |ms| at_least(quorum, self.curves.iter().map(|curve| curve.probability(ms))));
-        Estimate::exact(independent.max(by_round))
-    }
-
-    /// Bounds on the `p` quantile for independent followers, whatever the shape between the points of their summaries.
-    fn interpolation_bounds(&self, quorum: usize, p: f64) -> (f64, f64) {
-        let curves = &self.curves;
-        // The best case must exceed `p`, because a reported percentile is not reached before its own time.
-        let lower_ms = self
-            .invert(p + 1e-9, |ms| at_least(quorum, curves.iter().map(|curve| curve.interpolation_bounds(ms, p).1)));
-        let upper_ms =
-            self.invert(p, |ms| at_least(quorum, curves.iter().map(|curve| curve.interpolation_bounds(ms, p).0)));
-        (lower_ms, upper_ms)
-    }
-
-    /// Union bounds on the `p` quantile, which hold however the followers are correlated.
     fn bounds(&self, quorum: usize, p: f64) -> (f64, f64) {
-        let bounds = |ms| self.curves.iter().map(move |curve| curve.probability_bounds(ms));
-        // A quorum includes at least one of any N - W + 1 followers.
-        let best_case = |ms| sum_of_smallest(self.curves.len() - quorum + 1, bounds(ms).map(|(_, high)| high));
-        // A quorum is reached unless one of the W most reliable followers is late.
-        let worst_case = |ms| 1.0 - sum_of_smallest(quorum, bounds(ms).map(|(low, _)| 1.0 - low));
-        (self.invert(p, best_case), self.invert(p, worst_case))
+        if let [Replica { delay: delay @ Delay::Link(_), .. }] = self.replicas[..] {
+            let ms = round_to_nanoseconds(Curve::new(delay).quantile_ms(p).unwrap_or(0.0));
+            return (ms, ms);
+        }
+        let lower_ms = quantile(self.rounds.iter().map(|round| round.lower_ms[quorum - 1]).collect(), p);
+        let upper_ms = quantile(self.rounds.iter().map(|round| round.upper_ms[quorum - 1]).collect(), p);
+        let (mut lower_ms, mut upper_ms) = (lower_ms.unwrap_or(0.0), upper_ms.unwrap_or(f64::INFINITY));
+        if let Some(links) = &self.links {
+            let (lowest_ms, highest_ms) = links.bounds(quorum, p);
+            lower_ms = lower_ms.max(round_to_nanoseconds(lowest_ms));
+            upper_ms = upper_ms.min(round_to_nanoseconds(highest_ms));
+        }
+        // The two pairs of bounds count different sets of probes, so they can miss each other.
+        (lower_ms.min(upper_ms), lower_ms.max(upper_ms))
     }
 
-    /// The smallest time at which `probability` reaches `p`, to the nanosecond. Infinite if it never does.
-    fn invert(&self, p: f64, probability: impl Fn(f64) -> f64) -> f64 {
-        let is_reached = |ms| probability(ms) > (p - 1e-12).max(0.0);
-        let (mut low, mut high) = (0.0, self.curves.iter().map(Curve::max_ms).fold(0.0, f64::max));
-        if !is_reached(high) {
-            return f64::INFINITY;
-        }
-        for _ in 0..f64::MANTISSA_DIGITS {
-            let middle = f64::midpoint(low, high);
-            if is_reached(middle) { high = middle } else { low = middle }
-        }
-        round_to_nanoseconds(high)
+    /// What the input leaves open, and how to decide it.
+    fn uncertainty(&self) -> String {
+        let gaps = self.replicas.iter().filter_map(|replica| Some((replica.gap?, replica)));
+        let cause = match gaps.min_by_key(|(gap, _)| !gap.hides_loss()) {
+            Some((gap, replica)) => gap.describe(&replica.label),
+            None if self.replicas.iter().any(|replica| replica.delay.is_summary()) => {
+                "a summary gives only bounds".to_owned()
+            }
+            None if self.has_rounds() => "some rounds lack a follower".to_owned(),
+            None => "the input does not show whether the followers stall together".to_owned(),
+        };
+        format!("{cause}; {}", self.replicas.first().map_or("", |replica| replica.remedy))
     }
+}
+
+/// Returns `None` unless every follower has probes that were sent together with those of the others.
+fn probes_by_round<'a>(replicas: &[&'a Replica]) -> Option<BTreeMap<usize, Vec<&'a Probe>>> {
+    let mut rounds: BTreeMap<usize, Vec<&Probe>> = BTreeMap::new();
+    for replica in replicas {
+        let Delay::Probes(probes) = &replica.delay else { return None };
+        if (replica.has_own_run && replicas.len() > 1) || replica.gap.is_some_and(Gap::hides_loss) {
+            return None;
+        }
+        for probe in probes {
+            rounds.entry(probe.round).or_default().push(probe);
+        }
+    }
+    Some(rounds)
 }
 
 /// The `p` quantile by linear interpolation, or `None` if there are no values. Values may be infinite.
@@ -161,24 +143,6 @@ pub(crate) fn quantile(mut values: Vec<f64>, p: f64) -> Option<f64> {
 }
 
 /// Removes floating-point noise, which could push a value over a limit that it equals.
-fn round_to_nanoseconds(ms: f64) -> f64 {
+pub(super) fn round_to_nanoseconds(ms: f64) -> f64 {
     (ms * 1e6).round() / 1e6
-}
-
-/// The probability that at least `count` independent events occur.
-fn at_least(count: usize, probabilities: impl Iterator<Item = f64>) -> f64 {
-    let mut reached = vec![0.0; count + 1];
-    reached[0] = 1.0;
-    for probability in probabilities {
-        for events in (1..=count).rev() {
-            reached[events] += (reached[events - 1] - reached[events]) * probability;
-        }
-    }
-    reached[count]
-}
-
-fn sum_of_smallest(count: usize, values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values.iter().take(count).sum()
 }

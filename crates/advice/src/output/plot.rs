@@ -4,20 +4,15 @@ use labctl_report::charts::against_quorum::{Chart, Line};
 use labctl_report::charts::{Hue, Scene};
 
 use crate::evaluate::QuorumRow;
+use crate::latency::Estimate;
 use crate::recommend::Advice;
 
 impl Advice {
     /// The median and p99 per W, with the latency limits as horizontal lines.
     pub fn plot(&self) -> Scene {
-        let line = |name: &str, hue, ms: fn(&QuorumRow) -> Option<f64>| Line {
-            name: name.to_owned(),
-            hue: Some(hue),
-            measured: Vec::new(),
-            predicted: self.rows.iter().filter_map(|row| Some((row.quorum, ms(row)?))).collect(),
-        };
         let series = vec![
-            line("p99", Hue::Vermillion, |row| row.latency.p99.finite_ms()),
-            line("median", Hue::Blue, |row| row.latency.median.finite_ms()),
+            self.line("p99", Hue::Vermillion, |row| &row.latency.p99),
+            self.line("median", Hue::Blue, |row| &row.latency.median),
         ];
         let limits = [self.verdicts.p99_ms.zip(Some(Hue::Vermillion)), self.verdicts.median_ms.zip(Some(Hue::Blue))];
         let chart =
@@ -34,5 +29,18 @@ impl Advice {
         };
         let legend = if chart.limits.is_empty() { "" } else { " Thin lines mark your limits." };
         chart.scene(Some((&title, &format!("{source}{legend}"))))
+    }
+
+    /// The line of one statistic. It shows the upper bounds if those are all that is known for some W.
+    fn line(&self, name: &str, hue: Hue, estimate: fn(&QuorumRow) -> &Estimate) -> Line {
+        let is_bound =
+            self.rows.iter().map(estimate).any(|estimate| estimate.ms.is_none() && estimate.upper_ms.is_finite());
+        let mut predicted = Vec::new();
+        for row in &self.rows {
+            let ms = if is_bound { Some(estimate(row).upper_ms) } else { estimate(row).ms };
+            predicted.extend(ms.filter(|ms| ms.is_finite()).map(|ms| (row.quorum, ms)));
+        }
+        let name = if is_bound { format!("{name}, at most") } else { name.to_owned() };
+        Line { name, hue: Some(hue), measured: Vec::new(), predicted }
     }
 }

@@ -67,7 +67,7 @@ fn latency(estimate: &Estimate) -> String {
         (f64::INFINITY, _) => "lost".to_owned(),
         (0.0, f64::INFINITY) => "unknown".to_owned(),
         (lower, f64::INFINITY) => format!(">={}", number(lower)),
-        (lower, upper) if lower < upper => format!("{}-{}", number(lower), number(upper)),
+        (lower, upper) if number(lower) != number(upper) => format!("{}-{}", number(lower), number(upper)),
         (exact, _) => number(exact),
     }
 }

@@ -4,6 +4,7 @@ use labctl_metrics::{LimitVerdict, QuorumChoice};
 use labctl_report::number::listed;
 
 use crate::evaluate::QuorumRow;
+use crate::gap::Scope;
 use crate::recommend::{Advice, is_recommendable};
 
 impl Advice {
@@ -28,6 +29,9 @@ impl Advice {
                 None => "Give a limit, such as --p99 60ms or --survive 1, to get a recommendation.",
                 Some(QuorumChoice::AllFail) if !fixed_levels.is_empty() => "Neither QUORUM nor ALL meets your limits.",
                 Some(_) if !fixed_levels.is_empty() => "Neither QUORUM nor ALL is known to meet your limits.",
+                Some(QuorumChoice::AllFail) if self.scope.contains(&Scope::OtherSystem) => {
+                    return format!("No W meets your limits, {}.", Scope::OtherSystem.clause());
+                }
                 Some(QuorumChoice::AllFail) => "No W meets your limits.",
                 Some(_) => "No W is known to meet your limits.",
             };
@@ -41,7 +45,9 @@ impl Advice {
                 store.title
             )
         });
-        format!("Recommended: W={quorum}. {alternatives} your limits.{}", caveat.unwrap_or_default())
+        let scope: Vec<&str> =
+            ["your limits"].into_iter().chain(self.scope.iter().map(|scope| scope.clause())).collect();
+        format!("Recommended: W={quorum}. {alternatives} {}.{}", scope.join(", "), caveat.unwrap_or_default())
     }
 
     /// The rows that meet the limits: those that can be recommended, and the others.

@@ -15,23 +15,27 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let (mut targets, mut problem, mut samples) = (Targets::default(), None, 0);
     for (number, line) in numbered(text) {
         check_size(targets.targets.len(), samples, number)?;
+        if is_interval_heading(line) {
+            targets.interval = Some(number);
+        }
         // With `-D`, each line starts with a timestamp in brackets.
         let line = line.strip_prefix('[').and_then(|line| line.split_once("] ")).map_or(line, |(_, line)| line);
         if let Some((name, time)) = line.split_once(" is alive (") {
-            targets.named(name, number).probes.push(probe_time(time, number)?);
+            targets.named(name, number).add_probe(None, probe_time(time, number)?, number);
             continue;
         }
         if let Some(name) = line.strip_suffix(" is unreachable").filter(|name| !name.contains(' ')) {
-            targets.named(name, number).probes.push(None);
+            targets.named(name, number).add_probe(None, None, number);
         }
         let Some((name, rest)) = line.split_once(" : ") else { continue };
         let (name, rest) = (name.trim(), rest.trim());
         if let Some(rest) = rest.strip_prefix("xmt/rcv/%") {
             let summary = summary(rest)
                 .ok_or_else(|| RoundTripsProblem::new(number, "malformed fping summary; save its output unchanged"))?;
-            targets.named(name, number).summaries.push(summary);
-        } else if let Some((_, probe)) = rest.strip_prefix('[').and_then(|rest| rest.split_once("], ")) {
-            targets.named(name, number).probes.push(probe_time(probe, number)?);
+            let interval = targets.interval;
+            targets.named(name, number).add_summary(summary, interval);
+        } else if let Some((sequence, probe)) = rest.strip_prefix('[').and_then(|rest| rest.split_once("], ")) {
+            targets.named(name, number).add_probe(sequence.parse().ok(), probe_time(probe, number)?, number);
         } else if !name.contains(' ') || name.ends_with(')') {
             match all_times(rest) {
                 Ok(times) => {
@@ -60,8 +64,8 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, R
     let mut targets = Targets::default();
     for document in documents.iter().filter(is_event) {
         let event: Event = document.read("fping")?;
-        if let Some(Probe { host, rtt }) = event.resp.or(event.timeout) {
-            targets.named(&host, document.line).probes.push(rtt.map(|Ms(ms)| ms));
+        if let Some(Probe { host, seq, rtt }) = event.resp.or(event.timeout) {
+            targets.named(&host, document.line).add_probe(seq, rtt.map(|Ms(ms)| ms), document.line);
         }
         if let Some(All { host, values }) = event.all {
             let values = values.into_iter().map(|value| value.map(|Ms(ms)| ms));
@@ -88,6 +92,7 @@ struct Event {
 #[derive(Deserialize)]
 struct Probe {
     host: String,
+    seq: Option<u64>,
     rtt: Option<Ms>,
 }
 
@@ -113,10 +118,49 @@ struct Counted {
 struct Target {
     name: String,
     line: usize,
-    /// `None` is a lost probe.
-    probes: Vec<Option<f64>>,
+    /// Pairs of a sequence number and a time, which is `None` for a lost probe.
+    probes: Vec<(u64, Option<f64>)>,
+    /// The first and last line of the `probes`.
+    probe_lines: Option<(usize, usize)>,
     all: Vec<Option<f64>>,
     summaries: Vec<Summary>,
+    /// The summaries of `-Q` since the last total.
+    intervals: Vec<Summary>,
+    /// The heading of the latest interval that has a summary of this target.
+    interval: Option<usize>,
+}
+
+impl Target {
+    fn add_probe(&mut self, sequence: Option<u64>, ms: Option<f64>, line: usize) {
+        self.probes.push((sequence.unwrap_or(self.probes.len() as u64), ms));
+        self.probe_lines = Some((self.probe_lines.map_or(line, |(first, _)| first), line));
+    }
+
+    /// The first summary after a heading covers that interval. A second one is the total, which replaces the intervals.
+    fn add_summary(&mut self, summary: Summary, interval: Option<usize>) {
+        if interval == self.interval {
+            self.intervals.clear();
+            self.summaries.push(summary);
+        } else {
+            self.interval = interval;
+            self.intervals.push(summary);
+        }
+    }
+
+    /// Adds the intervals of a run that was killed before its total. With `-Q SECS,cumulative`, the last one is the total.
+    fn keep_intervals(&mut self) {
+        if self.intervals.windows(2).all(|pair| pair[1].includes(&pair[0])) {
+            self.summaries.extend(self.intervals.pop());
+        } else {
+            self.summaries.append(&mut self.intervals);
+        }
+    }
+}
+
+/// Matches the `[10:00:05]` that `-Q` prints before the summaries of an interval.
+fn is_interval_heading(line: &str) -> bool {
+    let time = line.trim().strip_prefix('[').and_then(|line| line.strip_suffix(']'));
+    time.is_some_and(|time| time.split(':').all(|part| part.parse::<u8>().is_ok()))
 }
 
 struct Summary {
@@ -126,8 +170,24 @@ struct Summary {
     extremes: Option<(f64, f64)>,
 }
 
+impl Summary {
+    /// Whether this summary can cover the probes of the `earlier` one, and more.
+    fn includes(&self, earlier: &Self) -> bool {
+        let has_extremes = earlier
+            .extremes
+            .is_none_or(|(low, high)| self.extremes.is_some_and(|(min, max)| min <= low && max >= high));
+        self.sent > earlier.sent && self.lost() >= earlier.lost() && has_extremes
+    }
+
+    fn lost(&self) -> u32 {
+        self.sent.saturating_sub(self.received)
+    }
+}
+
 #[derive(Default)]
 struct Targets {
+    /// The line of the latest heading of an interval.
+    interval: Option<usize>,
     targets: Vec<Target>,
     indexes: HashMap<String, usize>,
 }
@@ -144,25 +204,32 @@ impl Targets {
 
     fn finish(self) -> Result<Option<Reading>, RoundTripsProblem> {
         let (mut hosts, mut notes) = (MeasuredHosts::default(), Vec::new());
-        for target in self.targets {
-            let Target { name, line, probes, all, summaries } = target;
+        let lines = || self.targets.iter().filter_map(|target| target.probe_lines);
+        let is_one_after_another = lines().map(|(first, _)| first).max() > lines().map(|(_, last)| last).min();
+        for mut target in self.targets {
+            target.keep_intervals();
+            let Target { name, line, probes, all, summaries, .. } = target;
             let sent: u64 = summaries.iter().map(|summary| u64::from(summary.sent)).sum();
-            let probes = if all.is_empty() { probes } else { all };
+            let probes = if all.is_empty() { probes } else { (0..).zip(all).collect() };
             if probes.is_empty() {
                 if notes.is_empty() {
                     notes.push(ONLY_EXTREMES.to_owned());
                 }
-                for Summary { sent, received, extremes } in summaries {
-                    let counts = (u64::from(received), u64::from(sent.saturating_sub(received)));
-                    let host = extremes.map(|extremes| MeasuredHost::with_extremes(&name, counts, extremes));
+                for summary in summaries {
+                    let counts = (u64::from(summary.received), u64::from(summary.lost()));
+                    let host = summary.extremes.map(|extremes| MeasuredHost::with_extremes(&name, counts, extremes));
                     hosts.add(host.unwrap_or_else(|| MeasuredHost::with_each(&name, Vec::new(), counts.1)), line)?;
                 }
                 continue;
             }
+            hosts.host(&name, line)?.has_own_run = is_one_after_another;
+            let listed = probes.len() as u64;
+            for (sequence, ms) in probes {
+                hosts.add_probe(&name, ms, Some(sequence), line)?;
+            }
             // Older versions print nothing for a lost probe but count it.
-            let unlisted = (probes.len() as u64..sent).map(|_| None);
-            for ms in probes.into_iter().chain(unlisted) {
-                hosts.add_probe(&name, ms, None, line)?;
+            for _ in listed..sent {
+                hosts.add_probe(&name, None, None, line)?;
             }
         }
         Ok(hosts.finish("fping", notes))

@@ -6,7 +6,8 @@ use labctl_core::config::saved_text::is_invisible;
 use labctl_core::input::{excerpt, without_passwords};
 
 use super::host::{MeasuredHost, RoundTimes, RoundTripsProblem, plausible, refuse};
-use super::rounds::{RawProbe, assign_rounds};
+use super::rounds::{RawProbe, Rounds, assign_rounds};
+use crate::gap::Gap;
 use crate::replica::Probe;
 
 // These limits bound the memory that a file within the size limit can require.
@@ -22,8 +23,6 @@ pub(crate) struct Reading {
     pub(crate) form: &'static str,
     /// Clauses on how the file was interpreted.
     pub(crate) notes: Vec<String>,
-    /// Sentences on anything that could make the advice wrong.
-    pub(crate) warnings: Vec<String>,
     pub(crate) hosts: Vec<Host>,
 }
 
@@ -38,8 +37,11 @@ pub(crate) struct Host {
     pub(crate) standby_name: Option<String>,
     /// Whether the leader itself listed the host as a standby.
     pub(crate) is_standby: bool,
-    /// Whether a program probed only this host, so that its rounds may not coincide with those of other hosts.
+    /// Whether the host may be a logical subscriber instead of a standby.
+    pub(crate) may_be_subscriber: bool,
+    /// Whether the host's rounds may not coincide with those of other hosts.
     pub(crate) has_own_run: bool,
+    pub(crate) gap: Option<Gap>,
     /// Why the host could not be probed.
     pub(crate) error: Option<String>,
 }
@@ -53,9 +55,16 @@ impl Host {
             address: None,
             standby_name: None,
             is_standby: false,
+            may_be_subscriber: false,
             has_own_run: false,
+            gap: None,
             error: None,
         }
+    }
+
+    /// Records a gap, unless the host already has one that leaves more open.
+    pub(super) fn add_gap(&mut self, gap: Gap) {
+        self.gap = self.gap.into_iter().chain([gap]).max_by_key(|gap| (gap.may_overstate(), gap.hides_loss()));
     }
 }
 
@@ -83,20 +92,11 @@ pub(super) struct MeasuredHosts {
     by_canonical_name: HashMap<String, usize>,
     probes: Vec<RawProbe>,
     notes: BTreeSet<String>,
-    warnings: BTreeSet<String>,
 }
 
 impl MeasuredHosts {
     pub(super) fn note(&mut self, clause: String) {
         self.notes.insert(clause);
-    }
-
-    pub(super) fn warn(&mut self, sentence: String) {
-        self.warnings.insert(sentence);
-    }
-
-    pub(super) fn contains(&self, name: &str) -> bool {
-        self.by_spelling.contains_key(name)
     }
 
     /// Returns the host with this name, adding it if necessary.
@@ -147,9 +147,21 @@ impl MeasuredHosts {
         tag: Option<u64>,
         line: usize,
     ) -> Result<(), RoundTripsProblem> {
+        self.add_bounded_probe(name, Probe::new(ms), tag, line)
+    }
+
+    /// Like [`Self::add_probe`], for a probe that may be inexact or a repeat.
+    pub(super) fn add_bounded_probe(
+        &mut self,
+        name: &str,
+        probe: Probe,
+        tag: Option<u64>,
+        line: usize,
+    ) -> Result<(), RoundTripsProblem> {
         let index = self.index(name, line)?;
         let host = &mut self.hosts[index].measured;
-        match (&mut host.times, ms) {
+        match (&mut host.times, probe.ms) {
+            _ if probe.is_repeat => {}
             (_, None) => host.lost += 1,
             (RoundTimes::Each(times), Some(ms)) => {
                 times.push(ms);
@@ -157,22 +169,20 @@ impl MeasuredHosts {
             }
             (RoundTimes::Quantiles(_), Some(_)) => return Err(measured_twice(name, line)),
         }
-        self.probes.push(RawProbe { host: index, tag, ms });
+        self.probes.push(RawProbe { host: index, tag, probe });
         Ok(())
     }
 
     /// Returns `None` if no host was added.
     pub(super) fn finish(mut self, form: &'static str, mut notes: Vec<String>) -> Option<Reading> {
-        for (probe, round) in self.probes.iter().zip(assign_rounds(&self.probes, self.hosts.len())) {
-            self.hosts[probe.host].probes.push(Probe { round, ms: probe.ms });
+        let Rounds { rounds, are_simultaneous } = assign_rounds(&self.probes, self.hosts.len());
+        for (raw, round) in self.probes.iter().zip(rounds) {
+            let host = &mut self.hosts[raw.host];
+            host.probes.push(Probe { round, ..raw.probe });
+            host.has_own_run |= !are_simultaneous;
         }
         notes.extend(self.notes);
-        (!self.hosts.is_empty()).then(|| Reading {
-            form,
-            notes,
-            warnings: self.warnings.into_iter().collect(),
-            hosts: self.hosts,
-        })
+        (!self.hosts.is_empty()).then_some(Reading { form, notes, hosts: self.hosts })
     }
 }
 

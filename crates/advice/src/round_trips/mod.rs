@@ -6,6 +6,7 @@
 mod cloudping;
 mod document;
 mod fping;
+mod gauges;
 mod host;
 mod hosts;
 mod measured_table;
@@ -14,6 +15,7 @@ mod other_tools;
 mod perf;
 mod ping;
 mod ping_line;
+mod ping_stamp;
 mod postgres;
 mod powershell;
 mod probe_errors;
@@ -43,12 +45,8 @@ const ACCEPTED: &str = "the output of ping, fping, `mtr --json`, `mtr --csv`, so
 /// # Errors
 /// If the file is too large, has an unknown format, is ambiguous or contains an implausible value.
 pub fn read_round_trips(content: &[u8], name: &str) -> Result<RoundTrips, RoundTripsProblem> {
-    let Reading { form, notes, warnings, hosts } = read(content, name)?;
-    Ok(RoundTrips {
-        form,
-        notes: [notes, warnings].concat(),
-        hosts: hosts.into_iter().map(|host| host.measured).collect(),
-    })
+    let Reading { form, notes, hosts } = read(content, name)?;
+    Ok(RoundTrips { form, notes, hosts: hosts.into_iter().map(|host| host.measured).collect() })
 }
 
 /// Like [`read_round_trips`], but keeps the rounds and the identity of each host.
@@ -61,8 +59,7 @@ pub(crate) fn read(content: &[u8], name: &str) -> Result<Reading, RoundTripsProb
 
     let documents = document::documents(&text)?;
     let found = if documents.is_empty() { read_text(&text, name)? } else { read_json(&documents)? };
-    let mut reading =
-        found.unwrap_or(Reading { form: "ping", notes: Vec::new(), warnings: Vec::new(), hosts: Vec::new() });
+    let mut reading = found.unwrap_or(Reading { form: "ping", notes: Vec::new(), hosts: Vec::new() });
     reading.hosts.extend(unresolved);
     if reading.hosts.is_empty() {
         let line = documents.first().map_or(1, |document| document.line);

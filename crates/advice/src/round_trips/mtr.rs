@@ -6,8 +6,9 @@ use serde::Deserialize;
 
 use super::document::{JsonDocument, Ms};
 use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTripsProblem, plausible, whole};
-use super::hosts::{MeasuredHosts, Reading};
+use super::hosts::{MeasuredHosts, Reading, canonical};
 use super::text::{TextTable, column_indexes};
+use crate::gap::Gap;
 use labctl_core::input::{NumberFormat, excerpt};
 
 #[derive(Deserialize)]
@@ -95,13 +96,15 @@ impl Hop {
         if answered == 0 {
             return hosts.add(MeasuredHost::with_each(target, Vec::new(), lost), line);
         }
-        if self.host != target {
-            hosts.warn(format!(
-                "The mtr route to {} ends at {}. Check that this is the follower and not a router.",
-                excerpt(target),
-                excerpt(&self.host)
-            ));
+        // `mtr -b` prints both the name and the address.
+        if !self.host.split([' ', '(', ')']).any(|name| is_same_name(name, target)) {
+            hosts.host(target, line)?.add_gap(Gap::UnconfirmedHost);
         }
         hosts.add(MeasuredHost::with_extremes(target, (answered, lost), (self.min.0, self.max.0)), line)
     }
+}
+
+/// Whether the hop has the target's name, possibly followed by its domain.
+fn is_same_name(hop: &str, target: &str) -> bool {
+    (canonical(hop) + ".").starts_with(&(canonical(target) + "."))
 }

@@ -6,8 +6,9 @@ use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTimes, RoundTripsProblem, pl
 use super::hosts::{MAX_RECORDS, MeasuredHosts, Reading, check_size, too_many};
 use super::ping_line::{PingLine, classify};
 use super::text::{numbered, stem};
+use crate::gap::Gap;
+use crate::replica::Probe;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::input::excerpt;
 
 /// Reads one or more runs of ping. Returns `None` for any other text.
 pub(super) fn read(text: &str, file: &str) -> Result<Option<Reading>, RoundTripsProblem> {
@@ -60,7 +61,7 @@ struct Run {
     first: Option<u64>,
     last: u64,
     /// Windows prints no sequence numbers. Each line without a time is a lost probe, up to the blank line before the
-    /// summary.
+    /// summary, or up to the shell's next line.
     lines_without_time: u64,
     is_over: bool,
     counts: Option<(u32, u32)>,
@@ -159,7 +160,7 @@ impl Run {
     /// Adds a line that names no host.
     fn add(&mut self, line: &PingLine) {
         match *line {
-            PingLine::Blank => self.is_over |= !self.replies.is_empty() || self.lines_without_time > 0,
+            PingLine::Break => self.is_over |= !self.replies.is_empty() || self.lines_without_time > 0,
             PingLine::Other => self.lines_without_time += u64::from(self.is_windows && !self.is_over),
             PingLine::Unanswered { sequence } => {
                 self.unwrapped(sequence);
@@ -179,6 +180,7 @@ impl Run {
         }
         self.replies.insert(sequence, ms);
         self.arrivals.push(ms);
+        self.is_over = false;
         true
     }
 
@@ -216,27 +218,34 @@ impl Run {
         (first.unwrap_or(0), sent)
     }
 
+    /// The replies that only the summary counts. On Windows, those are errors from routers.
+    fn unlisted_replies(&self) -> usize {
+        match self.counts {
+            Some((_, received)) if !self.is_windows => (received as usize).saturating_sub(self.replies.len()),
+            _ => 0,
+        }
+    }
+
     fn add_to(&self, hosts: &mut MeasuredHosts, file: &str) -> Result<(), RoundTripsProblem> {
         let (name, line) = (self.name.as_deref().unwrap_or(file), self.line);
         if let Some(address) = &self.address
             && let Some(earlier) = hosts.host(name, line)?.address.replace(address.clone())
             && earlier != *address
         {
-            let [name, earlier, address] = [name, &earlier, address].map(excerpt);
-            hosts.warn(format!("{name} was pinged at both {earlier} and {address}, and is counted as one follower."));
+            hosts.host(name, line)?.add_gap(Gap::SeveralPaths);
         }
         let counts = self.counts.map(|(sent, received)| (u64::from(received), u64::from(sent - received)));
         let listed = self.replies.len() as u64;
         match (counts, self.extremes) {
             (_, Some(extremes)) if self.is_quiet() => {
                 let host = MeasuredHost::with_extremes(name, counts.unwrap_or((1, 0)), extremes);
+                if counts.is_none() {
+                    hosts.host(name, line)?.add_gap(Gap::UncountedLoss);
+                }
                 return hosts.add(MeasuredHost { has_counts: counts.is_some(), ..host }, line);
             }
             (Some((1.., _)), None) if listed == 0 && self.lines_without_time == 0 => {
                 return refuse(line, "ping printed no times; save its whole output, and leave out `-s`");
-            }
-            (Some((received, _)), _) if received > listed => {
-                hosts.note(format!("replies from {} that appear only in the summary count as lost", excerpt(name)));
             }
             _ => {}
         }
@@ -248,10 +257,19 @@ impl Run {
         check_size(0, sent as usize, self.line)?;
         hosts.host(name, self.line)?.has_own_run = true;
         let missing = (first..).filter(|sequence| !self.replies.contains_key(sequence));
-        let lost = missing.take((sent as usize).saturating_sub(self.replies.len())).map(|sequence| (sequence, None));
-        let probes: BTreeMap<u64, Option<f64>> =
-            self.replies.iter().map(|(sequence, ms)| (*sequence, Some(*ms))).chain(lost).collect_btree();
-        probes.into_iter().try_for_each(|(sequence, ms)| hosts.add_probe(name, ms, Some(sequence), self.line))?;
+        let mut probes: BTreeMap<u64, Probe> =
+            self.replies.iter().map(|(sequence, ms)| (*sequence, Probe::new(Some(*ms)))).collect_btree();
+        for (index, sequence) in missing.take((sent as usize).saturating_sub(self.replies.len())).enumerate() {
+            if index < self.unlisted_replies() {
+                hosts.host(name, self.line)?.add_gap(Gap::UnlistedReplies);
+                probes.insert(sequence, Probe::unknown(None));
+            } else {
+                probes.insert(sequence, Probe::new(None));
+            }
+        }
+        for (sequence, probe) in probes {
+            hosts.add_bounded_probe(name, probe, Some(sequence), self.line)?;
+        }
         // Rounds need the probes in the order sent, but `RoundTimes::Each` lists them in the order of the file.
         if let RoundTimes::Each(times) = &mut hosts.host(name, self.line)?.measured.times {
             times.truncate(times.len() - self.arrivals.len());

@@ -5,6 +5,7 @@
 
 use std::net::IpAddr;
 
+use super::ping_stamp::without_stamp;
 use super::text::leading_number;
 use labctl_core::config::delays_file::Unit;
 
@@ -13,7 +14,8 @@ const MAX_LINE_BYTES: usize = 512;
 
 /// The meaning of a line.
 pub(super) enum PingLine<'a> {
-    Blank,
+    // A blank line, or a line from the shell or its transcript.
+    Break,
     // The header of a run.
     Begin { name: &'a str, address: Option<&'a str>, is_windows: bool },
     // `is_marked` means that a remark such as `(DUP!)` follows. `time<1ms` is read as 1 ms.
@@ -35,9 +37,12 @@ pub(super) struct Sender<'a> {
 }
 
 pub(super) fn classify(line: &str) -> PingLine<'_> {
-    let line = line.trim().trim_start_matches("^C");
+    let line = without_stamp(line).trim().trim_start_matches("^C");
     if line.is_empty() {
-        return PingLine::Blank;
+        return PingLine::Break;
+    }
+    if is_from_shell(line) {
+        return PingLine::Break;
     }
     // Reject most lines of other formats cheaply. The length limit also bounds the quadratic work in `fields`.
     if line.len() > MAX_LINE_BYTES
@@ -70,6 +75,12 @@ pub(super) fn classify(line: &str) -> PingLine<'_> {
         return PingLine::Unanswered { sequence };
     }
     extremes(line).or_else(|| counts(line)).or_else(|| windows_header(line)).unwrap_or(PingLine::Other)
+}
+
+/// Whether the line is a prompt, an interruption or the border of a transcript's footer.
+fn is_from_shell(line: &str) -> bool {
+    let is_cmd_prompt = line.get(1..3) == Some(":\\") && line.contains('>');
+    is_cmd_prompt || ["PS ", "PS>", ">>", "**", "Control-C"].iter().any(|start| line.starts_with(start))
 }
 
 /// A number after `=` or `<`.
@@ -163,7 +174,7 @@ fn extremes(line: &str) -> Option<PingLine<'_>> {
 
 /// `300 packets transmitted, 298 received, 0.666667% packet loss` and `Sent = 4, Received = 3, Lost = 1 (25% loss)`.
 /// The order is the same in all languages, and a third number confirms the first two.
-fn counts(line: &str) -> Option<PingLine<'_>> {
+pub(super) fn counts(line: &str) -> Option<PingLine<'_>> {
     let is_part = |c: char| c.is_ascii_digit() || c == '.';
     let numbers: Vec<&str> = line.split(|c| !is_part(c)).filter(|word| !word.is_empty()).collect();
     let [sent, received, others @ ..] = numbers.as_slice() else { return None };

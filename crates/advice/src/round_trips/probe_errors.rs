@@ -4,6 +4,7 @@ use labctl_core::input::excerpt;
 
 use super::host::{RoundTripsProblem, refuse};
 use super::hosts::{Host, check_size};
+use super::ping_stamp::without_stamp;
 use super::text::numbered;
 
 /// Resolver errors that follow the host name.
@@ -36,7 +37,7 @@ const FATAL: [&str; 5] = [
 pub(super) fn unresolved_hosts(text: &str) -> Result<Vec<Host>, RoundTripsProblem> {
     let mut hosts = Vec::new();
     for (number, line) in numbered(text) {
-        let line = line.trim();
+        let line = without_stamp(line).trim();
         if FATAL.iter().any(|error| line.starts_with(error)) {
             return refuse(
                 number,

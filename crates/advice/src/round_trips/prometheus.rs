@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, HashMap};
 use serde::Deserialize;
 
 use super::document::{JsonDocument, MsOfSeconds};
+use super::gauges::Gauges;
 use super::host::{MeasuredHost, RoundTripsProblem, plausible, refuse, whole};
 use super::hosts::{MeasuredHosts, Reading, check_size};
 use super::text::numbered;
+use crate::gap::Gap;
 use labctl_core::config::delays_file::Unit;
 use labctl_core::input::excerpt;
 
@@ -35,7 +37,7 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
 /// Reads query responses. Returns `None` if no document is from Prometheus.
 pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, RoundTripsProblem> {
     let is_response = |document: &&JsonDocument| document.has_any(&["status"]) && document.has_any(&["data", "error"]);
-    let (mut hosts, mut histograms) = (MeasuredHosts::default(), Histograms::default());
+    let (mut gauges, mut histograms) = (Gauges::default(), Histograms::default());
     let mut responses = documents.iter().filter(is_response).peekable();
     if responses.peek().is_none() {
         return Ok(None);
@@ -49,13 +51,13 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, R
         if series.iter().any(|series| series.metric.contains_key("le")) {
             add_buckets(document, &mut histograms)?;
         } else {
-            add_samples(document, &mut hosts)?;
+            add_samples(document, &mut gauges)?;
         }
     }
     if !histograms.is_empty() {
         return histograms.finish();
     }
-    hosts.finish("Prometheus query", Vec::new()).map(Some).ok_or_else(|| {
+    gauges.finish()?.map(Some).ok_or_else(|| {
         let message = format!("the query result is empty; {QUERY}");
         RoundTripsProblem::new(documents.first().map_or(1, |document| document.line), message)
     })
@@ -71,17 +73,8 @@ const REQUESTS: &str = "smokeping_requests_total";
 const HISTOGRAM_QUERY: &str =
     "run the single query `smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
 
-const ONLY_RESPONSES: &str =
-    "A histogram's buckets count only responses, so a 0 under \"Lost\" is not evidence that no probe was lost.";
-
-const ONLY_LAST_STEP: &str = "Only the last step of the range query is used. For a `sum` of counters, that step covers the time \
-     since the exporter started. Use an instant query instead, with `increase` to select a period.";
-
-const MIXED_PERIODS: &str = "The query applies a function to only one of its metrics, so \"Lost\" is wrong if they cover different \
-     periods. Apply the function to both the buckets and the requests.";
-
-const CONNECTION_SETUP: &str = "The samples of etcd's peer histogram can include connection setup, so the latencies may be too \
-     high. Measure the round trips with ping instead.";
+const ONLY_LAST_STEP: &str = "only the last step of the range query is used; for a `sum` of counters, that step covers the \
+     time since the exporter started";
 
 #[derive(Deserialize)]
 struct Response<T> {
@@ -136,15 +129,7 @@ fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(
     Ok(())
 }
 
-/// Whether at least a quarter of the values repeat a successful probe. Distinct probes are rarely equal.
-fn has_many_repeats(values: &[(f64, MsOfSeconds)]) -> bool {
-    const MIN_REPEATS: usize = 5;
-    let times: Vec<f64> = values.iter().map(|(_, MsOfSeconds(ms))| *ms).collect();
-    let repeats = times.windows(2).filter(|pair| pair[0] > 0.0 && pair[0] == pair[1]).count();
-    repeats >= MIN_REPEATS.max(times.len() / 4)
-}
-
-fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(), RoundTripsProblem> {
+fn add_samples(document: &JsonDocument, gauges: &mut Gauges) -> Result<(), RoundTripsProblem> {
     let response: Response<Series<MsOfSeconds>> = document.read("Prometheus")?;
     for series in response.data.into_iter().flat_map(|data| data.result) {
         let name = series.metric.get("__name__").map(String::as_str);
@@ -153,21 +138,9 @@ fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(),
             Some("resolve" | "setup") => continue,
             _ => return refuse(document.line, no_round_trips_in(name)),
         }
-        let host = host_of(&series.metric, document.line)?;
-        if hosts.contains(host) {
-            hosts.warn(merged_series(host));
-        }
-        if has_many_repeats(&series.values) {
-            hosts.note(
-                "many values repeat, so the query's step is probably shorter than the scrape interval, and there are \
-                 fewer samples than it seems"
-                    .to_owned(),
-            );
-        }
-        for (timestamp, MsOfSeconds(ms)) in series.values.into_iter().chain(series.value) {
-            // blackbox_exporter reports 0 for a failed probe.
-            hosts.add_probe(host, Some(ms).filter(|ms| *ms > 0.0), Some(timestamp.to_bits()), document.line)?;
-        }
+        let host = host_of(&series.metric, document.line)?.to_owned();
+        let steps = series.values.into_iter().chain(series.value).map(|(timestamp, MsOfSeconds(ms))| (timestamp, ms));
+        gauges.add(host, series.metric, steps, document.line);
     }
     Ok(())
 }
@@ -175,13 +148,6 @@ fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(),
 /// Whether a metric measures network round trips without any processing time.
 fn is_round_trip(name: &str) -> bool {
     ["rtt", "round_trip", "smokeping_response"].iter().any(|word| name.contains(word))
-}
-
-fn merged_series(host: &str) -> String {
-    format!(
-        "Several series are combined for {}. Check that they all measure the same path from the leader.",
-        excerpt(host)
-    )
 }
 
 fn no_round_trips_in(name: Option<&str>) -> String {
@@ -194,7 +160,7 @@ fn no_round_trips_in(name: Option<&str>) -> String {
 }
 
 /// The labels of a series, by name.
-type Labels = BTreeMap<String, String>;
+pub(super) type Labels = BTreeMap<String, String>;
 
 /// Parses a line of the exposition format into the metric name, labels and value.
 fn sample(line: &str) -> Option<(&str, Labels, f64)> {
@@ -235,22 +201,8 @@ struct Histograms {
     has_unnamed_range: bool,
 }
 
-/// The program that recorded a histogram.
-enum Exporter {
-    Etcd,
-    PossiblySmokeping,
-    Other,
-}
-
-impl Exporter {
-    fn of(name: Option<&str>, labels: &Labels) -> Self {
-        match name {
-            Some(name) if name.contains("etcd_network_peer") => Self::Etcd,
-            Some(name) if !name.contains("smokeping") => Self::Other,
-            None if labels.contains_key("To") => Self::Etcd,
-            _ => Self::PossiblySmokeping,
-        }
-    }
+fn is_from_etcd(name: Option<&str>, labels: &Labels) -> bool {
+    name.map_or(labels.contains_key("To"), |name| name.contains("etcd_network_peer"))
 }
 
 /// The sum of a host's series, such as one per address. Buckets are counters, so only the last sample of a series is
@@ -258,7 +210,7 @@ impl Exporter {
 struct Histogram {
     host: String,
     line: usize,
-    exporter: Exporter,
+    is_from_etcd: bool,
     /// Keyed by the bits of the upper bound, which sort like the non-negative numbers that they encode.
     buckets: BTreeMap<u64, BTreeMap<Labels, f64>>,
     requests: BTreeMap<Labels, f64>,
@@ -276,8 +228,8 @@ impl Histograms {
         let index = *self.indexes.entry(host.to_owned()).or_insert(self.histograms.len());
         if index == self.histograms.len() {
             let (buckets, requests) = (BTreeMap::new(), BTreeMap::new());
-            let exporter = Exporter::of(name, &labels);
-            self.histograms.push(Histogram { host: host.to_owned(), line, exporter, buckets, requests });
+            let is_from_etcd = is_from_etcd(name, &labels);
+            self.histograms.push(Histogram { host: host.to_owned(), line, is_from_etcd, buckets, requests });
         }
         let histogram = &mut self.histograms[index];
         let series = match labels.get("le").map(|bound| bound.parse::<f64>()) {
@@ -292,29 +244,30 @@ impl Histograms {
     fn finish(self) -> Result<Option<Reading>, RoundTripsProblem> {
         let mut hosts = MeasuredHosts::default();
         for histogram in self.histograms.iter().filter(|histogram| !histogram.buckets.is_empty()) {
-            if histogram.buckets.values().any(|series| series.len() > 1) {
-                hosts.warn(merged_series(&histogram.host));
-            }
-            if let Some(warning) = histogram.warning() {
-                hosts.warn(warning);
-            }
             hosts.add(histogram.to_host()?, histogram.line)?;
+            if let Some(gap) = histogram.gap() {
+                hosts.host(&histogram.host, histogram.line)?.add_gap(gap);
+            }
         }
         if self.has_unnamed_range {
-            hosts.warn(ONLY_LAST_STEP.to_owned());
+            hosts.note(ONLY_LAST_STEP.to_owned());
         }
         Ok(hosts.finish("Prometheus histogram", Vec::from_iter(self.note)))
     }
 }
 
 impl Histogram {
-    fn warning(&self) -> Option<String> {
-        match self.exporter {
-            Exporter::Etcd => Some(CONNECTION_SETUP.to_owned()),
-            _ if self.may_mix_periods() => Some(MIXED_PERIODS.to_owned()),
-            _ if !self.requests.is_empty() => None,
-            Exporter::PossiblySmokeping => Some(format!("{ONLY_RESPONSES} To count lost probes, {HISTOGRAM_QUERY}.")),
-            Exporter::Other => Some(format!("{ONLY_RESPONSES} Measure the loss with ping.")),
+    fn gap(&self) -> Option<Gap> {
+        if self.is_from_etcd {
+            Some(Gap::ConnectionSetup)
+        } else if self.buckets.values().any(|series| series.len() > 1) {
+            Some(Gap::SeveralPaths)
+        } else if self.requests.is_empty() {
+            Some(Gap::UncountedLoss)
+        } else if self.may_mix_periods() {
+            Some(Gap::MixedPeriods)
+        } else {
+            None
         }
     }
 
@@ -357,6 +310,6 @@ impl Histogram {
     }
 
     fn lost(&self, answered: f64) -> u64 {
-        whole(self.requests.values().sum::<f64>() - answered)
+        if self.may_mix_periods() { 0 } else { whole(self.requests.values().sum::<f64>() - answered) }
     }
 }

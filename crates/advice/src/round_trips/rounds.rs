@@ -2,16 +2,25 @@
 
 use std::collections::{HashMap, HashSet};
 
+use crate::replica::Probe;
+
 /// A probe whose round is not yet known.
 pub(super) struct RawProbe {
     pub(super) host: usize,
     /// A sequence number or timestamp.
     pub(super) tag: Option<u64>,
-    pub(super) ms: Option<f64>,
+    pub(super) probe: Probe,
 }
 
-/// Returns the round of each probe. Tags are used if the hosts share them, and the order in the file otherwise.
-pub(super) fn assign_rounds(probes: &[RawProbe], hosts: usize) -> Vec<usize> {
+pub(super) struct Rounds {
+    /// The round of each probe.
+    pub(super) rounds: Vec<usize>,
+    /// Whether the file shows that the probes of a round were sent together.
+    pub(super) are_simultaneous: bool,
+}
+
+/// Tags are used if the hosts share them, and the order in the file otherwise.
+pub(super) fn assign_rounds(probes: &[RawProbe], hosts: usize) -> Rounds {
     let mut counts = vec![0; hosts];
     let mut by_position = Vec::with_capacity(probes.len());
     for probe in probes {
@@ -19,13 +28,17 @@ pub(super) fn assign_rounds(probes: &[RawProbe], hosts: usize) -> Vec<usize> {
         counts[probe.host] += 1;
     }
     let longest = counts.iter().copied().max().unwrap_or(0);
-    let has_gaps = counts.iter().any(|count| *count != longest);
+    let is_in_turn = by_position.is_sorted() && counts.iter().all(|count| *count == longest);
     // A numbering with far more rounds than any host has probes has failed to line the hosts up.
     let lines_up = |rounds: &Vec<usize>| rounds.iter().all(|round| *round < longest + longest / 2);
-    by_tag(probes)
-        .filter(lines_up)
-        .or_else(|| has_gaps.then(|| by_sweep(probes)).filter(lines_up))
-        .unwrap_or(by_position)
+    if let Some(rounds) = by_tag(probes).filter(lines_up) {
+        return Rounds { rounds, are_simultaneous: true };
+    }
+    let rounds = by_sweep(probes);
+    if !is_in_turn && lines_up(&rounds) {
+        return Rounds { rounds, are_simultaneous: true };
+    }
+    Rounds { rounds: by_position, are_simultaneous: is_in_turn }
 }
 
 /// Returns `None` if a tag is missing, or repeats for one host.

@@ -121,6 +121,62 @@ fn outputs_of_ping_may_be_mixed_cut_and_joined() {
 }
 
 #[test]
+fn a_time_stamp_before_each_line_changes_nothing() {
+    let outage = "PING a (10.0.0.1) 56(84) bytes of data.\n64 bytes from 10.0.0.1: icmp_seq=1 ttl=63 time=2 ms\n\n\
+                  --- a ping statistics ---\n2000 packets transmitted, 1 received, 99.95% packet loss\n";
+    let samples = SAMPLES.iter().filter(|(file, _)| file.starts_with("ping"));
+    let texts = samples.filter_map(|(file, _)| String::from_utf8(sample(file)).ok());
+    for text in texts.chain([outage.to_owned()]) {
+        for stamp in [
+            "Tue Jan  5 10:00:00 UTC 2027: ",
+            "Tue Jan  5 10:00:00 2027 ",
+            "Tue 05 Jan 2027 10:00:00 AM +03: ",
+            "Di 5. Jan 10:00:00 CET 2027 | ",
+            "Jan 05 10:00:00 ",
+            "1/5/2027 9:00:00 AM - ",
+            "5/1/2027 9:00:00 p. m. - ",
+            "05.01.2027 10:00:00,12 ",
+            "2027-01-05T10:00:00+01:00 ",
+            "[2027-01-05 10:00:00.123] ",
+            "[1799156242.102275] ",
+            "1799156242: ",
+        ] {
+            let stamped: String = text.lines().map(|line| format!("{stamp}{line}\n")).collect();
+            assert_eq!(read_text(&stamped), read_text(&text), "{stamp}");
+        }
+    }
+    assert_eq!(read_text(outage), "ping\na 1/1999 2");
+    assert_eq!(read_text("64 bytes from 2001:db8::1:22: icmp_seq=1 ttl=63 time=2 ms\n"), "ping\n2001:db8::1:22 1/0 2");
+}
+
+#[test]
+fn the_shell_and_its_transcript_are_not_lost_probes() {
+    let run =
+        "Pinging 10.0.0.1 with 32 bytes of data:\nReply from 10.0.0.1: bytes=32 time=2ms TTL=64\nRequest timed out.\n";
+    for footer in
+        ["", "****\nEnd time: 20270105\n****", "PS C:\\> exit\nbye", ">> stopped", "Control-C\n^C", "C:\\>exit"]
+    {
+        assert_eq!(read_text(&format!("{run}{footer}")), "ping\n10.0.0.1 1/1 2", "{footer}");
+    }
+}
+
+#[test]
+fn fping_counts_each_probe_once() {
+    let summary = |sent| format!("a : xmt/rcv/%loss = {sent}/{sent}/0%, min/avg/max = 4/5/6\n");
+    let intervals = |counts: [u32; 3]| counts.map(|sent| format!("[10:00:01]\n{}", summary(sent))).concat();
+    for (text, samples) in [
+        (intervals([50, 50, 43]) + &summary(150), 150),
+        (intervals([50, 100, 143]) + &summary(150), 150),
+        (intervals([50, 50, 50]), 150),
+        (intervals([50, 100, 150]), 150),
+        ((intervals([50, 50, 43]) + &summary(150)).repeat(2), 300),
+        (summary(150).repeat(2), 300),
+    ] {
+        assert_eq!(read_text(&text), format!("fping\na {samples}/0 0:4 1:6"), "{text}");
+    }
+}
+
+#[test]
 fn a_table_may_have_any_columns() {
     for text in [
         "host,rtt_ms\ndb2,1.84\n",

@@ -5,9 +5,10 @@ use labctl_core::input::excerpt;
 use labctl_core::model::store::StoreModel;
 use labctl_core::model::{Distribution, Followers, LinkDelays, LinkOrder, NodeId};
 
+use crate::gap::Scope;
 use crate::guarantee;
 use crate::question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
-use crate::replica::{Delay, Replica, Summary};
+use crate::replica::{Delay, RECORD_WITH_FPING, Replica, Summary};
 use crate::round_trips::region_round_trips;
 use crate::runs::MeasuredRun;
 use crate::workload;
@@ -33,6 +34,7 @@ pub fn from_delays(delays: &[Distribution], followers: Option<Followers>) -> Res
     Ok(Question {
         replicas: (0..).zip(delays.iter().cycle().take(count).cloned()).map(replica).collect(),
         basis: Basis::Model(Box::new(experiment)),
+        scope: vec![Scope::WithoutDisk],
         ..Question::default()
     })
 }
@@ -43,7 +45,8 @@ pub fn from_delays(delays: &[Distribution], followers: Option<Followers>) -> Res
 /// If an argument is malformed, or a region is unknown.
 pub fn from_regions(arguments: &[String]) -> Result<Question, AdviceError> {
     let source = "Round trips between AWS regions are the median and p90 from CloudPing (cloudping.co) for the year to mid-2025.";
-    let mut question = Question { notes: vec![source.to_owned()], ..Question::default() };
+    let mut question =
+        Question { notes: vec![source.to_owned()], scope: vec![Scope::WithoutDisk], ..Question::default() };
     for argument in arguments {
         let (region, count) = argument.split_once(':').unwrap_or((argument, "1"));
         let Some(count) = count.parse::<usize>().ok().filter(|count| *count <= MAX_FOLLOWERS) else {
@@ -57,8 +60,11 @@ pub fn from_regions(arguments: &[String]) -> Result<Question, AdviceError> {
             region_round_trips(home, region).map_err(|message| AdviceError(format!("--regions: {message}")))?;
         let (delay, zone) = (Delay::Summary(Summary { quantiles, samples: None, lost: 0 }), Some(region.to_owned()));
         let first = 1 + question.replicas.iter().filter(|replica| replica.zone == zone).count();
-        let replica =
-            |number| Replica { zone: zone.clone(), ..Replica::new(format!("{region}-{number}"), delay.clone()) };
+        let replica = |number| Replica {
+            zone: zone.clone(),
+            remedy: RECORD_WITH_FPING,
+            ..Replica::new(format!("{region}-{number}"), delay.clone())
+        };
         question.replicas.extend((first..first + count).map(replica));
     }
     Ok(question)
@@ -81,6 +87,7 @@ pub fn from_experiment(experiment: &Experiment) -> Question {
         store: StoreModel::named(experiment.system.kind.as_str()),
         basis: Basis::Model(Box::new(experiment.clone())),
         reorders: guarantee::missing_before_run(experiment, None).is_some(),
+        scope: vec![Scope::WithoutDisk],
         notes,
         ..Question::default()
     }
@@ -89,5 +96,5 @@ pub fn from_experiment(experiment: &Experiment) -> Question {
 /// The measured latencies and losses of an experiment's saved runs.
 pub fn from_runs(experiment: &Experiment, runs: Vec<MeasuredRun>) -> Question {
     let reorders = guarantee::missing(experiment).is_some();
-    Question { basis: Basis::Runs(runs), includes_disk: true, reorders, ..from_experiment(experiment) }
+    Question { basis: Basis::Runs(runs), scope: Vec::new(), reorders, ..from_experiment(experiment) }
 }

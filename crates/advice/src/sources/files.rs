@@ -6,12 +6,16 @@ use std::path::Path;
 use labctl_core::input::{excerpt, read_file};
 
 use super::followers;
+use crate::gap::Scope;
 use crate::question::{AdviceError, Question};
-use crate::replica::{Delay, Replica, Summary};
+use crate::replica::{Delay, RECORD_WITH_FPING, Replica, Summary};
 use crate::round_trips::{self, Host, MAX_FILE_BYTES, RoundTimes};
 
 /// Separates the two regions in the host names of a cloudping table.
 const ARROW: &str = " -> ";
+
+/// How to decide a limit that snapshots of `pg_stat_replication` leave open.
+const MEASURE: &str = "time real commits with `labctl measure URL`";
 
 /// The name and content of a file of round trips.
 #[derive(Debug, Clone)]
@@ -50,18 +54,17 @@ pub fn from_probe_files(
         }
         question.notes.push(format!("{name}: read as {} data.", reading.form));
         question.notes.extend(reading.notes.iter().map(|note| format!("{name}: {note}.")));
-        reading.warnings.retain(|warning| !question.warnings.contains(warning));
-        question.warnings.extend(reading.warnings);
         hosts.extend(reading.hosts);
     }
 
     let followers = followers::select(hosts, excluded, &mut question.notes)?;
-    question.includes_disk = followers.iter().all(|host| host.measured.has_disk);
-    let has_rounds = followers.len() > 1 && followers.iter().all(|host| !host.probes.is_empty());
-    if has_rounds && followers.iter().any(|host| host.has_own_run) {
-        question.notes.push("Separate runs of ping show shared stalls only if they started together.".to_owned());
+    let has_disk = followers.iter().all(|host| host.measured.has_disk);
+    question.scope.push(if has_disk { Scope::WithoutLeaderDisk } else { Scope::WithoutDisk });
+    if followers.iter().any(|host| host.may_be_subscriber) {
+        question.scope.push(Scope::UnconfirmedStandbys);
     }
-    for host in followers {
+    for mut host in followers {
+        host.has_own_run |= files.len() > 1;
         let zone = regions.iter().find(|region| **region == host.measured.name).cloned();
         question.replicas.push(Replica { zone, ..replica(host)? });
     }
@@ -83,13 +86,17 @@ fn routes_from(home: Option<&str>, routes: Vec<Host>) -> Result<Vec<Host>, Strin
     }
 }
 
-fn replica(Host { measured, probes, standby_name, .. }: Host) -> Result<Replica, AdviceError> {
+fn replica(
+    Host { measured, probes, standby_name, is_standby, has_own_run, gap, .. }: Host,
+) -> Result<Replica, AdviceError> {
     let sent = measured.answered.saturating_add(measured.lost);
     let delay = match measured.times {
         RoundTimes::Quantiles(quantiles) => {
             Delay::Summary(Summary { quantiles, samples: measured.has_counts.then_some(sent), lost: measured.lost })
         }
-        RoundTimes::Each(_) if probes.len() as u64 == sent => Delay::Probes(probes),
+        RoundTimes::Each(_) if probes.iter().filter(|probe| !probe.is_repeat).count() as u64 == sent => {
+            Delay::Probes(probes)
+        }
         RoundTimes::Each(_) => {
             return Err(AdviceError(format!(
                 "{} has both individual probes and a separate summary; keep only one",
@@ -97,5 +104,6 @@ fn replica(Host { measured, probes, standby_name, .. }: Host) -> Result<Replica,
             )));
         }
     };
-    Ok(Replica { server_name: standby_name, ..Replica::new(measured.name, delay) })
+    let remedy = if is_standby { MEASURE } else { RECORD_WITH_FPING };
+    Ok(Replica { server_name: standby_name, has_own_run, gap, remedy, ..Replica::new(measured.name, delay) })
 }

@@ -1,3 +1,4 @@
+use labctl_core::config::Survive;
 use labctl_core::model::named_stream;
 use labctl_core::model::store::StoreModel;
 use rand::RngExt as _;
@@ -10,7 +11,7 @@ use crate::{Advice, AdviceError, FollowerRow, advise};
 fn read(content: impl Into<Vec<u8>>) -> Result<Advice, AdviceError> {
     let mut question = from_probe_files(&[ProbeFile { name: "in".to_owned(), content: content.into() }], &[], None)?;
     question.store = StoreModel::named("postgres");
-    question.limits.median_ms = Some(50.0.try_into().unwrap());
+    (question.limits.survive, question.limits.writes_may_pause) = (Some(Survive::Nodes(1)), true);
     advise(&question)
 }
 
@@ -45,12 +46,12 @@ fn hosts_that_are_not_distinct_followers_are_dropped_with_a_note() {
 }
 
 #[test]
-fn failed_and_late_probes_count_as_lost() {
+fn failed_probes_count_as_lost() {
     let start = ping("a", "192.0.2.2");
     for text in [
         "Destination,Latency_ms,Status\na,2,Success\na,0,TimedOut\na,0,TimedOut",
         "host,url,average_response_ms,result_code\ndb1,a,2,0\ndb1,a,0,1\ndb1,a,0,2",
-        &format!("{start}\n--- a ping statistics ---\n3 packets transmitted, 3 packets received, 0.0% packet loss"),
+        &format!("{start}\n--- a ping statistics ---\n3 packets transmitted, 1 packets received, 66.7% packet loss"),
         &start.replace("icmp_seq=1", "icmp_req=3"),
         "Destination: a\nPing Source Address Latency BufferSize Status\n1 db1 192.0.2.2 2 32 Success\n\
          2 db1 * 0 32 TimedOut\n3 db1 * * * TimedOut",
@@ -77,19 +78,11 @@ fn only_distinct_application_names_reach_the_setting() {
 }
 
 #[test]
-fn a_frozen_lag_counts_as_lost_and_a_reconnect_is_not_a_new_standby() {
-    let rows: Vec<_> = (10..31).map(|ms| format!("{},a,0:0:0.0{ms}\n9,b,0:0:0.022149\n", ms / 20)).collect();
-    let advice = read(format!("pid,application_name,flush_lag\n{}", rows.concat())).unwrap();
-    assert_eq!(followers(&advice), "a 21/0 20, b 21/20 inf");
-    assert!(advice.recommendation().contains("b appears stalled"));
-}
-
-#[test]
-fn a_disconnected_standby_loses_the_snapshots_that_omit_it() {
-    let rows = "1,a,0:0:0.001\n2,b,0:0:0.001\n1,a,0:0:0.002\n1,a,0:0:0.003\n";
-    let advice = read(format!("pid,application_name,flush_lag\n{rows}")).unwrap();
-    assert_eq!(followers(&advice), "a 3/0 2, b 3/2 inf");
-    assert!(advice.recommendation().contains("b is missing from 2 of 3 snapshots"));
+fn a_reconnect_is_not_a_new_standby() {
+    let header = "pid,application_name,flush_lag";
+    let rows: Vec<_> = (10..31).map(|ms| format!("{header}\n{},a,0:0:0.0{ms}\n9,b,0:0:0.1{ms}\n", ms / 20)).collect();
+    let advice = read(rows.concat()).unwrap();
+    assert_eq!(followers(&advice), "a 21/0 20, b 21/0 120");
 }
 
 #[test]
@@ -144,7 +137,7 @@ fn a_missing_row_does_not_shift_later_rounds() {
 fn random_rounds_give_the_same_advice_in_every_format() {
     let mut rng = named_stream(1, "test: formats");
     for _ in 0..20 {
-        let (mut fping, mut table, mut pings) = (String::new(), "host;rtt_ms\n".to_owned(), String::new());
+        let (mut fping, mut table, mut pings) = (String::new(), "host;round;rtt_ms\n".to_owned(), String::new());
         for host in 1..=rng.random_range(1..5) {
             let host = format!("192.0.2.{host}");
             fping += &format!("\n{host} :");
@@ -152,14 +145,15 @@ fn random_rounds_give_the_same_advice_in_every_format() {
                 let is_lost = (2..9).contains(&round) && rng.random_bool(0.3);
                 let ms = if is_lost { "-".to_owned() } else { format!("{:.2}", rng.random_range(1.0..99.0)) };
                 fping += &format!(" {ms}");
-                table += &format!("{host};{}\n", ms.replace('.', ","));
+                table += &format!("{host};{round};{}\n", ms.replace('.', ","));
                 pings
                     .extend((!is_lost).then(|| format!("64 bytes from {host}: icmp_seq={round} ttl=9 time={ms} ms\n")));
             }
         }
-        let expected = read(fping).unwrap().rows;
-        assert_eq!(read(table).unwrap().rows, expected);
-        assert_eq!(read(pings).unwrap().rows, expected);
+        let Advice { rows, followers, .. } = read(fping).unwrap();
+        assert_eq!(read(table).unwrap().rows, rows);
+        // Separate runs of ping give bounds, which are exact for a single follower.
+        assert_eq!(read(pings).unwrap().followers, followers);
     }
 }
 

@@ -48,17 +48,25 @@ impl LimitFacts {
 }
 
 /// A latency quantile of one round.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct RoundTime {
     pub quantile: Quantile,
-    /// The sample size, or `None` if the quantile is exact.
+    /// The sample size, or `None` if the interval does not describe sampling error.
     pub writes: Option<u64>,
+    /// What the evidence leaves open and how to decide it, if only the interval is known.
+    pub uncertainty: Option<String>,
 }
 
 impl RoundTime {
     /// A quantile without sampling error.
     pub fn exact(p: f64, value_ms: f64) -> Self {
-        Self { quantile: Quantile { p, value_ms, interval_ms: Interval::exactly(value_ms) }, writes: None }
+        Self::between(p, value_ms, value_ms, None)
+    }
+
+    /// A quantile that is known only by its bounds. Its value is the lower bound, and either bound may be infinite.
+    pub fn between(p: f64, lower_ms: f64, upper_ms: f64, uncertainty: Option<String>) -> Self {
+        let interval_ms = Interval { lower: Some(lower_ms), upper: Some(upper_ms) };
+        Self { quantile: Quantile { p, value_ms: lower_ms, interval_ms }, writes: None, uncertainty }
     }
 }
 

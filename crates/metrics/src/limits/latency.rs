@@ -1,10 +1,15 @@
 //! Checks the `median_ms` and `p99_ms` limits.
+//!
+//! A limit passes only if the upper bound of the latency meets it, and fails only if the lower bound exceeds it.
 
 use super::facts::RoundTime;
 use super::verdict::LimitVerdict;
 
 /// The smallest sample whose maximum exceeds the true p99 with 95% confidence: 0.99^299 < 0.05.
 pub const LEAST_SAMPLES_FOR_P99: u64 = 299;
+
+/// The smallest sample whose maximum exceeds the true median with 95% confidence: 0.5^5 < 0.05.
+pub const LEAST_SAMPLES_FOR_MEDIAN: u64 = 5;
 
 /// With at least this many rounds, the verdict is conclusive if all rounds are on the same side of the limit.
 pub const LEAST_ROUNDS: usize = 3;
@@ -39,12 +44,17 @@ fn check_rounds(p: f64, limit_ms: f64, rounds: &[RoundTime]) -> LimitVerdict {
     let is_enough = p < 0.99 || writes.is_none_or(|writes| writes >= LEAST_SAMPLES_FOR_P99);
     let passes = |round: &RoundTime| round.quantile.interval_ms.upper.is_some_and(|upper| upper <= limit_ms);
     let fails = |round: &RoundTime| round.quantile.interval_ms.lower.is_some_and(|lower| lower > limit_ms);
+    let uncertainty = rounds.iter().find_map(|round| round.uncertainty.as_ref());
     if (has_spread && above == rounds.len()) || rounds.iter().all(fails) {
-        LimitVerdict::Fails(format!(
-            "the latency is {found}, at least {} over the limit",
-            in_three_digits(min - limit_ms)
-        ))
-    } else if (has_spread && above == 0 && is_enough) || rounds.iter().all(passes) {
+        LimitVerdict::Fails(match uncertainty {
+            Some(_) => format!("the latency is at least {}", in_three_digits(min)),
+            None => format!("the latency is {found}, at least {} over the limit", in_three_digits(min - limit_ms)),
+        })
+    } else if rounds.iter().all(passes) {
+        LimitVerdict::Passes
+    } else if let Some(reason) = uncertainty {
+        LimitVerdict::NotJudged(reason.clone())
+    } else if has_spread && above == 0 && is_enough {
         LimitVerdict::Passes
     } else if has_spread && above > 0 {
         let more = 2 * rounds.len();

@@ -14,7 +14,7 @@ fn times_have_three_digits() {
 
 fn round(p: f64, value_ms: f64, ends: (Option<f64>, Option<f64>), writes: u64) -> RoundTime {
     let interval_ms = Interval { lower: ends.0, upper: ends.1 };
-    RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: Some(writes) }
+    RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: Some(writes), uncertainty: None }
 }
 
 /// Ordered links, three followers.
@@ -34,6 +34,19 @@ fn facts(quorum: u32) -> LimitFacts {
 
 fn passing(expect: &Expect) -> Vec<u32> {
     (0..=3).filter(|w| decisive(&judge(expect, &facts(*w))).is_none()).collect()
+}
+
+#[test]
+fn bounds_decide_only_a_limit_outside_them() {
+    let verdict = |upper_ms, limit_ms| {
+        let bounds = RoundTime::between(0.99, 10.0, upper_ms, Some("open".to_owned()));
+        latency::check(0.99, limit_ms, &Ok(vec![bounds]), 0.0)
+    };
+    assert_eq!(verdict(20.0, 9.0), LimitVerdict::Fails("the latency is at least 10.0 ms".to_owned()));
+    assert_eq!(verdict(20.0, 20.0), LimitVerdict::Passes);
+    for (upper_ms, limit_ms) in [(20.0, 10.0), (20.0, 19.0), (f64::INFINITY, 1e6)] {
+        assert_eq!(verdict(upper_ms, limit_ms), LimitVerdict::NotJudged("open".to_owned()));
+    }
 }
 
 #[test]

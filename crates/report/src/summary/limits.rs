@@ -100,7 +100,7 @@ fn quantile_per_round(
 fn round_time(run: &RunReport, metric: Metric, p: f64) -> Result<RoundTime, String> {
     let result = metric.measure(run);
     let (value_ms, interval_ms) = result.estimate().ok_or(result.why_not.unwrap_or_default())?;
-    Ok(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: result.samples })
+    Ok(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: result.samples, uncertainty: None })
 }
 
 /// Combines the checks of the leader's behaviour over all quorums.

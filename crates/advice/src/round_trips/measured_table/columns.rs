@@ -15,7 +15,7 @@ const ONE_WAY: &str = "one way,oneway,owd,half";
 const TARGET: &str = "target,destination,dest,dst,to,url,follower,replica,standby,peer,remote,\
                       host,hostname,node,server,instance,address,addr,ip,region,name";
 const SOURCE: &str = "source,src,from,sender,origin,leader,primary";
-const ROUND: &str = "round,seq,sequence,timestamp,time";
+const ROUND: &str = "round,timestamp,time";
 const STATUS: [(&str, Status); 3] = [
     ("error,failed,lost,loss,timed out,code", Status::Failure),
     ("success,succeeded,ok,reachable,alive", Status::Success),

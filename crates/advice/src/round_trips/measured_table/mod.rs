@@ -12,6 +12,8 @@ use self::columns::Columns;
 use super::host::{RoundTripsProblem, plausible, refuse};
 use super::hosts::{MeasuredHosts, Reading, canonical};
 use super::text::TextTable;
+use crate::gap::Gap;
+use crate::replica::Probe;
 
 /// The labels of rows in which a spreadsheet aggregates other rows.
 const TOTALS: &str =
@@ -83,12 +85,12 @@ impl Reader {
         if ms.is_some() {
             self.check_identity(name, row)?;
         }
-        if ms == Some(0.0) && self.columns.statuses.is_empty() {
-            self.hosts
-                .warn("Some round trips are exactly 0. If they are failed probes, leave their cells empty.".to_owned());
-        }
         let tag =
             self.columns.round.map(|column| BuildHasherDefault::<DefaultHasher>::new().hash_one(row.cell(column)));
+        if ms == Some(0.0) && self.columns.statuses.is_empty() {
+            self.hosts.host(name, row.line)?.add_gap(Gap::Zeros);
+            return self.hosts.add_bounded_probe(name, Probe::unknown(ms), tag, row.line);
+        }
         self.hosts.add_probe(name, ms, tag, row.line)
     }
 

@@ -24,19 +24,25 @@ pub(super) struct Client {
     is_tool: bool,
     may_replay: bool,
     last_line: usize,
-    flush_lsn: String,
 }
 
 pub(super) struct Sample {
     pub(super) lag_ms: Option<f64>,
-    /// `flush_lsn` as a number, if it was selected.
-    pub(super) position: Option<u64>,
-    /// The execution of the query that returned this row.
-    pub(super) snapshot: u64,
-    /// Whether the lag or the flush position differs from the client's previous row.
-    pub(super) changed: bool,
-    /// The number of changed rows of all clients, up to and including this row.
-    pub(super) total_changes: usize,
+    /// Grows whenever the client acknowledges WAL. It is `flush_lsn` as a number, or else the number of snapshots up to
+    /// the latest new lag.
+    pub(super) progress: u64,
+    /// Whether `progress` is a position.
+    pub(super) has_position: bool,
+    /// The execution of the query that returned this row, counted from 0.
+    pub(super) snapshot: usize,
+    pub(super) primary: Option<Primary>,
+}
+
+/// The primary's flush position at a time.
+#[derive(Clone, Copy)]
+pub(super) struct Primary {
+    pub(super) position: u64,
+    pub(super) time_ms: f64,
 }
 
 impl Client {
@@ -60,8 +66,7 @@ impl Client {
 pub(super) struct Clients {
     clients: Vec<Client>,
     indexes: HashMap<[String; 3], usize>,
-    snapshot: u64,
-    total_changes: usize,
+    snapshot: usize,
     pub(super) has_flush_lag: bool,
     pub(super) has_slot_type: bool,
 }
@@ -69,6 +74,7 @@ pub(super) struct Clients {
 impl Clients {
     pub(super) fn add(&mut self, record: &Record<'_>) -> Result<(), RoundTripsProblem> {
         let line = record.line;
+        self.snapshot += usize::from(record.starts_result && !self.clients.is_empty());
         let [name, hostname, address, pid] =
             ["application_name", "client_hostname", "client_addr", "pid"].map(|column| record.get(column));
         if name.or(hostname).or(address).or(pid).is_none() {
@@ -95,18 +101,24 @@ impl Clients {
         client.may_replay |= record.get("replay_lsn") != Some("");
         client.last_line = record.line;
 
-        let (lag_ms, flush_lsn) = (record.lag_ms()?, record.get("flush_lsn").unwrap_or_default());
+        let lag_ms = record.lag_ms()?;
         let previous = client.samples.last();
-        let changed = previous.is_none_or(|previous| previous.lag_ms != lag_ms) || client.flush_lsn != flush_lsn;
-        self.snapshot += u64::from(previous.is_some_and(|previous| previous.snapshot == self.snapshot));
-        self.total_changes += usize::from(changed);
-        flush_lsn.clone_into(&mut client.flush_lsn);
+        self.snapshot += usize::from(previous.is_some_and(|previous| previous.snapshot == self.snapshot));
+        let position = record.get("flush_lsn").and_then(wal_position);
+        let progress = match position {
+            Some(position) => position,
+            None if lag_ms.is_some() && previous.is_none_or(|previous| previous.lag_ms != lag_ms) => {
+                self.snapshot as u64 + 1
+            }
+            None => previous.map_or(0, |previous| previous.progress),
+        };
+        let has_position = position.is_some();
         client.samples.push(Sample {
             lag_ms,
-            position: wal_position(flush_lsn),
+            progress,
+            has_position,
             snapshot: self.snapshot,
-            changed,
-            total_changes: self.total_changes,
+            primary: primary(record),
         });
         Ok(())
     }
@@ -132,6 +144,14 @@ impl Clients {
         }
         clients
     }
+}
+
+/// Returns `None` unless the query selected the standby's position, the primary's position and the time.
+fn primary(record: &Record<'_>) -> Option<Primary> {
+    record.get("flush_lsn")?;
+    let position = wal_position(record.get("pg_current_wal_flush_lsn")?)?;
+    let time_ms = record.get("epoch")?.replace(',', ".").parse::<f64>().ok()? * 1000.0;
+    time_ms.is_finite().then_some(Primary { position, time_ms })
 }
 
 /// Parses a log sequence number such as `16/B374D848`.

@@ -4,27 +4,20 @@
 //! that are not standbys, and several standbys may have the same name.
 
 mod clients;
+mod timeline;
 mod view;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use labctl_core::input::excerpt;
 use labctl_core::model::store::check_standby_name;
 
-use self::clients::{Client, Clients, Sample};
-use super::host::{RoundTripsProblem, refuse, whole};
+use self::clients::{Client, Clients};
+use self::timeline::Timeline;
+use super::host::{RoundTripsProblem, refuse};
 use super::hosts::{MeasuredHosts, Reading};
-use crate::latency::quantile;
-
-/// Lags have microsecond resolution, so this many identical values in a row are not a coincidence.
-const MIN_FROZEN_SAMPLES: usize = 10;
-
-/// The interval of the manual's query. The view itself does not reveal the interval.
-const SNAPSHOT_INTERVAL_MS: f64 = 200.0;
-
-/// How far a healthy standby's median lag may exceed its shortest lag. After a long stall, most lags can be as long as the
-/// stall, and would otherwise hide it.
-const MAX_LAG_SPREAD_MS: f64 = 2000.0;
+use crate::gap::Gap;
+use crate::replica::Probe;
 
 /// Reads one or more snapshots of the view. Returns `None` for any other text.
 pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
@@ -37,7 +30,8 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         "`write_lag` excludes the standby's disk flush"
     };
     let mut notes = vec![scope.to_owned()];
-    if !clients.has_slot_type {
+    let may_be_subscriber = !clients.has_slot_type;
+    if may_be_subscriber {
         notes.push(
             "without a `slot_type` column, logical subscribers look like standbys; --exclude any that are listed"
                 .to_owned(),
@@ -49,9 +43,7 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut hosts = MeasuredHosts::default();
     let is_unique_name = uniqueness(clients.iter().map(|client| &client.name));
     let is_unique_host = uniqueness(clients.iter().map(|client| &client.host));
-    let standbys = clients.iter().filter(|client| client.exclusion().is_none());
-    let furthest = furthest_positions(standbys.clone());
-    let snapshots = standbys.map(|standby| &standby.samples[..]).max_by_key(|samples| samples.len());
+    let timeline = Timeline::new(&clients);
     for client in &clients {
         let has_own_name = is_unique_name(&client.name) && client.name != "walreceiver";
         let label = label(client, has_own_name, is_unique_host(&client.host));
@@ -62,8 +54,12 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         let host = hosts.host(&label, client.line)?;
         (host.is_standby, host.measured.has_disk) = (true, has_disk);
         host.standby_name = (has_own_name && check_standby_name(&client.name).is_ok()).then(|| client.name.clone());
-        add_samples(&mut hosts, &label, client, &furthest)?;
-        add_absences(&mut hosts, &label, client, snapshots.unwrap_or_default())?;
+        host.may_be_subscriber = may_be_subscriber;
+        host.add_gap(if timeline.is_timed { Gap::Snapshots } else { Gap::UntimedSnapshots });
+        if client.reconnected {
+            hosts.note(format!("{} is read as one standby that reconnected with a new process ID", excerpt(&label)));
+        }
+        add_probes(&mut hosts, &label, client, &timeline, layout.results)?;
     }
     let cause =
         if clients.is_empty() { "the view is empty" } else { "the view lists only backups, archivers or subscribers" };
@@ -111,91 +107,18 @@ fn check_distinct(clients: &[Client], results: Option<usize>) -> Result<(), Roun
     })
 }
 
-/// The highest flush position in each snapshot.
-fn furthest_positions<'a>(standbys: impl Iterator<Item = &'a Client>) -> HashMap<u64, u64> {
-    let mut furthest = HashMap::new();
-    for sample in standbys.flat_map(|standby| &standby.samples) {
-        if let Some(position) = sample.position {
-            let highest = furthest.entry(sample.snapshot).or_default();
-            *highest = position.max(*highest);
-        }
-    }
-    furthest
-}
-
-/// The number of snapshots within which a healthy standby reaches another standby's position: two, unless its median
-/// lag is longer. A single lag can be shorter than a round trip, and a stall repeats one lag, so repeats are ignored.
-fn catch_up_snapshots(standby: &Client) -> u64 {
-    let lags_ms = standby.samples.iter().filter(|sample| sample.changed).filter_map(|sample| sample.lag_ms).collect();
-    let median_ms = quantile(lags_ms, 0.5).unwrap_or(0.0);
-    let shortest_ms = standby.samples.iter().filter_map(|sample| sample.lag_ms).reduce(f64::min).unwrap_or(0.0);
-    let allowed_ms = median_ms.min(shortest_ms + MAX_LAG_SPREAD_MS);
-    whole((allowed_ms / SNAPSHOT_INTERVAL_MS).ceil()).max(2)
-}
-
-/// Whether the sample lacks WAL that a standby had flushed this many `snapshots` earlier.
-fn is_behind(sample: &Sample, furthest: &HashMap<u64, u64>, snapshots: u64) -> bool {
-    let earlier = sample.snapshot.checked_sub(snapshots).and_then(|snapshot| furthest.get(&snapshot));
-    sample.position.zip(earlier).is_some_and(|(position, earlier)| position < *earlier)
-}
-
-/// The view keeps showing the last lag of a standby that has stopped responding, and that lag may be NULL. Such repeats
-/// count as lost probes. The flush positions reveal a short stall; without them, only a long stall is evident.
-fn add_samples(
+/// Adds a standby's probes. The view omits a disconnected standby, so nothing is known about an empty result.
+fn add_probes(
     hosts: &mut MeasuredHosts,
     label: &str,
     client: &Client,
-    furthest: &HashMap<u64, u64>,
+    timeline: &Timeline,
+    results: Option<usize>,
 ) -> Result<(), RoundTripsProblem> {
-    if client.reconnected {
-        hosts.warn(format!(
-            "The process ID of {label} changed between snapshots. labctl assumes that this standby reconnected."
-        ));
-    }
-    let catch_up = catch_up_snapshots(client);
-    let mut previous_position = None;
-    for repeats in client.samples.chunk_by(|_, next| !next.changed) {
-        let changes_elsewhere = repeats[repeats.len() - 1].total_changes - repeats[0].total_changes;
-        let is_frozen = repeats[0].lag_ms.is_some() && repeats.len() >= MIN_FROZEN_SAMPLES;
-        let is_long_stall = is_frozen && changes_elsewhere >= MIN_FROZEN_SAMPLES;
-        let mut is_stalled = false;
-        for sample in repeats {
-            let is_stuck = sample.position == previous_position && is_behind(sample, furthest, catch_up);
-            previous_position = sample.position;
-            if is_stuck || (is_long_stall && !sample.changed) {
-                is_stalled = true;
-                hosts.add_probe(label, None, Some(sample.snapshot), client.line)?;
-            } else if sample.lag_ms.is_some() {
-                hosts.add_probe(label, sample.lag_ms, Some(sample.snapshot), client.line)?;
-            }
-        }
-        if is_stalled {
-            hosts.warn(format!("{label} appears stalled: its lag or flush position stopped changing while other clients progressed. Those samples count as lost."));
-        } else if is_frozen {
-            hosts.warn(format!(
-                "The lag of {label} stopped changing: it was stalled, or the server was idle. Measure again under load."
-            ));
-        }
+    let empty = timeline.snapshots()..results.unwrap_or(0);
+    let unknown = empty.map(|round| Probe { round, is_repeat: true, ..Probe::unknown(None) });
+    for probe in timeline.probes(client).into_iter().chain(unknown) {
+        hosts.add_bounded_probe(label, probe, Some(probe.round as u64), client.line)?;
     }
     Ok(())
-}
-
-/// The view omits a disconnected standby. If a standby has fewer rows than the standby with the most rows, each
-/// missing row therefore counts as a lost probe.
-fn add_absences(
-    hosts: &mut MeasuredHosts,
-    label: &str,
-    client: &Client,
-    complete: &[Sample],
-) -> Result<(), RoundTripsProblem> {
-    let (total, absences) = (complete.len(), complete.len().saturating_sub(client.samples.len()));
-    if absences == 0 {
-        return Ok(());
-    }
-    hosts.warn(format!(
-        "{label} is missing from {absences} of {total} snapshots, which count as lost. Check that it is connected."
-    ));
-    let present: HashSet<u64> = client.samples.iter().map(|sample| sample.snapshot).collect();
-    let missing = complete.iter().map(|sample| sample.snapshot).filter(|snapshot| !present.contains(snapshot));
-    missing.take(absences).try_for_each(|snapshot| hosts.add_probe(label, None, Some(snapshot), client.line))
 }

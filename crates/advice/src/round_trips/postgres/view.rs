@@ -6,10 +6,14 @@ use labctl_core::input::excerpt;
 use crate::round_trips::host::{RoundTripsProblem, plausible, refuse};
 use crate::round_trips::text::{TextTable, numbered};
 
+const FIRST_RECORD: &str = "-[ RECORD 1 ]";
+
 /// One row of the view.
 #[derive(Default)]
 pub(super) struct Record<'a> {
     pub(super) line: usize,
+    /// Whether a header precedes the row, so that it is the first of a snapshot.
+    pub(super) starts_result: bool,
     fields: Vec<(&'a str, &'a str)>,
 }
 
@@ -38,19 +42,24 @@ type Visitor<'v> = &'v mut dyn FnMut(&Record<'_>) -> Result<(), RoundTripsProble
 
 /// Calls `visit` for each row. Returns `None` if the text does not contain the view.
 pub(super) fn read(text: &str, visit: Visitor<'_>) -> Result<Option<Layout>, RoundTripsProblem> {
-    const FIRST_RECORD: &str = "-[ RECORD 1 ]";
     if text.contains(FIRST_RECORD) && (text.contains("flush_lag") || text.contains("write_lag")) {
         read_expanded(text, visit)?;
         return Ok(Some(Layout { first_line: 1, results: Some(text.matches(FIRST_RECORD).count()) }));
     }
     let Some(table) = TextTable::find(text, recognize_header) else { return Ok(None) };
     let (names, first_line) = (table.columns.clone(), table.header_line);
+    let header = text.lines().nth(first_line - 1);
+    let header_lines: Vec<usize> =
+        numbered(text).filter(|(_, line)| Some(*line) == header).map(|(number, _)| number).collect();
+    let mut previous_result = 0;
     for row in table.rows() {
         let row = row?;
-        visit(&Record { line: row.line, fields: names.iter().map(String::as_str).zip(row.cells()).collect() })?;
+        let result = header_lines.partition_point(|line| *line < row.line);
+        let fields = names.iter().map(String::as_str).zip(row.cells()).collect();
+        visit(&Record { line: row.line, starts_result: result > previous_result, fields })?;
+        previous_result = result;
     }
-    let header = text.lines().nth(first_line - 1);
-    let headers = text.lines().filter(|line| Some(*line) == header).count();
+    let headers = header_lines.len();
     let footers = text.lines().filter(|line| line.ends_with(" row)") || line.ends_with(" rows)")).count();
     Ok(Some(Layout { first_line, results: (headers > 1 || footers > 0).then_some(headers.max(footers)) }))
 }
@@ -67,7 +76,8 @@ fn read_expanded(text: &str, visit: Visitor<'_>) -> Result<(), RoundTripsProblem
     let mut record: Option<Record<'_>> = None;
     for (line, text) in numbered(text) {
         if text.starts_with("-[ RECORD ") {
-            record.replace(Record { line, ..Record::default() }).iter().try_for_each(&mut *visit)?;
+            let starts_result = text.starts_with(FIRST_RECORD);
+            record.replace(Record { line, starts_result, ..Record::default() }).iter().try_for_each(&mut *visit)?;
         } else if let Some((record, (name, value))) = record.as_mut().zip(text.split_once('|')) {
             record.fields.push((name.trim(), value.trim()));
         }

@@ -1,0 +1,83 @@
+//! What an input leaves open, and what a verdict does not claim.
+
+/// A defect in the evidence about one follower. It widens the bounds on the latency.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Gap {
+    /// The input counts only responses.
+    UncountedLoss,
+    /// The responses and the requests of a histogram may cover different periods.
+    MixedPeriods,
+    /// The times can include more than a round trip, and only responses are counted.
+    ConnectionSetup,
+    /// The probes come from several paths, of which at most one is the follower's.
+    SeveralPaths,
+    /// The probed host may be a router on the way to the follower.
+    UnconfirmedHost,
+    /// A time of 0 may represent a failed probe.
+    Zeros,
+    /// ping counted replies without printing their times.
+    UnlistedReplies,
+    /// Some writes are timed only by the snapshots of `pg_stat_replication`.
+    Snapshots,
+    /// The snapshots lack the primary's position or the time.
+    UntimedSnapshots,
+}
+
+impl Gap {
+    /// Whether any number of probes may have been lost, so that no latency has an upper bound.
+    pub(crate) fn hides_loss(self) -> bool {
+        matches!(self, Self::UncountedLoss | Self::MixedPeriods) || self.may_overstate()
+    }
+
+    /// Whether the follower may be faster than every recorded time, so that no latency has a lower bound.
+    pub(crate) fn may_overstate(self) -> bool {
+        matches!(self, Self::ConnectionSetup | Self::SeveralPaths | Self::UnconfirmedHost)
+    }
+
+    pub(crate) fn describe(self, label: &str) -> String {
+        match self {
+            Self::UncountedLoss => format!("the input does not count the requests to {label}, so its loss is unknown"),
+            Self::MixedPeriods => format!(
+                "the query applies a function to only the buckets or only the requests of {label}, so its loss is unknown"
+            ),
+            Self::ConnectionSetup => "etcd's histogram includes connection setup, and does not show loss".to_owned(),
+            Self::SeveralPaths => format!("the input combines several series or addresses for {label}"),
+            Self::UnconfirmedHost => format!("the mtr route to {label} ends at another name, which may be a router"),
+            Self::Zeros => format!("round trips of exactly 0 to {label} may be failed probes"),
+            Self::UnlistedReplies => format!("ping counted replies from {label} without printing their times"),
+            Self::Snapshots => "the snapshots give only bounds for the writes that were in flight".to_owned(),
+            Self::UntimedSnapshots => {
+                "without the primary's position and the time, the snapshots cannot tell a stall from idleness"
+                    .to_owned()
+            }
+        }
+    }
+}
+
+/// A restriction that is stated in the verdict, because the verdict claims nothing beyond it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// The latencies are network delays.
+    WithoutDisk,
+    /// The latencies include the followers' disk flush, but not the leader's.
+    WithoutLeaderDisk,
+    /// The latencies were measured on another system than the store in question.
+    OtherSystem,
+    /// The input does not show whether a replication client is a logical subscriber.
+    UnconfirmedStandbys,
+}
+
+impl Scope {
+    pub(crate) fn is_about_disk(self) -> bool {
+        matches!(self, Self::WithoutDisk | Self::WithoutLeaderDisk)
+    }
+
+    pub(crate) fn clause(self) -> &'static str {
+        match self {
+            Self::WithoutDisk => "not counting disk and processing time",
+            Self::WithoutLeaderDisk => "not counting the leader's disk and processing time",
+            Self::OtherSystem => "with the latencies of the system in the saved runs",
+            Self::UnconfirmedStandbys => "provided that no listed follower is a logical subscriber",
+        }
+    }
+}

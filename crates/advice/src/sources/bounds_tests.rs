@@ -1,0 +1,172 @@
+//! Each thing that an input can leave open, beside an input that settles it.
+
+use labctl_metrics::LimitVerdict;
+use serde_json::{Value, json};
+
+use super::{ProbeFile, from_probe_files};
+use crate::{Advice, Question, advise};
+
+fn question(files: &[&str]) -> Question {
+    let file = |content: &&str| ProbeFile { name: "in".to_owned(), content: content.as_bytes().to_vec() };
+    from_probe_files(&files.iter().map(file).collect::<Vec<_>>(), &[], None).unwrap()
+}
+
+pub(super) fn with_p99(files: &[&str], limit_ms: f64) -> Advice {
+    let mut question = question(files);
+    question.limits.p99_ms = Some(limit_ms.try_into().unwrap());
+    advise(&question).unwrap()
+}
+
+pub(super) fn with_median(input: &str, limit_ms: f64) -> Advice {
+    let mut question = question(&[input]);
+    question.limits.median_ms = Some(limit_ms.try_into().unwrap());
+    advise(&question).unwrap()
+}
+
+/// The verdict on the first limit at each W. An inconclusive verdict must name a command.
+pub(super) fn verdicts(advice: &Advice) -> String {
+    let mut words = Vec::new();
+    for row in &advice.rows {
+        words.push(match &row.limits[0].verdict {
+            LimitVerdict::Passes => "passes",
+            LimitVerdict::Fails(_) => "fails",
+            LimitVerdict::NotJudged(reason) => {
+                assert!(reason.contains("`fping -C 300") || reason.contains("`labctl measure"), "{reason}");
+                "open"
+            }
+        });
+    }
+    words.join(" ")
+}
+
+#[test]
+fn separate_stalls_are_hidden_only_by_probes_that_were_sent_together() {
+    let ms = |host: u32, round: u32| if round % 20 == host { 90 } else { 1 };
+    let list =
+        |host| format!("h{host} :{}\n", String::from_iter((0..300).map(|round| format!(" {}", ms(host, round)))));
+    let together: Vec<(u32, u32)> = (0..300).flat_map(|round| [(1, round), (2, round)]).collect();
+    let mut in_turn = together.clone();
+    in_turn.sort_unstable();
+    let lines = |probes: &[(u32, u32)], line: fn(u32, u32, u32) -> String| -> String {
+        probes.iter().map(|&(host, round)| line(host, round, ms(host, round))).collect()
+    };
+    let row = |host, round, ms| format!("h{host},{round},{ms}\n");
+    let fping = |host, round, ms| format!("h{host} : [{round}], 64 bytes, {ms} ms (1 avg, 0% loss)\n");
+    let ping = |host, round, ms| format!("64 bytes from 192.0.2.{host}: icmp_seq={round} ttl=9 time={ms} ms\n");
+    for (input, expected) in [
+        (list(1) + &list(2), "passes fails"),
+        (lines(&together, fping), "passes fails"),
+        (format!("host,seq,rtt_ms\n{}", lines(&together, row)), "passes fails"),
+        (format!("host,round,rtt_ms\n{}", lines(&in_turn, row)), "passes fails"),
+        (format!("host,seq,rtt_ms\n{}", lines(&in_turn, row)), "open fails"),
+        (lines(&in_turn, fping), "open fails"),
+        (lines(&in_turn, ping), "open fails"),
+    ] {
+        assert_eq!(verdicts(&with_p99(&[&input], 20.0)), expected, "{}", &input[..80]);
+        assert_eq!(verdicts(&with_p99(&[&input], 90.0)), "passes passes");
+    }
+    assert_eq!(verdicts(&with_p99(&[&list(1), &list(2)], 20.0)), "open fails");
+}
+
+#[test]
+fn a_median_needs_five_samples() {
+    for (input, expected) in
+        [("a : 1 1 1 1", "open"), ("a : 9", "open"), ("a : 1 1 1 1 1", "passes"), ("a : 9 9 9 9 9", "fails")]
+    {
+        assert_eq!(verdicts(&with_median(input, 5.0)), expected, "{input}");
+    }
+}
+
+#[test]
+fn nothing_is_assumed_beyond_the_points_of_a_summary() {
+    let netperf = |host, minimum| {
+        format!("TCP REQUEST/RESPONSE TEST from x to {host}\n{minimum}P50_LATENCY=10000\nP90_LATENCY=18000\n")
+    };
+    let both = |minimum| netperf("a", minimum) + &netperf("b", minimum);
+    assert_eq!(verdicts(&with_median(&both(""), 6.0)), "open fails");
+    assert_eq!(verdicts(&with_median(&both("MIN_LATENCY=9000\n"), 6.0)), "fails fails");
+
+    let histogram = |host, fast| {
+        format!(
+            "rtt_bucket{{host=\"{host}\",le=\"0.01\"}} {fast}\nrtt_bucket{{host=\"{host}\",le=\"+Inf\"}} 1000\n\
+             smokeping_requests_total{{host=\"{host}\"}} 1000\n"
+        )
+    };
+    assert_eq!(verdicts(&with_median(&(histogram("a", 600) + &histogram("b", 600)), 20.0)), "passes open");
+    assert_eq!(verdicts(&with_median(&(histogram("a", 800) + &histogram("b", 800)), 20.0)), "passes passes");
+}
+
+fn range_query(series: &[(&str, &[f64])]) -> String {
+    let mut result = Vec::new();
+    for (job, times_ms) in series {
+        let values: Value = (1..).zip(*times_ms).map(|(step, ms)| json!([step, (ms / 1000.0).to_string()])).collect();
+        result.push(json!({ "metric": { "host": "a", "phase": "rtt", "job": job }, "values": values }));
+    }
+    json!({ "status": "success", "data": { "result": result } }).to_string()
+}
+
+#[test]
+fn a_repeated_value_is_not_a_new_sample() {
+    for (scrapes, failed, steps, expected) in
+        [(5, 0, 60, "open"), (5, 1, 60, "open"), (300, 0, 4, "passes"), (300, 2, 4, "passes"), (300, 9, 4, "fails")]
+    {
+        let ms = |scrape| if scrape < failed { 0.0 } else { 1.0 + f64::from(scrape) / 1000.0 };
+        let times_ms: Vec<f64> = (0..scrapes * steps).map(|step| ms(step / steps)).collect();
+        let advice = with_p99(&[&range_query(&[("x", &times_ms)])], 20.0);
+        assert_eq!(verdicts(&advice), expected, "{scrapes} {failed}");
+        assert_eq!(
+            [advice.followers[0].samples, advice.followers[0].lost],
+            [scrapes, failed].map(|n: u32| Some(n.into()))
+        );
+    }
+}
+
+#[test]
+fn doubtful_probes_decide_nothing() {
+    let times_ms: Vec<f64> = (0..300).map(|step| 2.0 + f64::from(step) / 1000.0).collect();
+    let mtr = |hop| format!("Mtr_Version,Host,Hop,Ip,Loss%,Snt,Best,Wrst\nMTR.0.95,db2,1,{hop},0,300,2,3\n");
+    let ping = |address, replies, received| {
+        let lines = (1..=replies).map(|n| format!("64 bytes from {address}: icmp_seq={n} ttl=9 time=2 ms\n"));
+        format!(
+            "PING a ({address}) 56(84) bytes of data.\n{}\n--- a ping statistics ---\n\
+             300 packets transmitted, {received} received, {}% packet loss\n",
+            String::from_iter(lines),
+            (300 - received) / 3
+        )
+    };
+    for (case, input, at_1_ms, at_20_ms) in [
+        ("one series", range_query(&[("x", &times_ms), ("x", &times_ms)]), "fails", "passes"),
+        ("two series", range_query(&[("x", &times_ms), ("y", &times_ms)]), "open", "open"),
+        ("the target", mtr("db2.example.com"), "fails", "passes"),
+        ("another hop", mtr("db20"), "open", "open"),
+        ("one address", ping("192.0.2.1", 300, 300).repeat(2), "fails", "passes"),
+        ("two addresses", ping("192.0.2.1", 300, 300) + &ping("192.0.2.2", 300, 300), "open", "open"),
+        ("lost replies", ping("192.0.2.1", 270, 270), "fails", "fails"),
+        ("unlisted replies", ping("192.0.2.1", 270, 300), "fails", "open"),
+        ("zeros", format!("host,rtt_ms\n{}", "a,0\na,2\n".repeat(150)), "fails", "open"),
+        ("zeros with a status", format!("host,rtt_ms,status\n{}", "a,0,ok\na,2,ok\n".repeat(150)), "fails", "passes"),
+    ] {
+        assert_eq!([1.0, 20.0].map(|ms| verdicts(&with_p99(&[&input], ms))), [at_1_ms, at_20_ms], "{case}");
+    }
+}
+
+#[test]
+fn the_verdict_names_what_it_does_not_claim() {
+    let mut question = question(&["a : 1 1 1 1 1"]);
+    question.limits.median_ms = Some(5.0.try_into().unwrap());
+    let advice = advise(&question).unwrap();
+    assert_eq!(advice.sentence(), "Recommended: W=1. It meets your limits, not counting disk and processing time.");
+    assert!(advice.notes.concat().contains("add it with --work"));
+    question.add_work(1.0.try_into().unwrap()).unwrap();
+    let advice = advise(&question).unwrap();
+    assert_eq!(advice.sentence(), "Recommended: W=1. It meets your limits.");
+    assert!(!advice.notes.concat().contains("add it with --work"));
+
+    for (column, cell, is_named) in [("", "", true), (",slot_type", ",", false)] {
+        let rows = (1..=6).map(|n| format!("1,a,0:0:0.00{n}{cell}\n"));
+        let advice =
+            with_median(&format!("pid,application_name,flush_lag{column}\n{}", String::from_iter(rows)), 900.0);
+        assert!(advice.sentence().contains("not counting the leader's disk"), "{}", advice.sentence());
+        assert_eq!(advice.sentence().contains("logical subscriber"), is_named);
+    }
+}

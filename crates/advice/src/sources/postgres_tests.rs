@@ -1,0 +1,130 @@
+//! Snapshots of `pg_stat_replication` from a busy, an idle and a stalled cluster.
+
+use std::fmt::Write as _;
+
+use super::bounds_tests::{verdicts, with_median, with_p99};
+
+/// When a standby acknowledges the write of a given millisecond.
+type Standby = fn(u32) -> u32;
+
+const NEVER: u32 = u32::MAX;
+const NEAR: Standby = |at| at + 2;
+const STALLED: Standby = |at| if (2_000..3_000).contains(&at) { 3_002 } else { at + 2 };
+const DEAD: Standby = |at| if at < 2_000 { at + 2 } else { NEVER };
+
+#[derive(Clone, Copy, PartialEq)]
+enum Query {
+    Timed,
+    Untimed,
+    OnlyLags,
+}
+
+/// The snapshots of a primary that writes at the given milliseconds.
+fn capture(query: Query, writes: &[u32], standbys: [Standby; 2]) -> String {
+    let (interval_ms, snapshots, columns) = match query {
+        Query::Timed => (5, 1_200, ",flush_lsn,pg_current_wal_flush_lsn,epoch"),
+        Query::Untimed => (200, 320, ",flush_lsn"),
+        Query::OnlyLags => (200, 320, ""),
+    };
+    let mut text = String::new();
+    for now in (0..snapshots).map(|snapshot| 1_000 + snapshot * interval_ms) {
+        writeln!(text, "pid,application_name,flush_lag{columns}").unwrap();
+        for (pid, acknowledged) in standbys.into_iter().enumerate() {
+            let flushed = writes.partition_point(|at| acknowledged(*at) <= now);
+            let last = writes[flushed - 1];
+            // Real lags differ in their microseconds.
+            let lag_s = f64::from(acknowledged(last) - last) / 1e3 - (flushed % 7) as f64 / 1e6;
+            write!(text, "{pid},s{pid},0:0:{lag_s:.6}").unwrap();
+            if query != Query::OnlyLags {
+                write!(text, ",0/{flushed:X}").unwrap();
+            }
+            if query == Query::Timed {
+                write!(text, ",0/{:X},{}", writes.partition_point(|at| *at <= now), f64::from(now) / 1e3).unwrap();
+            }
+            text.push('\n');
+        }
+    }
+    text
+}
+
+fn every(interval_ms: usize) -> Vec<u32> {
+    (0..70_000).step_by(interval_ms).collect()
+}
+
+fn p99_verdicts(capture: &str, limits_ms: [f64; 2]) -> [String; 2] {
+    limits_ms.map(|ms| verdicts(&with_p99(&[capture], ms)))
+}
+
+#[test]
+fn a_stall_that_ends_is_a_delay() {
+    let short: Standby = |at| if at % 500 < 100 { at / 500 * 500 + 102 } else { at + 2 };
+    let rare: Standby = |at| if (2_000..2_030).contains(&at) { 2_032 } else { at + 2 };
+    for (case, standbys, at_20_ms) in [
+        ("quiet", [NEAR, NEAR], "passes passes"),
+        ("one rare stall", [rare, rare], "passes passes"),
+        ("one standby stalls", [NEAR, STALLED], "passes fails"),
+        ("both stall", [STALLED, STALLED], "fails fails"),
+        ("short stalls", [short, short], "fails fails"),
+        ("distant", [NEAR, |at| at + 800], "passes fails"),
+    ] {
+        for interval_ms in [1, 13] {
+            let capture = capture(Query::Timed, &every(interval_ms), standbys);
+            assert_eq!(p99_verdicts(&capture, [20.0, 1_100.0]), [at_20_ms, "passes passes"], "{case}");
+            assert_eq!(with_p99(&[&capture], 20.0).followers[1].lost, Some(0), "{case}");
+        }
+    }
+}
+
+#[test]
+fn the_primarys_position_tells_a_stall_from_idleness() {
+    let mut writes = every(1);
+    writes.retain(|at| !(2_001..3_002).contains(at));
+    // The clients wait for their commits, so the primary writes nothing during the stall either.
+    assert_eq!(verdicts(&with_p99(&[&capture(Query::Timed, &writes, [STALLED; 2])], 200.0)), "fails fails");
+    assert_eq!(verdicts(&with_p99(&[&capture(Query::Timed, &writes, [NEAR; 2])], 200.0)), "passes passes");
+    for standby in [NEAR, STALLED] {
+        assert_eq!(verdicts(&with_p99(&[&capture(Query::Untimed, &writes, [standby; 2])], 210.0)), "open open");
+    }
+}
+
+#[test]
+fn an_idle_primary_gives_one_sample_per_write() {
+    for (query, interval_ms) in [(Query::Timed, 900), (Query::Untimed, 10_000)] {
+        let advice = with_p99(&[&capture(query, &every(interval_ms), [NEAR; 2])], 20_000.0);
+        assert_eq!((verdicts(&advice).as_str(), advice.followers[0].samples), ("open open", Some(7)));
+    }
+}
+
+#[test]
+fn untimed_snapshots_confirm_only_limits_above_their_interval() {
+    let long: Standby = |at| if (2_000..5_000).contains(&at) { 5_002 } else { at + 2 };
+    for query in [Query::Untimed, Query::OnlyLags] {
+        assert_eq!(p99_verdicts(&capture(query, &every(1), [NEAR; 2]), [20.0, 200.0]), ["open open", "passes passes"]);
+        assert_eq!(p99_verdicts(&capture(query, &every(1), [long; 2]), [200.0, 5e3]), ["open open", "passes passes"]);
+    }
+    let one_stalls = capture(Query::Untimed, &every(1), [NEAR, long]);
+    assert_eq!(p99_verdicts(&one_stalls, [200.0, 5e3]), ["passes fails", "passes passes"]);
+}
+
+#[test]
+fn a_stall_that_never_ends_is_a_loss_of_unknown_length() {
+    for query in [Query::Timed, Query::Untimed, Query::OnlyLags] {
+        let capture = capture(query, &every(1), [NEAR, DEAD]);
+        assert_eq!(p99_verdicts(&capture, [500.0, 100e3]), ["passes fails", "passes open"]);
+        let follower = &with_median(&capture, 500.0).followers[1];
+        assert!(2 * follower.lost.unwrap() > follower.samples.unwrap(), "{follower:?}");
+    }
+}
+
+#[test]
+fn a_disconnected_standby_delays_the_writes_that_it_misses() {
+    let capture = capture(Query::Timed, &every(1), [NEAR; 2]);
+    let without = |prefixes: &[&str]| {
+        let is_kept = |(index, line): &(usize, &str)| {
+            !(600..1_200).contains(index) || !prefixes.iter().any(|prefix| line.starts_with(prefix))
+        };
+        capture.lines().enumerate().filter(is_kept).map(|(_, line)| format!("{line}\n")).collect::<String>()
+    };
+    assert_eq!(p99_verdicts(&without(&["1,"]), [20.0, 1_100.0]), ["passes fails", "passes passes"]);
+    assert_eq!(verdicts(&with_p99(&[&without(&["0,", "1,"])], 20.0)), "open open");
+}
