@@ -7,13 +7,23 @@ use crate::evaluate::QuorumRow;
 use crate::latency::Estimate;
 use crate::recommend::Advice;
 
+type Statistic = fn(&QuorumRow) -> &Estimate;
+
 impl Advice {
     /// The median and p99 per W, with the latency limits as horizontal lines.
     pub fn plot(&self) -> Scene {
-        let series = vec![
-            self.line("p99", Hue::Vermillion, |row| &row.latency.p99),
-            self.line("median", Hue::Blue, |row| &row.latency.median),
-        ];
+        let statistics: [(&str, Hue, Statistic); 2] =
+            [("p99", Hue::Vermillion, |row| &row.latency.p99), ("median", Hue::Blue, |row| &row.latency.median)];
+        let (mut series, mut bounds) = (Vec::new(), String::new());
+        for (name, hue, statistic) in statistics {
+            let is_bound =
+                self.rows.iter().map(statistic).any(|estimate| estimate.ms.is_none() && estimate.upper_ms.is_finite());
+            if is_bound {
+                bounds += &format!(" The {name} is an upper bound.");
+            }
+            let predicted = self.points(statistic, is_bound);
+            series.push(Line { name: name.to_owned(), hue: Some(hue), measured: Vec::new(), predicted });
+        }
         let limits = [self.verdicts.p99_ms.zip(Some(Hue::Vermillion)), self.verdicts.median_ms.zip(Some(Hue::Blue))];
         let chart =
             Chart { limits: limits.into_iter().flatten().collect(), ..Chart::new("Write latency (ms)", "ms", series) };
@@ -28,19 +38,16 @@ impl Advice {
             "Estimated from round trips."
         };
         let legend = if chart.limits.is_empty() { "" } else { " Thin lines mark your limits." };
-        chart.scene(Some((&title, &format!("{source}{legend}"))))
+        chart.scene(Some((&title, &format!("{source}{bounds}{legend}"))))
     }
 
-    /// The line of one statistic. It shows the upper bounds if those are all that is known for some W.
-    fn line(&self, name: &str, hue: Hue, estimate: fn(&QuorumRow) -> &Estimate) -> Line {
-        let is_bound =
-            self.rows.iter().map(estimate).any(|estimate| estimate.ms.is_none() && estimate.upper_ms.is_finite());
-        let mut predicted = Vec::new();
+    /// The finite figures or upper bounds of one statistic, by W.
+    fn points(&self, statistic: Statistic, is_bound: bool) -> Vec<(u32, f64)> {
+        let mut points = Vec::new();
         for row in &self.rows {
-            let ms = if is_bound { Some(estimate(row).upper_ms) } else { estimate(row).ms };
-            predicted.extend(ms.filter(|ms| ms.is_finite()).map(|ms| (row.quorum, ms)));
+            let ms = if is_bound { Some(statistic(row).upper_ms) } else { statistic(row).ms };
+            points.extend(ms.filter(|ms| ms.is_finite()).map(|ms| (row.quorum, ms)));
         }
-        let name = if is_bound { format!("{name}, at most") } else { name.to_owned() };
-        Line { name, hue: Some(hue), measured: Vec::new(), predicted }
+        points
     }
 }
