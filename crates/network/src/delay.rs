@@ -4,6 +4,7 @@ mod distribution;
 mod empirical;
 mod families;
 mod formats;
+mod measured;
 mod mixture;
 mod normal;
 mod ordered;
@@ -18,8 +19,8 @@ use rand::rngs::ChaCha8Rng;
 use rand::{Rng, SeedableRng};
 
 pub use distribution::{Distribution, Family, Parameters, Part};
-pub use empirical::measured_distribution;
 pub use families::FAMILIES;
+pub use measured::measured_distribution;
 pub use ordered::{OrderedDirection, OrderedLink};
 pub use parameter::{Millis, Number};
 pub use uniform::Uniform;

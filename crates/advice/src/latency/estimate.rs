@@ -3,8 +3,6 @@
 use labctl_core::model::Millis;
 use labctl_metrics::RoundTime;
 
-use super::sampled::round_to_nanoseconds;
-
 /// Bounds that are further apart than this ratio give no single figure.
 const MAX_RATIO_FOR_FIGURE: f64 = 2.0;
 
@@ -78,4 +76,9 @@ impl WriteLatency {
         }
         self
     }
+}
+
+/// Removes floating-point noise, which could push a value over a limit that it equals.
+pub(super) fn round_to_nanoseconds(ms: f64) -> f64 {
+    (ms * 1e6).round() / 1e6
 }

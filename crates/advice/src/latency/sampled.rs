@@ -9,7 +9,7 @@ use labctl_metrics::{LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99, quantile_r
 
 use super::bounds::Links;
 use super::curve::Curve;
-use super::estimate::{Estimate, WriteLatency};
+use super::estimate::{Estimate, WriteLatency, round_to_nanoseconds};
 use crate::gap::Gap;
 use crate::replica::{Delay, Probe, Replica};
 
@@ -140,9 +140,4 @@ pub(crate) fn quantile(mut values: Vec<f64>, p: f64) -> Option<f64> {
     let position = values.len().checked_sub(1)? as f64 * p;
     let (low, high) = (values[position.floor() as usize], values[position.ceil() as usize]);
     Some(if high.is_infinite() { high } else { round_to_nanoseconds(low + (high - low) * position.fract()) })
-}
-
-/// Removes floating-point noise, which could push a value over a limit that it equals.
-pub(super) fn round_to_nanoseconds(ms: f64) -> f64 {
-    (ms * 1e6).round() / 1e6
 }

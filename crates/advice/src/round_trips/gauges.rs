@@ -6,9 +6,11 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::host::{RoundTripsProblem, whole};
 use super::hosts::{MeasuredHosts, Reading};
-use super::prometheus::Labels;
 use crate::gap::Gap;
 use crate::replica::Probe;
+
+/// The labels of a series, by name.
+pub(super) type Labels = BTreeMap<String, String>;
 
 /// The series of a file, in order of first appearance.
 #[derive(Default)]

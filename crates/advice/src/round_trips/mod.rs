@@ -14,6 +14,7 @@ mod mtr;
 mod other_tools;
 mod perf;
 mod ping;
+mod ping_counts;
 mod ping_line;
 mod ping_stamp;
 mod postgres;

@@ -5,6 +5,7 @@
 
 use std::net::IpAddr;
 
+use super::ping_counts::counts;
 use super::ping_stamp::without_stamp;
 use super::text::leading_number;
 use labctl_core::config::delays_file::Unit;
@@ -74,7 +75,10 @@ pub(super) fn classify(line: &str) -> PingLine<'_> {
     if let Some(sequence) = sequence {
         return PingLine::Unanswered { sequence };
     }
-    extremes(line).or_else(|| counts(line)).or_else(|| windows_header(line)).unwrap_or(PingLine::Other)
+    extremes(line)
+        .or_else(|| counts(line).map(|(sent, received)| PingLine::Counts { sent, received }))
+        .or_else(|| windows_header(line))
+        .unwrap_or(PingLine::Other)
 }
 
 /// Whether the line is a prompt, an interruption or the border of a transcript's footer.
@@ -170,22 +174,4 @@ fn extremes(line: &str) -> Option<PingLine<'_>> {
     let (max, _) = leading_number(rest.strip_prefix('/')?)?;
     // `5/5 packets, 0% loss, min/avg/ewma/max = ...` is an interim report that ping prints on SIGQUIT.
     (!line.contains('%')).then_some(PingLine::Extremes { min, max })
-}
-
-/// `300 packets transmitted, 298 received, 0.666667% packet loss` and `Sent = 4, Received = 3, Lost = 1 (25% loss)`.
-/// The order is the same in all languages, and a third number confirms the first two.
-pub(super) fn counts(line: &str) -> Option<PingLine<'_>> {
-    let is_part = |c: char| c.is_ascii_digit() || c == '.';
-    let numbers: Vec<&str> = line.split(|c| !is_part(c)).filter(|word| !word.is_empty()).collect();
-    let [sent, received, others @ ..] = numbers.as_slice() else { return None };
-    let (sent, received) = (sent.parse::<u32>().ok()?, received.parse::<u32>().ok()?);
-    let lost = sent.checked_sub(received)?;
-    let percent = 100.0 * f64::from(lost) / f64::from(sent.max(1));
-    let is_percent = |word: &&str| word.parse::<f64>().is_ok_and(|number| (number - percent).abs() <= 1.0);
-    let is_confirmed = if line.matches('=').count() == 3 {
-        others.first().and_then(|word| word.parse().ok()) == Some(lost)
-    } else {
-        line.contains(['%', '\u{ff05}']) && others.iter().any(is_percent)
-    };
-    (sent > 0 && is_confirmed).then_some(PingLine::Counts { sent, received })
 }

@@ -1,6 +1,6 @@
 //! Removes the time stamp that a shell loop, `ts` or `ping -D` puts before each line of ping.
 
-use super::ping_line::counts;
+use super::ping_counts::counts;
 
 /// A date in words, such as `Tuesday, January 5, 2027`, is no longer than this.
 const MAX_DATE_BYTES: usize = 48;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use serde::Deserialize;
 
 use super::document::{JsonDocument, MsOfSeconds};
-use super::gauges::Gauges;
+use super::gauges::{Gauges, Labels};
 use super::host::{MeasuredHost, RoundTripsProblem, plausible, refuse, whole};
 use super::hosts::{MeasuredHosts, Reading, check_size};
 use super::text::numbered;
@@ -158,9 +158,6 @@ fn no_round_trips_in(name: Option<&str>) -> String {
     };
     format!("{reason}; {QUERY}, or {HISTOGRAM_QUERY}")
 }
-
-/// The labels of a series, by name.
-pub(super) type Labels = BTreeMap<String, String>;
 
 /// Parses a line of the exposition format into the metric name, labels and value.
 fn sample(line: &str) -> Option<(&str, Labels, f64)> {

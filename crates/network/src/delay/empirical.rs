@@ -1,18 +1,12 @@
 //! The empirical distribution of measured delays.
 
-use super::distribution::{Distribution, Family, Member, Parameters, Part, Values, short};
-use super::mixture;
+use super::distribution::{Distribution, Family, Member, Parameters, Values, short};
 use super::parameter::Millis;
 
 pub(super) static FAMILY: Family = Family { name: "empirical", parameters: Parameters::Quantiles(table) };
 
 /// Allows one quantile per 0.1%. The table must be small, because it is passed in an environment variable.
-const MAX_QUANTILES: usize = 1_001;
-
-/// The number of a table's steps that a finer table replaces.
-const REFINED_STEPS: usize = 10;
-/// The number of steps of that finer table.
-const TAIL_STEPS: usize = 100;
+pub(super) const MAX_QUANTILES: usize = 1_001;
 
 /// A distribution that interpolates linearly between quantiles at evenly spaced probabilities from 0 to 1 inclusive.
 ///
@@ -41,36 +35,8 @@ impl Empirical {
     }
 }
 
-fn table(quantiles: Vec<Millis>) -> Result<Distribution, String> {
+pub(super) fn table(quantiles: Vec<Millis>) -> Result<Distribution, String> {
     Ok(Distribution::new(&FAMILY, Empirical::new(quantiles)?))
-}
-
-/// The distribution of an unsorted sample. A sample with more than `max_steps` intervals is reduced to quantiles.
-///
-/// One table would spread its whole last step up to the maximum, and so make a rare outlier frequent. The slowest values
-/// therefore get finer and finer tables, which are the parts of a mixture.
-///
-/// # Errors
-/// If there are fewer than two values.
-pub fn measured_distribution(mut sample: Vec<Millis>, max_steps: usize) -> Result<Distribution, String> {
-    sample.sort_unstable_by(|a, b| a.get().total_cmp(&b.get()));
-    let mut steps = max_steps.clamp(TAIL_STEPS, MAX_QUANTILES - 1);
-    if sample.len() <= steps + 1 {
-        return table(sample);
-    }
-    let interval_percent = 100.0 / (sample.len() - 1) as f64;
-    let mut parts = Vec::new();
-    let mut rest = sample.as_slice();
-    while rest.len() > steps + 1 {
-        let kept_steps = steps - REFINED_STEPS;
-        let intervals = (rest.len() - 1) * kept_steps / steps;
-        let quantiles = (0..=kept_steps).map(|step| rest[(step * intervals + kept_steps / 2) / kept_steps]).collect();
-        parts.push(Part::new(intervals as f64 * interval_percent, table(quantiles)?)?);
-        rest = &rest[intervals..];
-        steps = TAIL_STEPS;
-    }
-    parts.push(Part::new((rest.len() - 1) as f64 * interval_percent, table(rest.to_vec())?)?);
-    mixture::of(parts)
 }
 
 impl Member for Empirical {
@@ -126,6 +92,7 @@ fn interpolate(sorted: &[Millis], p: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::delay::{Part, measured_distribution, mixture};
 
     fn from_sample(values: &[f64]) -> Distribution {
         let sample = values.iter().map(|ms| Millis::try_from(*ms).unwrap()).collect();
