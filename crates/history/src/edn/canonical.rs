@@ -9,7 +9,7 @@ use super::scanner::{Form, Forms, Syntax};
 use crate::error::{InputError, quoted};
 use crate::value::Value;
 
-/// Bounds the recursion.
+/// Bounds the recursion, in which each level scans its elements again.
 const MAX_DEPTH: usize = 64;
 
 pub(crate) fn to_value(form: Form<'_>) -> Result<Value<'_>, InputError> {
@@ -17,7 +17,7 @@ pub(crate) fn to_value(form: Form<'_>) -> Result<Value<'_>, InputError> {
         _ if form.is_nil() => Value::default(),
         // The empty string remains a literal, because empty text means absent.
         Some(text) if !text.is_empty() && form.tag.is_empty() => Value::string(unescape(text)),
-        _ => Value::literal(canonical(form, 0)?),
+        _ => Value::literal(canonical(form)?),
     })
 }
 
@@ -38,14 +38,14 @@ pub(crate) fn to_edn(value: &Value<'_>) -> String {
     }
 }
 
-fn canonical(form: Form<'_>, depth: usize) -> Result<Cow<'_, str>, InputError> {
-    if depth > MAX_DEPTH {
+fn canonical(form: Form<'_>) -> Result<Cow<'_, str>, InputError> {
+    if form.depth > MAX_DEPTH {
         return Err(InputError::new(form.line, format!("the value is nested more than {MAX_DEPTH} levels deep")));
     }
     let text = if let Some(elements) = form.as_sequence() {
-        format!("[{}]", canonical_elements(elements, depth)?.join(" ")).into()
+        format!("[{}]", canonical_elements(elements)?.join(" ")).into()
     } else if let Some(elements) = form.as_map() {
-        let elements = canonical_elements(elements, depth)?;
+        let elements = canonical_elements(elements)?;
         let (entry_length, separator) = if form.is_set() { (1, " ") } else { (2, ", ") };
         let mut entries: Vec<String> = elements.chunks(entry_length).map(|entry| entry.join(" ")).collect();
         entries.sort();
@@ -64,10 +64,10 @@ fn canonical(form: Form<'_>, depth: usize) -> Result<Cow<'_, str>, InputError> {
     })
 }
 
-fn canonical_elements(mut forms: Forms<'_>, depth: usize) -> Result<Vec<Cow<'_, str>>, InputError> {
+fn canonical_elements(mut forms: Forms<'_>) -> Result<Vec<Cow<'_, str>>, InputError> {
     let mut elements = Vec::new();
     while let Some(form) = forms.next_form()? {
-        elements.push(canonical(form, depth + 1)?);
+        elements.push(canonical(form)?);
     }
     Ok(elements)
 }
@@ -130,4 +130,22 @@ fn string_literal(text: &str) -> String {
         }
     }
     literal + "\""
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each level starts a new line, so the line of an error shows how far the recursion went.
+    #[test]
+    fn deep_nesting_is_refused_before_any_recursion() {
+        let nested = |depth: usize| "[\n".repeat(depth) + &"]".repeat(depth);
+        for syntax in [Syntax::Edn, Syntax::Json] {
+            assert!(parse_value(&nested(MAX_DEPTH), syntax).is_ok());
+            for depth in [MAX_DEPTH + 1, 10_000] {
+                let error = parse_value(&nested(depth), syntax).unwrap_err();
+                assert_eq!(error.to_string(), "line 1: the value is nested more than 64 levels deep");
+            }
+        }
+    }
 }

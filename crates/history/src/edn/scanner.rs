@@ -29,6 +29,8 @@ pub(crate) struct Form<'a> {
     /// A tag such as `#uuid`, or `#` for a set. Empty if there is none.
     pub(crate) tag: &'a str,
     pub(crate) line: usize,
+    /// The largest number of brackets that are open at once.
+    pub(crate) depth: usize,
     syntax: Syntax,
 }
 
@@ -112,8 +114,8 @@ impl<'a> Forms<'a> {
     pub(crate) fn next_form(&mut self) -> Result<Option<Form<'a>>, InputError> {
         let Some(tag) = self.seek()? else { return Ok(None) };
         let (start, line) = (self.position, self.line);
-        self.skip_form()?;
-        Ok(Some(Form { text: &self.text[start..self.position], tag, line, syntax: self.syntax }))
+        let depth = self.skip_form()?;
+        Ok(Some(Form { text: &self.text[start..self.position], tag, line, depth, syntax: self.syntax }))
     }
 
     /// Moves to the next form that is not a top-level vector or list, entering any such sequence. Returns its line.
@@ -190,9 +192,11 @@ impl<'a> Forms<'a> {
         }
     }
 
-    fn skip_form(&mut self) -> Result<(), InputError> {
+    /// Returns the depth of the form.
+    fn skip_form(&mut self) -> Result<usize, InputError> {
         let line = self.line;
         let mut closers = Vec::new();
+        let mut depth = 0;
         loop {
             match self.advance().ok_or_else(|| truncated(line))? {
                 b'{' => closers.push(b'}'),
@@ -212,8 +216,9 @@ impl<'a> Forms<'a> {
                 _ => self.skip_atom(),
             }
             if closers.is_empty() {
-                return Ok(());
+                return Ok(depth);
             }
+            depth = depth.max(closers.len());
             self.skip_while(|byte| !is_delimiter(byte) && byte != b'\\');
             self.skip_blanks();
         }
