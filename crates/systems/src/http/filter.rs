@@ -151,8 +151,9 @@ fn describe_load_error(error: load::Error<&str>) -> Option<(String, &str)> {
         load::Error::Io(errors) => errors.into_iter().next().map(|(path, message)| (message, path)),
         load::Error::Lex(errors) => {
             let (expected, found) = errors.into_iter().next()?;
-            let shown = found.chars().next().map_or("the end".to_owned(), |found| format!("`{found}`"));
-            Some((format!("expected a {}, found {shown}", expected.as_str()), &found[..found.len().min(1)]))
+            let character = &found[..found.ceil_char_boundary(1)];
+            let shown = if character.is_empty() { "the end".to_owned() } else { format!("`{character}`") };
+            Some((format!("expected a {}, found {shown}", expected.as_str()), character))
         }
         load::Error::Parse(errors) => {
             let (expected, found) = errors.into_iter().next()?;
