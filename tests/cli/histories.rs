@@ -80,12 +80,30 @@ fn hints_explain_initial_values_and_equal_timestamps() {
     let example = &serde_json::from_str::<Value>(&ended.stdout).unwrap()["guarantees"][0]["counterexample"];
     assert_eq!([&example["operations"][0]["op"], &example["operations"][0]["expected"]], ["cas", "a"]);
     assert_eq!(example["possible_values"][0], "-1");
-    for (rows, hint) in
-        [("1,read,k,None,0,1,ok", "leave the cell empty"), ("1,write,k,a,0,1,ok\n1,read,k,,1,2,ok", "same timestamp")]
-    {
+    for (rows, code, hint) in [
+        ("1,read,k,None,0,1,ok", 4, "leave the cell empty"),
+        ("1,write,k,a,0,1,ok\n1,read,k,,1,2,ok", 1, "same timestamp"),
+    ] {
         let ended = lab_with(&format!("{HEADER}{rows}")).run(&["check-history", "history"]);
-        assert!(ended.code == Some(1) && ended.stdout.contains(hint), "{}", ended.stdout);
+        assert!(ended.code == Some(code) && ended.stdout.contains(hint), "{}", ended.stdout);
     }
+}
+
+#[test]
+fn only_a_known_initial_value_proves_a_violation() {
+    let lab = lab_with("0 :invoke :read nil\n0 :ok :read 0\n");
+    let ended = lab.run(&["check-history", "history", "--format", "json"]);
+    let key = &serde_json::from_str::<Value>(&ended.stdout).unwrap()["keys"][0];
+    assert!(ended.code == Some(4) && key["linearizable"].is_null() && key["needed_initial"] == "0", "{ended:?}");
+    for (initial, code) in [("0", 0), ("", 1), ("nil", 1), ("7", 1)] {
+        assert_eq!(lab.run(&["check-history", "history", "--initial", initial]).code, Some(code), "{initial}");
+    }
+    std::fs::write(lab.path("history.csv"), format!("{HEADER}1,read,k,0,0,1,ok")).unwrap();
+    assert_eq!(lab.run(&["check-history", "history.csv"]).code, Some(4));
+    for name in ["manifest.json", "writes.csv"] {
+        std::fs::write(lab.path(name), "").unwrap();
+    }
+    assert_eq!(lab.run(&["check-history", "history.csv"]).code, Some(1));
 }
 
 #[test]

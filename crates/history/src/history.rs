@@ -1,5 +1,7 @@
 //! A validated history in compact form.
 
+use std::collections::BTreeMap;
+
 use crate::edn::{self, Syntax};
 use crate::error::{InputError, InvalidValue, name};
 use crate::interner::Interner;
@@ -99,6 +101,8 @@ pub struct History {
     /// The notation of the source's values. `None` for plain text.
     pub(crate) syntax: Option<Syntax>,
     pub(crate) initial: Value<'static>,
+    /// The keys that are assumed to start with another value, and the ID of that value.
+    pub(crate) assumed_initial: BTreeMap<u32, u32>,
     /// Sorted by time.
     pub(crate) nemesis: Vec<NemesisEvent>,
 }
@@ -111,21 +115,30 @@ impl History {
     }
 
     /// Makes every key start with a value instead of absent. For a Jepsen history, `text` is EDN or JSON like the file.
+    /// Empty text means absent.
     ///
     /// # Errors
     /// If `text` is not one value in that notation.
     pub fn set_initial(&mut self, text: &str) -> Result<(), InvalidValue> {
         let initial = match self.syntax {
-            Some(syntax) => edn::parse_value(text, syntax).map_err(|error| InvalidValue(error.message))?,
-            None => Value::string(text),
+            Some(syntax) if !text.is_empty() => {
+                edn::parse_value(text, syntax).map_err(|error| InvalidValue(error.message))?
+            }
+            _ => Value::string(text),
         };
         self.initial = initial.into_owned();
+        self.assumed_initial.clear();
+        self.mark_initial_values();
+        Ok(())
+    }
+
+    pub(crate) fn mark_initial_values(&mut self) {
         for index in 0..self.entries.len() {
             let entry = self.entries[index];
-            self.entries[index].is_initial = self.value(entry.value) == self.initial;
-            self.entries[index].needs_initial = self.value(entry.needed()) == self.initial;
+            let initial = self.initial_id(entry.key);
+            self.entries[index].is_initial = entry.value == initial;
+            self.entries[index].needs_initial = entry.needed() == initial;
         }
-        Ok(())
     }
 
     /// Removes the operations on all other keys. Returns false, and changes nothing, if the key does not occur.
@@ -185,7 +198,14 @@ impl History {
 
     /// The ID of the initial value of a key.
     pub(crate) fn initial_id(&self, key: u32) -> u32 {
-        self.values.find(scope(key, &self.initial), &self.initial.text).unwrap_or(UNUSED_INITIAL)
+        let assumed = self.assumed_initial.get(&key).copied();
+        assumed.or_else(|| self.values.find(scope(key, &self.initial), &self.initial.text)).unwrap_or(UNUSED_INITIAL)
+    }
+
+    /// A value in the notation of [`Self::set_initial`].
+    pub(crate) fn notation(&self, id: u32) -> String {
+        let value = self.value(id);
+        if self.syntax.is_some() { edn::to_edn(&value) } else { value.text.into_owned() }
     }
 
     /// Another value of the same key that has the same text but another type, such as `7` for `"7"`.

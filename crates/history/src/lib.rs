@@ -31,6 +31,7 @@ mod edn;
 mod error;
 mod guarantee;
 mod history;
+mod initial;
 mod interner;
 pub mod jepsen;
 mod operation;

@@ -67,6 +67,8 @@ fn load(file: &Path, args: &CheckHistory, memory_bytes: usize) -> anyhow::Result
     };
     if let Some(initial) = &args.initial {
         history.set_initial(initial).context("--initial")?;
+    } else if !files::is_labctl_run(file) {
+        history.assume_initial_values();
     }
     if let Some(key) = &args.key
         && !history.retain_key(key)

@@ -9,9 +9,12 @@ use labctl_core::input::HistoryFileError;
 
 use crate::report::number::list_of_choices;
 
+const RECORDED: &str = "history.csv";
+/// Files that accompany the history of a labctl run.
+const RUN_FILES: [&str; 2] = ["manifest.json", "writes.csv"];
 const LOG: &str = "jepsen.log";
 /// The names of a history in the directory of a labctl, Jepsen or Maelstrom run, from the most to the least exact.
-const NAMES: [&str; 5] = ["history.csv", "history.edn", "history.json", "history.txt", LOG];
+const NAMES: [&str; 5] = [RECORDED, "history.edn", "history.json", "history.txt", LOG];
 const STANDARD_INPUT: &str = "-";
 
 pub(super) struct HistoryFile {
@@ -49,6 +52,11 @@ pub(super) fn find<'a>(arguments: impl Iterator<Item = &'a PathBuf>) -> anyhow::
         files.extend(found.into_iter().map(|path| HistoryFile { path, is_discovered: true }));
     }
     Ok(files)
+}
+
+/// Whether labctl recorded the history, in which case every key started absent.
+pub(super) fn is_labctl_run(file: &Path) -> bool {
+    file.ends_with(RECORDED) && RUN_FILES.iter().all(|name| file.with_file_name(name).is_file())
 }
 
 /// The name of a file in messages.

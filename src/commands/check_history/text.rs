@@ -33,8 +33,21 @@ pub(super) fn print(analysis: &Analysis) {
             say!("  Linearizability treats the two as concurrent, whereas a session orders them.");
         }
     }
-    if let Some(value) = &analysis.suggested_initial {
-        say!("\n{}", initial_hint(value));
+    print_initial_values(analysis);
+}
+
+fn print_initial_values(analysis: &Analysis) {
+    let Some(value) = &analysis.suggested_initial else { return };
+    let undecided: Vec<_> = analysis.keys.iter().filter(|key| key.needed_initial.is_some()).collect();
+    if undecided.is_empty() {
+        return say!("\n{}", initial_hint(value));
+    }
+    let noun = if undecided.len() == 1 { "key" } else { "keys" };
+    say!("\nThe result depends on the initial value of the {noun} {}.", names(&undecided));
+    say!("{}", initial_hint(value));
+    say!("If keys start absent, pass --initial '', and the history is not linearizable.");
+    if undecided.iter().any(|key| key.needed_initial.as_ref() != Some(value)) {
+        say!("These keys need different initial values, so check each with --key.");
     }
 }
 
@@ -46,7 +59,7 @@ pub(super) fn counterexamples(analysis: &Analysis) -> impl Iterator<Item = (Guar
 pub(super) fn missing_evidence(result: &GuaranteeResult) -> String {
     let keys = count(result.undecided_keys as u64, "key");
     let read = match result.guarantee {
-        Guarantee::Linearizable if result.undecided_keys > 0 => return format!("the search left {keys} undecided"),
+        Guarantee::Linearizable if result.undecided_keys > 0 => return format!("it is undecided on {keys}"),
         _ if result.undecided_keys > 0 => {
             return format!(
                 "it could not be checked completely on {keys}; that needs a workload that only writes unique values"

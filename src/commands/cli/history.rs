@@ -23,7 +23,7 @@ pub struct CheckHistory {
     /// [default: all that apply]
     #[arg(long, value_name = "GUARANTEE", value_delimiter = ',', value_parser = guarantee_parser())]
     pub require: Vec<Guarantee>,
-    /// The value that every key starts with, in the notation of the file [default: absent]
+    /// The value that every key starts with, in the notation of the file, or '' for absent
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     pub initial: Option<String>,
     /// Check only this key

@@ -73,7 +73,12 @@ struct List<'a> {
 }
 
 impl List<'_> {
-    fn finish(self, explanation: Vec<String>) -> Counterexample {
+    fn finish(self, mut explanation: Vec<String>) -> Counterexample {
+        if let Some(id) = self.history.assumed_initial.get(&self.violating.key) {
+            let value = self.history.value(*id);
+            explanation
+                .push(format!("The key must have started with {value}, which was found before any write of it."));
+        }
         let possible_values = possible_values(self.history, self.violating);
         Counterexample {
             explanation,
@@ -93,7 +98,7 @@ impl List<'_> {
             _ if self.history.value(needed).is_absent() => {
                 vec![format!(
                     "{subject} {result}, but it starts with {} and had not been deleted.",
-                    self.history.initial
+                    self.history.value(self.history.initial_id(self.violating.key))
                 )]
             }
             Some(_) => vec![format!("{subject} {result} before the first write of that value started.")],

@@ -23,9 +23,9 @@ use self::search::{Budget, Register, Settings, Unplaced};
 use self::sessions::Sessions;
 use self::zones::{Source, Sourced, Zones};
 use crate::counterexample::Counterexample;
-use crate::edn::to_edn;
 use crate::guarantee::Guarantee;
 use crate::history::{Entry, History};
+use crate::initial::first_observers;
 use crate::operation::{Kind, Outcome};
 
 /// Once a key is known to be violated, the search for an earlier violation gets this fraction of the time limit.
@@ -97,8 +97,11 @@ pub fn check_with(history: &History, options: Options) -> Analysis {
         ignored_reads,
         unknown_writes,
         guarantees: Guarantee::ALL.map(|guarantee| checker.result(guarantee, &keys)),
+        suggested_initial: keys
+            .iter()
+            .find_map(|key| key.needed_initial.clone())
+            .or_else(|| checker.apparent_initial()),
         keys,
-        suggested_initial: checker.apparent_initial(),
     };
     spellings::explain(&mut analysis, history);
     analysis
@@ -155,14 +158,19 @@ impl<'a> Checker<'a> {
         for (total, tally) in self.totals.iter_mut().zip([linearizable, stale, own_writes, monotonic]) {
             total.merge(tally);
         }
+        let needed_initial = match self.history.assumed_initial.get(&key) {
+            Some(id) if linearizable.violations == 0 => Some(self.history.notation(*id)),
+            _ => None,
+        };
         KeyResult {
             key: self.history.keys.get(key).to_owned(),
-            linearizable: linearizable.violations == 0 && limit.is_none(),
+            linearizable: linearizable.violations == 0 && limit.is_none() && needed_initial.is_none(),
             stale_reads: stale.violations,
             read_your_writes_violations: own_writes.violations,
             monotonic_reads_violations: monotonic.violations,
             searched: is_ambiguous,
             limit,
+            needed_initial,
         }
     }
 
@@ -209,7 +217,7 @@ impl<'a> Checker<'a> {
     fn result(&self, guarantee: Guarantee, keys: &[KeyResult]) -> GuaranteeResult {
         let tally = &self.totals[guarantee as usize];
         let (counterexample, undecided_keys) = if guarantee == Guarantee::Linearizable {
-            (self.linearizability_example(), keys.iter().filter(|key| key.limit.is_some()).count())
+            (self.linearizability_example(), keys.iter().filter(|key| key.is_undecided()).count())
         } else {
             let example = tally.example(self.options.example).map(|anomaly| explain::anomaly(anomaly, self.history));
             (example, keys.iter().filter(|key| key.searched).count())
@@ -244,19 +252,10 @@ impl<'a> Checker<'a> {
         Some(example)
     }
 
-    /// The value of the counterexample, if it was found before any operation on its key had succeeded, and before any
-    /// attempt to write it.
+    /// The value of the counterexample, if only another initial value could explain it.
     fn apparent_initial(&self) -> Option<String> {
         let Anomaly::InvalidRead { read } = self.chosen_anomaly()? else { return None };
-        for earlier in self.history.on_key(read.key).take_while(|entry| !read.precedes(entry)) {
-            let is_attempt =
-                earlier.kind == Kind::Write && earlier.expected.is_none() && earlier.value == read.needed();
-            if is_attempt || earlier.outcome == Outcome::Ok && earlier.precedes(read) {
-                return None;
-            }
-        }
-        let value = self.history.value(read.needed());
-        let text = value.present()?;
-        Some(if self.history.syntax.is_some() { to_edn(&value) } else { text.to_owned() })
+        let first = *first_observers(self.history).get(&read.key)?;
+        if first.needed() == read.needed() { Some(self.history.notation(read.needed())) } else { None }
     }
 }

@@ -22,7 +22,7 @@ pub struct Analysis {
     pub guarantees: [GuaranteeResult; 4],
     /// One result per key, sorted by key.
     pub keys: Vec<KeyResult>,
-    /// A value that a violated key appears to start with, in the notation of
+    /// A value that a violated or undecided key appears to start with, in the notation of
     /// [`History::set_initial`](crate::History::set_initial).
     pub suggested_initial: Option<String>,
 }
@@ -43,8 +43,8 @@ pub struct GuaranteeResult {
     /// The number of reads that could have shown a violation.
     pub eligible_reads: usize,
     pub counterexample: Option<Counterexample>,
-    /// For linearizability, the number of keys whose search reached a limit. Otherwise, the number of keys that were only
-    /// partly checked, because a read has several possible writes. The histories of labctl's own runs have no such keys.
+    /// For linearizability, the number of [undecided](KeyResult::is_undecided) keys. Otherwise, the number of keys that were
+    /// only partly checked, because a read has several possible writes. The histories of labctl's own runs have no such keys.
     #[serde(skip_serializing_if = "is_zero")]
     #[cfg_attr(feature = "schema", schemars(skip))]
     pub undecided_keys: usize,
@@ -95,12 +95,19 @@ pub struct KeyResult {
     pub searched: bool,
     /// The limit that left linearizability undecided.
     pub limit: Option<Limit>,
+    /// The initial value without which the key would not be linearizable, if its initial state is unknown.
+    pub needed_initial: Option<String>,
 }
 
 impl KeyResult {
     /// Whether the key is proven not to be linearizable.
     pub fn is_violated(&self) -> bool {
-        !self.linearizable && self.limit.is_none()
+        !self.linearizable && !self.is_undecided()
+    }
+
+    /// Whether the search reached a limit, or the result depends on an unknown initial value.
+    pub fn is_undecided(&self) -> bool {
+        self.limit.is_some() || self.needed_initial.is_some()
     }
 
     fn known(&self, violations: usize) -> Option<usize> {
@@ -117,16 +124,19 @@ struct KeyJson {
     read_your_writes_violations: Option<usize>,
     monotonic_reads_violations: Option<usize>,
     limit: Option<Limit>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    needed_initial: Option<String>,
 }
 
 impl From<KeyResult> for KeyJson {
     fn from(result: KeyResult) -> Self {
         Self {
-            linearizable: result.limit.is_none().then_some(result.linearizable),
+            linearizable: if result.is_undecided() { None } else { Some(result.linearizable) },
             stale_reads: result.known(result.stale_reads),
             read_your_writes_violations: result.known(result.read_your_writes_violations),
             monotonic_reads_violations: result.known(result.monotonic_reads_violations),
             limit: result.limit,
+            needed_initial: result.needed_initial,
             key: result.key,
         }
     }

@@ -121,6 +121,34 @@ fn initial_value_is_suggested_and_replaces_absence() {
 }
 
 #[test]
+fn an_unknown_initial_value_leaves_only_its_key_undecided() {
+    for (rows, violated, undecided) in [
+        ("1,read,k,0,0,1,ok 1,write,k,1,2,3,ok 2,read,k,1,4,5,ok", 0, 1),
+        ("1,cas,k,1,0,1,ok,0 1,write,k,0,2,3,ok 1,read,k,0,4,5,ok", 0, 1),
+        ("1,read,j,7,0,1,ok 1,read,k,0,2,3,ok 1,read,l,,4,5,ok", 0, 2),
+        // No initial value explains these.
+        ("1,read,k,0,0,1,ok 1,write,k,1,2,3,ok 2,read,k,0,4,5,ok", 1, 0),
+        ("1,read,k,0,0,1,ok 2,read,k,7,0,1,ok", 1, 0),
+        ("1,read,k,0,0,1,ok 1,read,k,,2,3,ok", 1, 0),
+        ("1,write,k,1,0,1,ok 1,read,k,0,2,3,ok", 1, 0),
+        ("1,read,j,0,0,1,ok 1,write,k,1,2,3,ok 1,read,k,,4,5,ok", 1, 1),
+        // A write explains these.
+        ("1,write,k,0,0,9,ok 2,read,k,0,1,2,ok", 0, 0),
+        ("1,cas,k,0,0,9,ok, 2,read,k,0,1,2,ok", 0, 0),
+    ] {
+        let mut history = read(rows).unwrap();
+        history.assume_initial_values();
+        let analysis = check(&history);
+        let result = analysis.result(Guarantee::Linearizable);
+        assert_eq!((result.violations, result.undecided_keys), (violated, undecided), "{rows}");
+        assert_eq!(analysis.keys.iter().filter(|key| key.is_violated()).count(), violated, "{rows}");
+        assert!(result.counterexample.as_ref().is_none_or(|example| example.key == "k"), "{rows}");
+        history.set_initial("").unwrap();
+        assert_eq!(check(&history).result(Guarantee::Linearizable).violations, violated + undecided, "{rows}");
+    }
+}
+
+#[test]
 fn bad_input_names_the_line_and_the_cause() {
     for (row, cause) in [
         ("2,read,k,a,30,20,ok", "ends at 20, before its start at 30"),
