@@ -16,11 +16,19 @@ fn an_oversized_grid_is_refused() {
 #[cfg(target_os = "linux")]
 fn a_workload_that_exceeds_the_memory_limit_is_refused() {
     let lab = Lab::new(SMALL);
-    for command in ["run 1 --backend sim --dry-run", "explore --quorums 1"] {
-        let ended = lab.shell(&format!("ulimit -v 16000000; labctl {command} --writes 10000000 --followers 99"));
+    // The last two workloads are too large only because of their keys.
+    for (command, writes) in [
+        ("run 1 --backend sim --dry-run", "10000000"),
+        ("explore --quorums 1", "10000000"),
+        ("run 1 --backend sim --dry-run --keys 200000", "200000"),
+        ("explore --quorums 1 --seeds 1 --keys 200000,1", "200000"),
+    ] {
+        let ended = lab.shell(&format!("ulimit -v 16000000; labctl {command} --writes {writes} --followers 99"));
         assert_eq!(ended.code, Some(5), "{ended:?}");
-        assert!(ended.stderr.contains("10000000 writes need about 39196 MiB of memory"), "{ended:?}");
+        assert!(ended.stderr.contains(&format!("{writes} writes need about ")), "{ended:?}");
     }
+    let ended = lab.shell("ulimit -v 16000000; labctl run 1 --backend sim --dry-run --writes 200000 --keys 200000");
+    assert_eq!(ended.code, Some(0), "{ended:?}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail, ensure};
 use indicatif::ProgressBar;
 use labctl_core::suggestion::Suggestion;
-use labctl_run::machine;
+use labctl_run::machine::{self, Task};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -67,9 +67,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     if let Some(limit) = points.iter().find_map(|point| refuse_values(&point.experiment.workload)) {
         bail!("experiment {name}: {limit}; reduce --writes, or reduce value_bytes in {}", paths.config.display());
     }
-    if let Some(largest) = points.iter().max_by_key(|point| point.replications()) {
-        machine::check_workload(&largest.experiment)?;
-    }
+    check_memory(&points, threads(args))?;
     if let Some(shard) = args.shard {
         return explore_part(paths, args, shard, points).await;
     }
@@ -111,6 +109,16 @@ fn check_size(args: &Explore, experiment: &Experiment) -> anyhow::Result<()> {
         "the grid has up to {points} points, and the limit is {MAX_POINTS}; shorten the lists"
     );
     Ok(())
+}
+
+fn check_memory(points: &[Point], threads: usize) -> Result<(), machine::MemoryError> {
+    let runs = points.iter().fold(0, |runs: u64, point| runs.saturating_add(point.seeds));
+    let threads = runs.min(threads as u64) as usize;
+    let tasks = points.iter().map(|point| (point, Task::Explore { quorum: point.quorum, seeds: point.seeds, threads }));
+    match tasks.max_by_key(|(point, task)| task.peak_bytes(&point.experiment)) {
+        Some((largest, task)) => machine::check_workload(&largest.experiment, task),
+        None => Ok(()),
+    }
 }
 
 fn threads(args: &Explore) -> usize {

@@ -60,6 +60,9 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
         return Ok(Exit::Success);
     }
     let plans = plan::from_arguments(&config, paths, args)?;
+    for plan in &plans {
+        plan.check_memory(!args.no_report)?;
+    }
     let schedule = Schedule::new(&plans)?;
     for plan in &plans {
         output::hide_credentials(&plan.experiment);

@@ -2,6 +2,7 @@
 
 use std::num::NonZeroU32;
 
+use anyhow::Context as _;
 use futures_util::future::LocalBoxFuture;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName, SwarmSettings};
@@ -10,6 +11,8 @@ use labctl_core::model::Quorum;
 use tokio_util::sync::CancellationToken;
 
 use crate::nodes::SharedCluster;
+
+use crate::machine::{Task, check_workload};
 
 /// An experiment, and how to run and save it.
 #[derive(Clone)]
@@ -38,6 +41,14 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Fails if the runs, or their report, would not fit in memory.
+    #[doc(hidden)]
+    pub fn check_memory(&self, has_report: bool) -> anyhow::Result<()> {
+        let jobs = self.jobs.map_or(1, |jobs| jobs.get() as usize);
+        let task = Task::Run { quorums: &self.quorums, jobs, has_report };
+        check_workload(&self.experiment, task).with_context(|| format!("experiment {}", self.name))
+    }
+
     /// One round at the experiment's quorums, without saving or integration tests.
     #[must_use]
     pub fn new(name: ExperimentName, experiment: Experiment) -> Self {

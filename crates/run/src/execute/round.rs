@@ -62,7 +62,7 @@ impl Round {
         let experiment = Experiment { seed: seed_of_round(plan.experiment.seed, number), ..plan.experiment.clone() };
         let planned = Experiment { quorums: plan.quorums.clone(), ..experiment.clone() };
         let system = system_of(&planned).with_context(|| format!("experiment {}", plan.name))?;
-        machine::check_workload(&experiment).with_context(|| format!("experiment {}", plan.name))?;
+        plan.check_memory(false)?;
         Ok(Self {
             plan: plan.clone(),
             number,
@@ -177,6 +177,11 @@ impl Round {
             && let Some(runs) = u32::try_from(quorums.len()).ok().and_then(NonZeroU32::new)
             && (2..=MAX_PARALLEL_RUNS).contains(&runs.get())
             && self.parallel_cpu_load(quorums).is_some_and(|load| load <= MAX_CPU_LOAD)
+            && machine::check_workload(
+                &self.experiment,
+                machine::Task::Run { quorums, jobs: quorums.len(), has_report: true },
+            )
+            .is_ok()
         {
             note(&format!("measuring {runs} quorums in parallel; use `--jobs 1` to run them sequentially"));
             return Ok(Overlap::Together(runs));

@@ -25,10 +25,10 @@ pub enum LimitError {
 #[non_exhaustive]
 pub enum MemoryError {
     #[error(
-        "{writes} writes need about {needed_mib} MiB of memory, but only {free_mib} MiB are available; reduce `writes` \
-         or `followers`"
+        "{writes} writes need about {needed_mib} MiB of memory, but only {free_mib} MiB are available; reduce `writes`, \
+         `keys`, `value_bytes`, `read_share` or `followers`{parallelism}"
     )]
-    TooManyWrites { writes: u32, needed_mib: u64, free_mib: u64 },
+    TooManyWrites { writes: u32, needed_mib: u64, free_mib: u64, parallelism: &'static str },
     #[error(
         "this file needs about {needed_mib} MiB of memory, but only {free_mib} MiB are available; split it by key, or \
          use a larger machine"

@@ -9,11 +9,7 @@ use labctl_core::platform;
 use rustix::process::{Resource, getrlimit};
 
 use super::error::{LimitError, MemoryError};
-
-/// The memory that a run keeps for each write, and for each of its replication messages. Together they match the growth
-/// of a simulated run with five followers, which is 350 bytes per write.
-const BYTES_PER_WRITE: u64 = 150;
-const BYTES_PER_MESSAGE: u64 = 40;
+use super::footprint::{PROGRAM_BYTES, Task};
 
 /// The memory that new programs can use without swapping, if the system reports it.
 pub fn available_memory_mib() -> Option<u64> {
@@ -42,13 +38,21 @@ pub fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
     }
 }
 
-/// Rejects a workload whose records cannot fit in memory.
-pub fn check_workload(experiment: &Experiment) -> Result<(), MemoryError> {
-    let (writes, needed_mib) = (experiment.workload.writes.get(), workload_mib(experiment));
-    match usable_memory_mib() {
-        Some(free_mib) if needed_mib > free_mib => Err(MemoryError::TooManyWrites { writes, needed_mib, free_mib }),
-        _ => Ok(()),
+/// Rejects a workload that cannot fit in memory.
+pub fn check_workload(experiment: &Experiment, task: Task<'_>) -> Result<(), MemoryError> {
+    let Some(usable_mib) = usable_memory_mib() else { return Ok(()) };
+    // The estimate includes the program, most of which is already loaded.
+    let free_mib = usable_mib + proc_mib("self/status", "VmRSS:").unwrap_or(0).min(PROGRAM_BYTES / MIB);
+    let needed_mib = task.peak_bytes(experiment).div_ceil(MIB);
+    if needed_mib <= free_mib {
+        return Ok(());
     }
+    let parallelism = match task {
+        Task::Run { jobs: 2.., .. } => ", or `--jobs`",
+        Task::Run { .. } => "",
+        Task::Explore { .. } => ", or `--seeds` or `--threads`",
+    };
+    Err(MemoryError::TooManyWrites { writes: experiment.workload.writes.get(), needed_mib, free_mib, parallelism })
 }
 
 /// Rejects a file whose contents would need more than the available memory.
@@ -58,11 +62,6 @@ pub fn check_file_memory(needed_bytes: u64) -> Result<(), MemoryError> {
         Some(free_mib) if needed_mib > free_mib => Err(MemoryError::FileTooLarge { needed_mib, free_mib }),
         _ => Ok(()),
     }
-}
-
-fn workload_mib(experiment: &Experiment) -> u64 {
-    let per_write = BYTES_PER_WRITE + BYTES_PER_MESSAGE * u64::from(experiment.followers.get());
-    u64::from(experiment.workload.writes.get()) * per_write / MIB
 }
 
 /// The memory that this process can still take: the least that the machine, its own limits and its container leave.

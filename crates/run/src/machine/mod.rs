@@ -2,6 +2,7 @@
 
 mod cpu;
 mod error;
+mod footprint;
 mod git;
 mod memory;
 mod open_files;
@@ -15,6 +16,7 @@ use labctl_core::data::{BuildProfile, HostFacts};
 pub use self::cpu::CpuTicks;
 pub(crate) use self::cpu::is_busy;
 pub use self::error::{LimitError, MemoryError};
+pub use self::footprint::Task;
 pub use self::git::{commit_of, git};
 use self::memory::memory_mib;
 pub use self::memory::{available_memory_mib, check_file_memory, check_memory, check_workload, usable_memory_mib};

@@ -1,0 +1,124 @@
+//! Estimates the peak memory of a command, including the nodes that it simulates or starts.
+//!
+//! The constants are measured peaks with a margin of about a tenth. `scripts/acceptance/memory` compares them with the
+//! present program.
+
+use labctl_core::config::{Experiment, KeyOrder};
+use labctl_core::input::MIB;
+use labctl_core::model::Quorum;
+
+/// The program itself, and the program while it draws the plots of an exploration or of a run.
+pub(super) const PROGRAM_BYTES: u64 = 64 * MIB;
+const EXPLORING_BYTES: u64 = 100 * MIB;
+const REPORTING_BYTES: u64 = 160 * MIB;
+
+/// A run copies the trace of its replication messages from the nodes. An exploration reads it in place.
+const RUN: RecordBytes = RecordBytes { per_write: 390, per_message: 270 };
+const EXPLORATION: RecordBytes = RecordBytes { per_write: 290, per_message: 40 };
+const BYTES_PER_READ: u64 = 260;
+const BYTES_PER_MESSAGE_IN_FLIGHT: u64 = 1_000;
+/// One key on one node, in its store and in two dumps.
+const BYTES_PER_ENTRY: u64 = 1_550;
+/// How often a value is held for its write, and for each node that stores it.
+const COPIES_PER_WRITE: f64 = 2.3;
+const COPIES_PER_ENTRY: f64 = 3.3;
+/// One latency or lag that an exploration keeps for each seed, and then sorts.
+const BYTES_PER_TIME: u64 = 16;
+
+#[derive(Clone, Copy)]
+struct RecordBytes {
+    per_write: u64,
+    per_message: u64,
+}
+
+/// What a command does with an experiment.
+#[derive(Debug, Clone, Copy)]
+pub enum Task<'a> {
+    /// Measures up to `jobs` of the quorums at once.
+    Run { quorums: &'a [Quorum], jobs: usize, has_report: bool },
+    /// Simulates the seeds of one quorum, with `threads` runs at once.
+    Explore { quorum: Quorum, seeds: u64, threads: usize },
+}
+
+impl Task<'_> {
+    pub fn peak_bytes(self, experiment: &Experiment) -> u64 {
+        match self {
+            Self::Run { quorums, jobs, has_report } => {
+                // One more run is saved while the others are measured.
+                let held = quorums.len().min(jobs + 1) as u64;
+                let in_flight = quorums.iter().map(|quorum| in_flight_bytes(experiment, *quorum)).max().unwrap_or(0);
+                let program = if has_report { REPORTING_BYTES } else { PROGRAM_BYTES };
+                program + held * record_bytes(experiment, RUN) + quorums.len().min(jobs) as u64 * in_flight
+            }
+            Self::Explore { quorum, seeds, threads } => {
+                // A write has a latency, a lag, and an arrival at each follower that it did not wait for.
+                let times = 2 + u64::from(experiment.followers.get().saturating_sub(quorum.get()));
+                let per_seed = u64::from(experiment.workload.writes.get()) * times * BYTES_PER_TIME;
+                let per_run = record_bytes(experiment, EXPLORATION) + in_flight_bytes(experiment, quorum);
+                (EXPLORING_BYTES + threads as u64 * per_run).saturating_add(seeds.saturating_mul(per_seed))
+            }
+        }
+    }
+}
+
+fn record_bytes(experiment: &Experiment, record: RecordBytes) -> u64 {
+    let writes = u64::from(experiment.workload.writes.get());
+    let followers = u64::from(experiment.followers.get());
+    let entries = written_keys(experiment) * (followers + 1);
+    let reads = (writes as f64 * experiment.clients.reads_per_write()) as u64;
+    let values = writes as f64 * COPIES_PER_WRITE + entries as f64 * COPIES_PER_ENTRY;
+    writes * (record.per_write + record.per_message * followers)
+        + entries * BYTES_PER_ENTRY
+        + reads * BYTES_PER_READ
+        + values as u64 * u64::from(experiment.workload.value_bytes.get())
+}
+
+/// Messages outlive the write that sent them. At W = 0, all writes may be sent before the first message arrives.
+fn in_flight_bytes(experiment: &Experiment, quorum: Quorum) -> u64 {
+    let workload = &experiment.workload;
+    let limit = if quorum.get() == 0 { u32::MAX } else { 2 * workload.concurrency.get() };
+    u64::from(workload.writes.get().min(limit)) * u64::from(experiment.followers.get()) * BYTES_PER_MESSAGE_IN_FLIGHT
+}
+
+fn written_keys(experiment: &Experiment) -> u64 {
+    let workload = &experiment.workload;
+    if workload.key_order == KeyOrder::Rotation {
+        return workload.keys.get().min(workload.writes.get()).into();
+    }
+    let mut is_written = vec![false; workload.keys.get() as usize];
+    for key in workload.key_numbers(experiment.seed) {
+        is_written[key as usize] = true;
+    }
+    is_written.into_iter().map(u64::from).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_estimate_is_between_a_measured_peak_and_twice_that_peak() {
+        // Writes, keys, value bytes, read share and followers, and the peak MiB of `run 1 --no-report` and of `explore`.
+        for (writes, keys, value_bytes, read_share, followers, peaks_mib) in [
+            (100, 10, 0, 0.0, 5, [48, 87]),
+            (60_000, 10, 0, 0.0, 5, [130, 88]),
+            (20_000, 20_000, 0, 0.0, 5, [226, 188]),
+            (5_000, 5_000, 0, 0.0, 25, [257, 200]),
+            (1_000, 10, 65_536, 0.0, 1, [177, 172]),
+            (300, 300, 65_536, 0.0, 5, [420, 415]),
+            (5_000, 10, 0, 0.99, 5, [165, 160]),
+        ] {
+            let mut experiment = Experiment { followers: followers.try_into().unwrap(), ..Experiment::default() };
+            experiment.workload.writes = writes.try_into().unwrap();
+            experiment.workload.keys = keys.try_into().unwrap();
+            experiment.workload.value_bytes = value_bytes.try_into().unwrap();
+            experiment.clients.read_share = read_share.try_into().unwrap();
+            let quorum = Quorum::constant(1);
+            let run = Task::Run { quorums: &[quorum], jobs: 1, has_report: false };
+            for (task, peak_mib) in [run, Task::Explore { quorum, seeds: 1, threads: 1 }].into_iter().zip(peaks_mib) {
+                let estimate_mib = task.peak_bytes(&experiment) / MIB;
+                assert!((peak_mib..=2 * peak_mib).contains(&estimate_mib), "{task:?}: {estimate_mib} for {peak_mib}");
+            }
+        }
+    }
+}
