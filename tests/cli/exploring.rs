@@ -208,11 +208,14 @@ fn the_command_in_the_report_repeats_the_grid() {
 
 #[test]
 #[ignore = "slow"]
-fn the_merge_command_has_the_delays_that_the_shards_do_not_record() {
+fn a_plain_merge_has_the_options_of_the_shards() {
     let lab = lab_with_a_slow_follower();
-    let shard = lab.shell("labctl explore -e slow --quorums 1 --max-delay-ms 10 --seeds 1 --shard 1/1");
-    lab.shell(shard.stderr.split('`').nth(1).unwrap());
-    assert!(lab.read("explore/report.md").contains(" --max-delay-ms 10 "));
+    lab.shell("cp experiments.toml other.toml");
+    let grid = "labctl explore -e slow --config other.toml --quorums 1 --max-delay-ms 10 --seeds 1";
+    lab.shell(&format!("{grid} --shard 1/1 --out parts && labctl explore --merge --out parts && {grid} --out one"));
+    let report = lab.read("parts/report.md");
+    assert!(report.contains(" --max-delay-ms 10 ") && report.contains(" --config other.toml"), "{report}");
+    assert_eq!(report, lab.read("one/report.md"));
 }
 
 #[test]

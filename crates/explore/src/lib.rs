@@ -2,7 +2,7 @@
 //!
 //! A [`Grid`] expands to [`Point`]s. Start reading at [`explore`], which simulates their runs on a thread pool.
 //! [`PointRow`] aggregates the runs of one point, and [`ResultsFile`] saves the rows so that an interrupted exploration
-//! can resume. [`merged`] combines shards from several machines, and [`write_exploration`] writes the report.
+//! can resume. [`merged`] combines shards from several machines, and [`write_report`] writes the report.
 
 mod figures;
 mod grid;
@@ -20,7 +20,7 @@ use std::thread;
 pub use figures::{PointMetrics, Predicted, RunOutcome};
 pub use grid::{Grid, Point};
 pub use parts::{MergeError, ShardMetadata, merged, part_file};
-pub use report::{ExplorationFiles, warnings, write_exploration, write_report, write_report_with_delays};
+pub use report::{ExplorationFiles, Invocation, warnings, write_report};
 pub use results::{NAME, PointConditions, PointRow, ResultsFile};
 
 use tokio_util::sync::CancellationToken;

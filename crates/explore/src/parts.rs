@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::report::Invocation;
 use super::results::{PointConditions, PointRow, ResultsFile};
 use labctl_core::data::DataError;
 use labctl_core::model::{Shard, sha256};
@@ -33,6 +34,15 @@ pub struct ShardMetadata {
     /// The first of `seeds` consecutive seeds.
     seed: u64,
     seeds: u64,
+}
+
+/// The contents of a shard's JSON file.
+#[derive(Serialize, Deserialize)]
+struct ShardFile {
+    #[serde(flatten)]
+    metadata: ShardMetadata,
+    /// Not compared between shards, because each machine may have its own path. Absent before labctl recorded it.
+    invocation: Option<Invocation>,
 }
 
 /// The reason why shards cannot be merged.
@@ -69,15 +79,16 @@ impl ShardMetadata {
     ///
     /// # Errors
     /// [`MergeError::Foreign`] if the existing file belongs to a different exploration.
-    pub fn write(&self, folder: &Path, shard: Shard) -> Result<(), MergeError> {
+    pub fn write(&self, folder: &Path, shard: Shard, invocation: Invocation) -> Result<(), MergeError> {
         let path = folder.join(part_file(shard, ".json"));
         if path.exists() {
-            return match read(&path)? == *self {
+            return match read(&path)?.metadata == *self {
                 true => Ok(()),
                 false => Err(foreign(&path, "choose another folder with --out")),
             };
         }
-        let text = serde_json::to_string_pretty(self).unwrap_or_default() + "\n";
+        let file = ShardFile { metadata: self.clone(), invocation: Some(invocation) };
+        let text = serde_json::to_string_pretty(&file).unwrap_or_default() + "\n";
         output::write(&path, text.as_bytes()).map_err(std::io::Error::from).map_err(io(&path, "write"))
     }
 }
@@ -87,7 +98,7 @@ fn io(path: &Path, action: &'static str) -> impl FnOnce(std::io::Error) -> Merge
     move |source| DataError::Io { path, action, source }.into()
 }
 
-fn read(path: &Path) -> Result<ShardMetadata, MergeError> {
+fn read(path: &Path) -> Result<ShardFile, MergeError> {
     let bytes = fs::read(path).map_err(io(path, "read"))?;
     let invalid = |error: serde_json::Error| {
         let (line, message) = (error.line() as u64, format!("invalid shard metadata: {error}"));
@@ -101,11 +112,11 @@ fn foreign(path: &Path, advice: &str) -> MergeError {
     MergeError::Foreign(format!("{}: {what}; {advice}", path.display()))
 }
 
-/// Reads all shards in `folder`, and returns their points in grid order.
+/// Reads all shards in `folder`, and returns their points in grid order, with the options of the first shard.
 ///
 /// # Errors
 /// If a shard is missing, incomplete, unreadable or from a different exploration.
-pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
+pub fn merged(folder: &Path) -> Result<(Vec<PointRow>, Option<Invocation>), MergeError> {
     let mut parts: BTreeMap<u32, (Shard, PathBuf)> = BTreeMap::new();
     for entry in fs::read_dir(folder).map_err(io(folder, "read"))? {
         let name = entry.map_err(io(folder, "read"))?.file_name();
@@ -117,9 +128,9 @@ pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
         let what = "no shards found; `labctl explore --shard 1/8` creates the first of eight shards";
         return Err(MergeError::Foreign(format!("{}: {what}", folder.display())));
     };
-    let facts = read(&first_path)?;
+    let ShardFile { metadata: facts, invocation } = read(&first_path)?;
     for (shard, path) in parts.values() {
-        if shard.of != first.of || read(path)? != facts {
+        if shard.of != first.of || read(path)?.metadata != facts {
             return Err(foreign(
                 path,
                 &format!("compare it with {}, and remove the wrong shard", first_path.display()),
@@ -143,7 +154,7 @@ pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
         return Err(MergeError::Missing(format!("{}: {}", folder.display(), missing.join("; "))));
     }
     let parts = rows.len();
-    Ok((0..facts.points).filter_map(|index| rows[index % parts].next()).collect())
+    Ok(((0..facts.points).filter_map(|index| rows[index % parts].next()).collect(), invocation))
 }
 
 #[cfg(test)]

@@ -22,8 +22,8 @@ use crate::commands::cli::{Exit, Explore, Format, Paths};
 use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
 use crate::data::Lock;
 use crate::explore::{
-    ExplorationFiles, Grid, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata, Work,
-    explore, merged, part_file, warnings, write_report_with_delays,
+    ExplorationFiles, Grid, Invocation, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata,
+    Work, explore, merged, part_file, warnings, write_report,
 };
 use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
 use crate::sim::{SimError, can_simulate};
@@ -79,7 +79,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     let rows =
         spawn_blocking(move || simulate_missing(results, points, threads, &stop)).await.context("exploring")??;
     activity.set("finishing the report");
-    report(paths, args, rows).await?;
+    report(args, rows, invocation(paths, args)).await?;
     if cancel.is_cancelled() {
         return Err(SimError::Interrupted.into());
     }
@@ -133,8 +133,8 @@ async fn explore_part(paths: &Paths, args: &Explore, shard: Shard, points: Vec<P
     // Shards can be merged only if the same commit produced them, and only this crate knows the commit.
     let mut facts = ShardMetadata::of(&conditions)?;
     env!("LABCTL_VERSION").clone_into(&mut facts.labctl_version);
-    facts.write(&args.out, shard)?;
-    let merge = paths.suggest(merge_command(args, &points));
+    facts.write(&args.out, shard, invocation(paths, args))?;
+    let merge = paths.suggest(Suggestion::new("explore").flag("--merge").path("--out", &args.out));
     let own: Vec<Point> =
         points.into_iter().enumerate().filter_map(|(index, point)| shard.has(index).then_some(point)).collect();
     let cancel = signals::cancel_on_signal(Activity::new("stopping the simulations"))?;
@@ -147,30 +147,20 @@ async fn explore_part(paths: &Paths, args: &Explore, shard: Shard, points: Vec<P
     Ok(Exit::Success)
 }
 
-/// The report needs the delay options, which the shards do not record if followers have individual delays.
-fn merge_command(args: &Explore, points: &[Point]) -> Suggestion {
-    let mut command = Suggestion::new("explore").flag("--merge").path("--out", &args.out);
-    if points.iter().any(|point| !point.experiment.network.follower.is_empty()) {
-        for (flag, value) in delay_options(args) {
-            command = command.option(flag, value);
-        }
-    }
-    command
-}
-
-fn delay_options(args: &Explore) -> Vec<(&'static str, String)> {
+fn invocation(paths: &Paths, args: &Explore) -> Invocation {
     let mut options = Vec::new();
     options.extend(args.min_delay_ms.iter().map(|ms| ("--min-delay-ms", ms.to_string())));
     options.extend(args.max_delay_ms.iter().map(|ms| ("--max-delay-ms", ms.to_string())));
     options.extend(args.delay.iter().map(|delay| ("--delay", delay.to_string())));
     options.extend(args.ack_delay.iter().map(|delay| ("--ack-delay", delay.to_string())));
-    options
+    let config = Some(paths.config.as_path()).filter(|config| config.as_os_str() != experiments::FILE);
+    Invocation::new(config, options.into_iter().map(|(flag, value)| (flag.to_owned(), value)).collect())
 }
 
 /// Merges the shards, with the same result as an unsharded run.
 async fn merge(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     let _lock = Lock::take(&args.out, ".lock")?;
-    let rows = match merged(&args.out) {
+    let (rows, saved) = match merged(&args.out) {
         Err(MergeError::Missing(what)) => {
             note!("{what}; to finish, run `labctl explore --shard K/N` with the original arguments");
             return Ok(Exit::Incomplete);
@@ -183,18 +173,14 @@ async fn merge(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
             results.append(row.clone())?;
         }
     }
-    report(paths, args, rows).await?;
+    report(args, rows, saved.unwrap_or_else(|| invocation(paths, args))).await?;
     Ok(Exit::Success)
 }
 
 /// Writes the report on these points, and prints them.
-async fn report(paths: &Paths, args: &Explore, rows: Vec<PointRow>) -> anyhow::Result<()> {
+async fn report(args: &Explore, rows: Vec<PointRow>, invocation: Invocation) -> anyhow::Result<()> {
     let out = args.out.clone();
-    let config = Some(paths.config.clone()).filter(|config| config.as_os_str() != experiments::FILE);
-    let delays = delay_options(args);
-    let report = spawn_blocking(move || {
-        write_report_with_delays(&rows, &out, config.as_deref(), &delays).map(|files| (rows, files))
-    });
+    let report = spawn_blocking(move || write_report(&rows, &out, &invocation).map(|files| (rows, files)));
     let (rows, ExplorationFiles { written, archive }) = report.await.context("rendering the report")??;
     if let Some(archive) = archive {
         note!("moved an edited or unrelated report to {}", archive.display());

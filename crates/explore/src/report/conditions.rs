@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use serde::{Deserialize, Serialize};
+
 use crate::{PointConditions, PointRow};
 use labctl_core::config::KeyOrder;
 use labctl_core::model::Distribution;
@@ -100,8 +102,26 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
     )
 }
 
-/// The command that reproduces these points. `given_delays` are used if the points only describe their delays in words.
-pub(super) fn command(points: &[PointRow], config: Option<&Path>, given_delays: &[(&str, String)]) -> String {
+/// The options that the report's command needs, and that the points do not record.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Invocation {
+    /// The file that defines the experiment, unless it is the default file.
+    config: Option<String>,
+    /// Whether `config` is only the last part of an absolute path, which may identify the user.
+    pub(super) is_shortened: bool,
+    /// The delay options. The points describe individual delays of followers only in words.
+    delays: Vec<(String, String)>,
+}
+
+impl Invocation {
+    pub fn new(config: Option<&Path>, delays: Vec<(String, String)>) -> Self {
+        let name = config.filter(|path| path.is_absolute()).and_then(Path::file_name).map(Path::new);
+        Self { config: name.or(config).map(|path| path.display().to_string()), is_shortened: name.is_some(), delays }
+    }
+}
+
+/// The command that reproduces these points.
+pub(super) fn command(points: &[PointRow], invocation: &Invocation) -> String {
     let Some(first) = points.first().map(|point| &point.conditions) else {
         return String::new();
     };
@@ -112,7 +132,8 @@ pub(super) fn command(points: &[PointRow], config: Option<&Path>, given_delays: 
         .option("-e", &first.experiment)
         .option("--quorums", comma_separated(largest, |c| c.quorum.to_string()))
         .option("--followers", comma_separated(points, |c| c.followers.to_string()));
-    let delays = if first.delay.parse::<Distribution>().is_ok() { &delay_options(points) } else { given_delays };
+    let given = invocation.delays.iter().map(|(flag, value)| (flag.as_str(), value.clone()));
+    let delays = if first.delay.parse::<Distribution>().is_ok() { delay_options(points) } else { given.collect() };
     for (flag, value) in delays {
         command = command.option(flag, value);
     }
@@ -125,7 +146,7 @@ pub(super) fn command(points: &[PointRow], config: Option<&Path>, given_delays: 
         .option("--pacing", comma_separated(points, |c| c.pacing.to_string()))
         .option("--seed", first.seed)
         .option("--seeds", first.seeds)
-        .optional("--config", config.map(Path::display))
+        .optional("--config", invocation.config.as_ref())
         .to_string()
 }
 

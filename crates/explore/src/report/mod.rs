@@ -7,6 +7,7 @@ mod tests;
 
 use std::path::{Path, PathBuf};
 
+pub use self::conditions::Invocation;
 use self::conditions::condition_groups;
 use self::measures::{CRASH, DIVERGENCE, FAILOVER, LATENCY, Measure, STALENESS, Trend, VISIBLE};
 use super::PointRow;
@@ -40,38 +41,17 @@ pub struct ExplorationFiles {
     pub archive: Option<PathBuf>,
 }
 
-/// Like [`write_report`], but returns only the new files.
-///
-/// # Errors
-/// As [`write_report`].
-pub fn write_exploration(points: &[PointRow], folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    Ok(write_report(points, folder, None)?.written)
-}
-
-/// Writes the report on these points into `folder`. `config` is the file that defines the experiment, unless it is the
-/// default file.
+/// Writes the report on these points into `folder`.
 ///
 /// # Errors
 /// If rendering or writing fails. Each file is then either complete or unchanged.
 pub fn write_report(
     points: &[PointRow],
     folder: &Path,
-    config: Option<&Path>,
-) -> Result<ExplorationFiles, ReportError> {
-    write_report_with_delays(points, folder, config, &[])
-}
-
-/// Like [`write_report`], with the delay options of the command line. The points do not record those options if
-/// followers have individual delays.
-#[doc(hidden)]
-pub fn write_report_with_delays(
-    points: &[PointRow],
-    folder: &Path,
-    config: Option<&Path>,
-    given_delays: &[(&str, String)],
+    invocation: &Invocation,
 ) -> Result<ExplorationFiles, ReportError> {
     let mut figures = Figures::default();
-    let document = document(points, reproduction(points, config, given_delays), &mut figures)?;
+    let document = document(points, reproduction(points, invocation), &mut figures)?;
     let (html, markdown) = (page::html(&document)?, page::markdown(&document)?);
     let pictures = figures.draw()?;
     let texts = [("report.html", html.as_bytes()), ("report.md", markdown.as_bytes())];
@@ -105,12 +85,14 @@ fn document(points: &[PointRow], reproduction: Vec<Block>, figures: &mut Figures
     })
 }
 
-/// The command that repeats the exploration. An absolute path is shortened, because it may identify the user.
-fn reproduction(points: &[PointRow], config: Option<&Path>, given_delays: &[(&str, String)]) -> Vec<Block> {
-    let name = config.filter(|path| path.is_absolute()).and_then(Path::file_name).map(Path::new);
-    let place = name.map(|_| Block::paragraph("Run this command in the directory of the configuration file."));
-    let command = Block::Code { language: "sh", text: conditions::command(points, name.or(config), given_delays) };
-    place.into_iter().chain([command]).collect()
+/// The command that repeats the exploration.
+fn reproduction(points: &[PointRow], invocation: &Invocation) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    if invocation.is_shortened {
+        blocks.push(Block::paragraph("Run this command in the directory of the configuration file."));
+    }
+    blocks.push(Block::Code { language: "sh", text: conditions::command(points, invocation) });
+    blocks
 }
 
 fn section(id: &'static str, heading: &'static str, blocks: Vec<Block>) -> Section {

@@ -41,7 +41,7 @@ fn points() -> Vec<PointRow> {
 fn the_report_is_deterministic_and_states_the_trends() {
     let (points, folder) = (points(), tempfile::tempdir().unwrap());
     let write = || {
-        let written = write_exploration(&points, folder.path()).unwrap();
+        let written = write_report(&points, folder.path(), &Invocation::default()).unwrap().written;
         written.iter().map(|path| fs::read(path).unwrap()).collect::<Vec<_>>()
     };
     let files = write();
