@@ -22,7 +22,7 @@ pub struct QuorumRow {
     /// The number of followers that can be down while writes still succeed.
     pub follower_failures_tolerated: u32,
     /// Acknowledged writes that saved runs lost at this W.
-    pub measured_loss: Option<u64>,
+    pub measured_loss: Option<labctl_metrics::Bounds<u64>>,
     pub limits: Vec<JudgedLimit>,
 }
 
@@ -88,7 +88,8 @@ impl<'a> Evaluator<'a> {
         facts.none_lost_from = facts.none_lost_from.zip(min_durable).map(|(a, b)| a.max(b));
         facts.beside_leader = zones.followers_beside_leader();
 
-        let guarantee = min_durable.is_some_and(|min| quorum == 0 || quorum >= min) && measured_loss.unwrap_or(0) == 0;
+        let guarantee = min_durable.is_some_and(|min| quorum == 0 || quorum >= min)
+            && measured_loss.is_none_or(|lost| lost.lower == 0);
         let tolerated = rules.follower_failures_tolerated(quorum, facts.followers);
         let judged = self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss });
         QuorumRow {

@@ -36,7 +36,7 @@ impl QuorumRow {
         row["nearest_down"] = self.nearest_down.as_ref().map(latency).into();
         row["failures_without_loss"] = self.failures_without_loss.into();
         row["follower_failures_tolerated"] = self.follower_failures_tolerated.into();
-        row["lost_writes"] = self.measured_loss.into();
+        row["lost_writes"] = self.measured_loss.map(|lost| lost.lower).into();
         row["limits"] = self.limits.iter().map(limit).collect();
         row
     }

@@ -24,7 +24,7 @@ impl Advice {
             ("Median\n(ms)", &|row| Some(latency(&row.latency.median))),
             ("p99\n(ms)", &|row| Some(latency(&row.latency.p99))),
             ("Nearest down:\nmedian / p99", &|row| (!self.is_measured).then(|| nearest_down(row))),
-            ("Lost\nwrites", &|row| row.measured_loss.filter(|lost| *lost > 0).map(|lost| lost.to_string())),
+            ("Lost\nwrites", &|row| Some(row.measured_loss.filter(|lost| lost.lower > 0)?.at_least(|n| n.to_string()))),
             (durability, &|row| row.failures_without_loss.map(|nodes| nodes.to_string())),
             ("Follower failures\ntolerated", &|row| Some(row.follower_failures_tolerated.to_string())),
             ("\nLimits", &|row| (!row.limits.is_empty()).then(|| verdict(row).to_owned())),

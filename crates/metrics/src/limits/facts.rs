@@ -5,6 +5,7 @@ use labctl_core::model::Zones;
 use labctl_core::model::store::Rules;
 
 use super::verdict::LimitVerdict;
+use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Interval, Quantile};
 
 /// The measurements and guarantees for one W.
@@ -22,7 +23,7 @@ pub struct LimitFacts {
     /// promoted. `None` if there is no such guarantee.
     pub none_lost_from: Option<u32>,
     /// The mean number of acknowledged writes that a leader failure loses, according to the run's data.
-    pub lost: Option<f64>,
+    pub lost: Option<Bounds<f64>>,
     /// The number of followers in the leader's zone, if zones are defined.
     pub beside_leader: Option<u32>,
     /// The result of the leader checks.
@@ -76,7 +77,7 @@ pub struct FailureContext<'a> {
     pub rules: Rules,
     pub zones: &'a Zones,
     /// The number of acknowledged writes that were actually lost, if a run measured it.
-    pub measured_loss: Option<u64>,
+    pub measured_loss: Option<Bounds<u64>>,
 }
 
 impl FailureContext<'_> {

@@ -45,10 +45,13 @@ pub(super) fn check(
 
 fn observed_violation(expect: &Expect, facts: &LimitFacts, context: &FailureContext<'_>) -> Option<LimitVerdict> {
     Some(match (context.measured_loss, facts.lost) {
-        (Some(1), _) => LimitVerdict::Fails("1 acknowledged write was lost".to_owned()),
-        (Some(lost @ 2..), _) => LimitVerdict::Fails(format!("{lost} acknowledged writes were lost")),
-        (_, Some(lost)) if lost >= MIN_ESTIMATED_LOSS => {
-            LimitVerdict::Fails(format!("{lost:.1} acknowledged writes are lost per leader failure, on average"))
+        (Some(lost), _) if lost.lower > 0 => {
+            let writes = if lost.lower == 1 { "write was" } else { "writes were" };
+            LimitVerdict::Fails(format!("{} acknowledged {writes} lost", lost.at_least(|writes| writes.to_string())))
+        }
+        (_, Some(lost)) if lost.lower >= MIN_ESTIMATED_LOSS => {
+            let mean = lost.at_least(|writes| format!("{writes:.1}"));
+            LimitVerdict::Fails(format!("{mean} acknowledged writes are lost per leader failure, on average"))
         }
         _ if facts.unanswered > MAX_UNACKNOWLEDGED && !expect.writes_may_pause => {
             LimitVerdict::unacknowledged(facts.unanswered)

@@ -64,8 +64,10 @@ fn a_quorum_of_w_survives_w_failures() {
 fn unordered_links_guarantee_nothing() {
     let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
     let verdict = |lost| judge(&expect, &LimitFacts { none_lost_from: None, lost, ..facts(2) })[0].verdict.clone();
-    assert!(matches!(verdict(Some(2.5)), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged")));
-    assert!(matches!(verdict(Some(0.0)), LimitVerdict::NotJudged(_)));
+    assert!(
+        matches!(verdict(Some(crate::Bounds::exactly(2.5))), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged"))
+    );
+    assert!(matches!(verdict(Some(crate::Bounds::exactly(0.0))), LimitVerdict::NotJudged(_)));
     assert!(matches!(verdict(None), LimitVerdict::NotJudged(_)));
 }
 
@@ -160,9 +162,17 @@ fn a_measured_loss_or_failure_overrides_the_guarantee() {
         let context = FailureContext { rules: Rules::Promotion, zones: &Zones::default(), measured_loss };
         judge_for(&expect, &facts, &context).remove(0).verdict
     };
-    assert_eq!(verdict(facts(1), Some(0)), LimitVerdict::Passes);
-    assert_eq!(verdict(facts(1), Some(7)), LimitVerdict::Fails("7 acknowledged writes were lost".to_owned()));
-    assert!(matches!(verdict(LimitFacts { lost: Some(1.0), ..facts(1) }, None), LimitVerdict::Fails(_)));
+    assert_eq!(verdict(facts(1), Some(crate::Bounds::exactly(0))), LimitVerdict::Passes);
+    for (upper, bound) in [(7, ""), (9, "at least ")] {
+        let lost = crate::Bounds { lower: 7, upper };
+        assert_eq!(
+            verdict(facts(1), Some(lost)),
+            LimitVerdict::Fails(format!("{bound}7 acknowledged writes were lost"))
+        );
+        let estimated = LimitFacts { lost: Some(lost.map(|writes| writes as f64)), ..facts(1) };
+        let reason = format!("{bound}7.0 acknowledged writes are lost per leader failure, on average");
+        assert_eq!(verdict(estimated, None), LimitVerdict::Fails(reason));
+    }
     assert!(matches!(verdict(LimitFacts { unanswered: 0.4, ..facts(1) }, None), LimitVerdict::Fails(_)));
 }
 

@@ -24,6 +24,12 @@ impl<T: Copy + PartialEq> Bounds<T> {
         (self.lower == self.upper).then_some(self.lower)
     }
 
+    /// Formats the lower bound, preceded by "at least" if the upper bound would be printed differently.
+    pub fn at_least(self, format: impl Fn(T) -> String) -> String {
+        let lower = format(self.lower);
+        if lower == format(self.upper) { lower } else { format!("at least {lower}") }
+    }
+
     /// Applies a non-decreasing function to both bounds.
     pub fn map<U>(self, change: impl Fn(T) -> U) -> Bounds<U> {
         Bounds { lower: change(self.lower), upper: change(self.upper) }

@@ -2,7 +2,9 @@
 
 use labctl_core::config::Experiment;
 use labctl_core::model::store::Rules;
-use labctl_metrics::{FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge_for};
+use labctl_metrics::{
+    Bounds, FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge_for,
+};
 
 use super::loss::{lost_writes, measured_loss};
 use crate::model::metrics::{MEDIAN, Metric, P99};
@@ -40,8 +42,8 @@ pub(crate) fn check_limits(report: &Report, current: &Experiment) -> JudgedQuoru
 pub struct MeasuredFacts {
     /// The facts, without the zones and the leader checks.
     pub facts: LimitFacts,
-    /// The number of acknowledged writes that were certainly lost.
-    pub loss: Option<u64>,
+    /// The number of acknowledged writes that were lost.
+    pub loss: Option<Bounds<u64>>,
 }
 
 impl MeasuredFacts {
@@ -49,17 +51,18 @@ impl MeasuredFacts {
     pub fn at(quorum: u32, all: &[&RunReport], documented: Option<u32>) -> Option<Self> {
         let rounds: Vec<&RunReport> = all.iter().copied().filter(|run| run.quorum == quorum).collect();
         let (first, later) = rounds.split_first()?;
-        let loss = measured_loss(&rounds).map(|lost| lost.writes.lower as u64);
+        let loss = measured_loss(&rounds).map(|lost| lost.writes.map(|writes| writes as u64));
         let lost = lost_writes(all.iter().copied(), &rounds).value().map(|lost| lost.writes);
         let is_unverified = lost.is_none() && rounds.iter().any(|run| run.leader_failed());
-        let is_contradicted = loss.unwrap_or(0) > 0 || rounds.iter().any(|run| run.has_evidence_of_loss());
+        let is_contradicted =
+            loss.is_some_and(|lost| lost.lower > 0) || rounds.iter().any(|run| run.has_evidence_of_loss());
         let guarantee_is_void = first.has_durability_guarantee(documented) && (is_contradicted || is_unverified);
         let facts = LimitFacts {
             median: quantile_per_round(first, later, MEDIAN, 0.5),
             p99: quantile_per_round(first, later, P99, 0.99),
             unanswered: unacknowledged_fraction(&rounds),
             none_lost_from: if guarantee_is_void { None } else { first.none_lost_from(documented) },
-            lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0).map(|lost| lost.lower),
+            lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0),
             ..LimitFacts::unknown(quorum, first.followers())
         };
         Some(Self { facts, loss })
