@@ -52,6 +52,7 @@ use labctl_core::model::{Key, Micros, NodeId, Packed, ReplicationOrder, RowIndex
 
 mod clocks;
 mod events;
+mod messages;
 mod observations;
 mod order;
 mod polled_follower;
@@ -239,6 +240,11 @@ impl<'a> Copies<'a> {
             self.events().for_each(|(at_us, event)| replay.apply(at_us, event));
             replay.finish()
         })
+    }
+
+    /// The number of acknowledged writes that a replay omits, because their order is unknown.
+    pub(crate) fn unordered_writes(&self) -> u64 {
+        self.writes.iter().filter(|write| write.acknowledged_us().is_some() && write.place().is_none()).count() as u64
     }
 
     /// The write at the given position among the writes to a key.

@@ -14,7 +14,7 @@ use labctl_core::model::{Micros, NodeId, RestartState, WriteId};
 
 /// The polling results for one follower.
 pub(super) struct PolledFollower {
-    uptime: Uptime,
+    pub(super) uptime: Uptime,
     deaths: Vec<Death>,
     restart: RestartState,
     /// When replication finished, if known.

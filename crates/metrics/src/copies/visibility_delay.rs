@@ -43,18 +43,31 @@ impl VisibilityDelay {
 
     /// The maximum number of followers that could have received a write by `at_us`, whether or not it was visible.
     pub(super) fn may_have_reached(&self, index: usize, write: &WriteCopies<'_>, at_us: Micros) -> u32 {
-        let may_have = |(follower, arrival): (usize, Arrival)| {
-            let Some(within) = self.within else { return true };
-            let contiguous_us = match &self.without_gap_us {
-                Some(times) => times.get(follower).and_then(|times| *times.get(index)?),
-                None => Some(at_us),
-            };
-            // A message behind a gap that never closes may have arrived at any time.
-            contiguous_us.is_none_or(|contiguous_us| {
-                arrival.earliest_us.is_some_and(|us| us <= contiguous_us.max(at_us) + within)
-            })
-        };
+        let may_have = |(follower, arrival): (usize, Arrival)| self.may_have_arrived(index, follower, arrival, at_us);
         write.arrivals().enumerate().map(|arrival| u32::from(may_have(arrival))).sum()
+    }
+
+    /// The earliest time at which a follower can have received a write that became visible at `shown`. `None` if it never did.
+    pub(super) fn earliest_us(
+        &self,
+        index: usize,
+        write: &WriteCopies<'_>,
+        follower: usize,
+        shown: Arrival,
+    ) -> Option<Micros> {
+        let sent_us = write.row.start_us;
+        if self.may_have_arrived(index, follower, shown, sent_us) { Some(sent_us) } else { shown.earliest_us }
+    }
+
+    fn may_have_arrived(&self, index: usize, follower: usize, shown: Arrival, at_us: Micros) -> bool {
+        let Some(within) = self.within else { return true };
+        let contiguous_us = match &self.without_gap_us {
+            Some(times) => times.get(follower).and_then(|times| *times.get(index)?),
+            None => Some(at_us),
+        };
+        // A message behind a gap that never closes may have arrived at any time.
+        contiguous_us
+            .is_none_or(|contiguous_us| shown.earliest_us.is_some_and(|us| us <= contiguous_us.max(at_us) + within))
     }
 }
 

@@ -128,6 +128,11 @@ impl Chart {
         self.draw((width, height), label_space, true, title)
     }
 
+    /// Like [`Self::scene`], for points that are only the middle of a range, and so must not be quoted.
+    pub(crate) fn scene_without_values(&self, title: Option<(&str, &str)>) -> Scene {
+        self.draw((WIDE, 550), 160.0, false, title)
+    }
+
     /// Draws a lower chart, whose lines are labelled with their names alone.
     pub(crate) fn low_scene(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
         self.draw((width, 320), 130.0, false, title)

@@ -1,6 +1,6 @@
 //! Defines each per-run metric once, for the CSV files, the limits and the plots.
 
-use crate::layout::number::fixed;
+use crate::layout::number::{bounds, fixed};
 use crate::model::RunReport;
 use labctl_core::model::TimeSpan;
 use labctl_metrics::{
@@ -42,9 +42,6 @@ pub(crate) enum Range {
     /// Hard bounds implied by incomplete data.
     Bounds(Bounds<f64>),
 }
-
-/// The prefix that marks a value as the midpoint between a lower and an upper bound.
-const ABOUT: &str = "about ";
 
 /// Shown where a guarantee rules out any loss.
 const NONE_LOST: &str = "none";
@@ -176,11 +173,6 @@ impl MetricValue {
         }
     }
 
-    /// Returns the value, or the midpoint of its bounds if they are narrow.
-    pub(crate) fn about(&self) -> Option<f64> {
-        self.value.or_else(|| midpoint_if_narrow(self.bounds()?))
-    }
-
     /// Returns the bounds that the data imply. Both equal the value if it is known exactly.
     pub(crate) fn bounds(&self) -> Option<Bounds<f64>> {
         match self.range {
@@ -188,21 +180,15 @@ impl MetricValue {
             _ => self.value.map(Bounds::exactly),
         }
     }
-
-    /// Formats the value as `14.6`, or a midpoint as `about 15`.
-    pub(crate) fn in_words(&self) -> Option<String> {
-        let value = self.about()?;
-        Some(match self.value {
-            Some(_) => fixed(value, 1),
-            None => format!("{ABOUT}{}", fixed(value, if value < 9.95 { 1 } else { 0 })),
-        })
-    }
 }
 
-/// Formats a mean loss. The word `none` is reserved for a guarantee.
+/// Formats a mean loss as `14.6`, or as `12.0 to 17.3`. The word `none` is reserved for a guarantee.
 pub(crate) fn format_loss(run: &RunReport, metric: &Metric) -> Option<String> {
     let result = metric.measure(run);
-    if run.loses_nothing && result.value == Some(0.0) { Some(NONE_LOST.to_owned()) } else { result.in_words() }
+    if run.loses_nothing && result.value == Some(0.0) {
+        return Some(NONE_LOST.to_owned());
+    }
+    Some(bounds(result.bounds()?, |writes| fixed(writes, 1)))
 }
 
 /// Returns the midpoint of bounds that are at most 25% or 0.5 apart.

@@ -6,7 +6,7 @@ use crate::charts::against_quorum::{Chart, Line, Measured, Whiskers};
 use crate::charts::rows::{self, StackedBar};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, bounds, count, fixed, grouped, interval, listed, maybe};
-use crate::model::metrics::{LOST, LOST_RANDOM, Metric, Range, format_loss};
+use crate::model::metrics::{LOST, LOST_RANDOM, Metric, format_loss};
 use crate::model::{Report, RunReport};
 use crate::prose::several_runs::first_and_last;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -68,9 +68,12 @@ fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
     let table = Table::new("Estimated mean number of lost writes for each choice of new leader.")
         .numbers(&["W", "random", "most up-to-date"])
         .rows(report.runs.iter().map(successor_row));
-    Ok(vec![
-        page.figure(reading, "Each line shows one way to choose the new leader.", table, |title| chart.scene(title))?,
-    ])
+    if chart.series.iter().flat_map(|line| &line.measured).any(|point| point.interval.is_some()) {
+        let subtitle = "Each line shows one way to choose the new leader. The loss can be anywhere on a vertical bar.";
+        return Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene_without_values(title))?]);
+    }
+    let subtitle = "Each line shows one way to choose the new leader.";
+    Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene(title))?])
 }
 
 fn successor_row(run: &RunReport) -> Vec<String> {
@@ -80,13 +83,9 @@ fn successor_row(run: &RunReport) -> Vec<String> {
 
 fn measured(run: &RunReport, metric: &Metric) -> Option<Measured> {
     let loss = metric.measure(run);
-    let interval = match loss.range {
-        Some(Range::Bounds(Bounds { lower, upper })) if loss.value.is_none() => {
-            Some(Whiskers { lower: Some(lower), upper: Some(upper) })
-        }
-        _ => None,
-    };
-    Some(Measured { quorum: run.quorum, value: loss.about()?, interval })
+    let Bounds { lower, upper } = loss.bounds()?;
+    let interval = if loss.value.is_none() { Some(Whiskers { lower: Some(lower), upper: Some(upper) }) } else { None };
+    Some(Measured { quorum: run.quorum, value: f64::midpoint(lower, upper), interval })
 }
 
 fn durability(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -188,7 +187,7 @@ fn most_exposed(runs: &[RunReport]) -> Option<(&RunReport, &Durability)> {
     let mut highest = f64::NEG_INFINITY;
     for run in runs {
         let Some(estimate) = run.durability().filter(|estimate| estimate.acknowledged > 0) else { continue };
-        let mean = estimate.loss.random.mean_writes.upper - estimate.assumed_lost(&run.manifest.capabilities()) as f64;
+        let mean = estimate.loss.random.mean_writes.upper - estimate.without_version as f64;
         if mean > highest {
             worst = Some((run, estimate));
             highest = mean;
@@ -224,11 +223,11 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
 /// Explains why the upper bounds are high, if they include writes of unknown order.
 fn unknown_order_note(all: &[(&RunReport, &Durability)]) -> String {
     let mut widened = all.to_vec();
-    widened.retain(|(run, durability)| durability.assumed_lost(&run.manifest.capabilities()) > 0);
+    widened.retain(|(_, durability)| durability.without_version > 0);
     let Some((run, _)) = widened.first() else { return String::new() };
-    let Capabilities { versions, append_log, .. } = run.manifest.capabilities();
-    // The dump of a log cannot have versions.
-    let remedy = if versions || append_log { "" } else { " Mapping the node's versions narrows them." };
+    let Capabilities { versions, ordered_log, .. } = run.manifest.capabilities();
+    // A database with an ordered log has no mapping.
+    let remedy = if versions || ordered_log { "" } else { " Mapping the node's versions narrows them." };
     let quorums = listed(widened.iter().map(|(run, _)| run.quorum));
     format!(" At W = {quorums}, the upper bounds count every write of unknown order as lost.{remedy}")
 }
@@ -276,7 +275,7 @@ fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
 }
 
 fn copies_row(d: &Durability, copies: usize, is_polled: bool) -> Vec<String> {
-    let mut row = vec![d.quorum.to_string(), grouped(d.acknowledged)];
+    let mut row = vec![d.quorum.to_string(), grouped(d.acknowledged + d.without_version)];
     row.extend((0..copies).map(|n| maybe(d.exposure.get(n), exposure_cell)));
     row.push(if is_polled { NONE.to_owned() } else { bounds(d.held_by_fewer, grouped) });
     row.extend([d.overwritten_writes, d.overwritten_copies].map(grouped));

@@ -8,10 +8,12 @@ use crate::prediction::expected::{Expectation, Expected, Model};
 use crate::statistics::bounds::Bounds;
 use labctl_core::config::Experiment;
 use labctl_core::data::RunData;
-use labctl_core::model::{Capabilities, Quorum, TimeSpan, WriteId, named_stream};
+use labctl_core::model::{Quorum, TimeSpan, WriteId, named_stream};
 
 #[cfg(test)]
 mod model_tests;
+#[cfg(test)]
+mod polled_tests;
 #[cfg(test)]
 mod tests;
 
@@ -72,8 +74,8 @@ pub struct Durability {
     pub quorum: u32,
     /// Acknowledged writes whose order is known. The lower bounds cover only these writes.
     pub acknowledged: u64,
-    /// Acknowledged writes whose order is not known. If they exceed a tenth of all acknowledged writes, the upper bounds
-    /// of `exposure` and `loss` include them, unless the system replicates an ordered log.
+    /// Acknowledged writes whose order is not known. The upper bounds include all of them. The messages of a log need no
+    /// order, and count as `acknowledged`.
     pub without_version: u64,
     /// The acknowledged writes, grouped by their number of copies from 0 to N.
     pub exposure: Vec<Exposure>,
@@ -159,12 +161,15 @@ impl Durability {
     }
 
     pub(crate) fn from_copies(copies: &Copies<'_>) -> Self {
-        let manifest = &copies.run.manifest;
-        let (quorum, tally) = (manifest.quorum.get(), copies.tally());
-        let acked = copies.writes.iter().filter(|write| write.acknowledged_us().is_some());
-        let (known, unknown): (Vec<_>, Vec<_>) = acked.partition(|write| write.place().is_some());
+        let quorum = copies.run.manifest.quorum.get();
+        let messages = copies.message_tally();
+        let (tally, without_version) = match &messages {
+            Some(tally) => (tally, 0),
+            None => (copies.tally(), copies.unordered_writes()),
+        };
+        let acknowledged = tally.at_ack.len() as u64;
         let (unchecked, breached) = breached_writes(quorum, copies);
-        let checked = (known.len() + unknown.len()) as u64 - unchecked;
+        let checked = acknowledged + without_version - unchecked;
         let exposure = |(copies, (count, settled_writes)): (u32, (&CountOverTime, &Bounds<u64>))| Exposure {
             copies,
             mean_writes: count.mean(),
@@ -178,8 +183,8 @@ impl Durability {
         let loss = |count: &CountOverTime| Loss { mean_writes: count.mean(), max_writes: count.most };
         let mut durability = Self {
             quorum,
-            acknowledged: known.len() as u64,
-            without_version: unknown.len() as u64,
+            acknowledged,
+            without_version,
             exposure: (0..).zip(tally.by_copies.iter().zip(&tally.in_the_end)).map(exposure).collect(),
             loss: LossAtDeath {
                 most_advanced: loss(&tally.most_advanced),
@@ -199,20 +204,12 @@ impl Durability {
                 first: *first,
             }),
         };
-        durability.raise_upper_bounds(durability.assumed_lost(&manifest.capabilities()));
+        durability.raise_upper_bounds(without_version);
         durability
     }
 
-    /// The number of writes of unknown order that the upper bounds count as lost.
-    ///
-    /// An ordered log is exempt, because wide bounds would remove W = 0, which loses the most, from the plot of the loss.
-    #[doc(hidden)]
-    pub const fn assumed_lost(&self, capabilities: &Capabilities) -> u64 {
-        let exceeds_a_tenth = 10 * self.without_version > self.acknowledged + self.without_version;
-        if exceeds_a_tenth && !capabilities.ordered_log { self.without_version } else { 0 }
-    }
-
     fn raise_upper_bounds(&mut self, writes: u64) {
+        self.held_by_fewer.upper += writes;
         for exposure in &mut self.exposure {
             exposure.mean_writes.upper += writes as f64;
             exposure.max_writes.upper += writes;

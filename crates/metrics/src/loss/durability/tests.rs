@@ -4,8 +4,7 @@ use proptest::prelude::*;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::fixture::{LeaderAnswer, Planned, RunBuilder, right_leader, without_trace};
-use labctl_core::config::Probing;
+use crate::fixture::{LeaderAnswer, Planned, RunBuilder, right_leader};
 use labctl_core::data::{ArrivalRow, ReplicationOutcome};
 use labctl_core::model::{Micros, NodeId, ReplicationOrder};
 use labctl_run::sim::simulate;
@@ -182,59 +181,6 @@ fn without_a_write_there_is_nothing_to_lose() {
     unnumbered.replication.clear();
     let durability = Durability::of(&unnumbered);
     assert_eq!((durability.acknowledged, durability.without_version), (0, 1));
-}
-
-/// A simulated run at W = 1 that has both a trace and polls.
-fn polled_run(keys: i64) -> RunData {
-    let mut experiment = Experiment::default();
-    experiment.reads.probe = Probing::On;
-    experiment.workload.keys = keys.try_into().unwrap();
-    simulate(&"quorum".parse().unwrap(), &experiment, Quorum::constant(1), &CancellationToken::new()).unwrap()
-}
-
-/// Every mean and maximum of the loss and the exposure.
-fn estimates(durability: &Durability) -> Vec<Bounds<f64>> {
-    let LossAtDeath { most_advanced, random, union } = durability.loss;
-    let mut all = Vec::new();
-    for loss in [most_advanced, random, union] {
-        all.extend([loss.mean_writes, loss.max_writes]);
-    }
-    for exposure in &durability.exposure {
-        all.push(exposure.mean_writes);
-        all.extend([exposure.max_writes, exposure.settled_writes].map(|bounds| bounds.map(|writes| writes as f64)));
-    }
-    all
-}
-
-#[test]
-fn bounds_without_versions_contain_the_traced_loss() {
-    for keys in [1, 10, 100] {
-        let run = polled_run(keys);
-        let traced = estimates(&Durability::of(&run));
-        let polled = estimates(&Durability::of(&without_trace(run)));
-        for (truth, bounds) in traced.iter().zip(&polled) {
-            let is_contained = bounds.lower <= truth.lower + 1e-9 && truth.upper <= bounds.upper + 1e-9;
-            assert!(is_contained, "{keys} keys: {truth:?} is not in {bounds:?}");
-        }
-    }
-}
-
-#[test]
-fn an_ordered_log_keeps_the_bounds_of_its_ordered_writes() {
-    let mut run = without_trace(polled_run(1));
-    run.manifest.system.as_mut().unwrap().capabilities.ordered_log = true;
-    let durability = Durability::of(&run);
-    assert!(durability.without_version > 10, "{durability:?}");
-    assert!(estimates(&durability).iter().all(|bounds| bounds.upper <= durability.acknowledged as f64));
-}
-
-#[test]
-fn up_to_a_tenth_of_the_writes_may_be_omitted() {
-    let durability = Durability::of(&RunBuilder::new(1).build());
-    for (without_version, expected) in [(0, 0), (10, 0), (11, 11), (100, 100)] {
-        let durability = Durability { acknowledged: 100 - without_version, without_version, ..durability.clone() };
-        assert_eq!(durability.assumed_lost(&Capabilities::LABNODE), expected);
-    }
 }
 
 /// Counts a write's copies at one instant by brute force.

@@ -192,7 +192,7 @@ pub fn delivers_within(link: &LinkDelays, limit_ms: f64) -> bool {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct LeaderLoss {
-    /// Acknowledged writes whose version is known.
+    /// Acknowledged writes. The upper bounds count those of unknown version as lost.
     pub acknowledged: u64,
     /// Followers that were reachable at that time.
     pub survivors: Vec<NodeId>,
@@ -252,14 +252,15 @@ impl LeaderLoss {
         let followers = run.settled.iter().filter(|(node, _)| !node.is_leader());
         let held: HashSet<&String> = followers.flat_map(|(_, dump)| dump.store.values()).collect();
         let unanswered = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Unknown);
+        let unordered = copies.unordered_writes();
         Self {
-            acknowledged: replay.acknowledged,
+            acknowledged: replay.acknowledged + unordered,
             survivors: replay.survivors().collect(),
-            most_advanced: losses.most_advanced,
-            random: losses.random,
+            most_advanced: Bounds { upper: losses.most_advanced.upper + unordered as f64, ..losses.most_advanced },
+            random: Bounds { upper: losses.random.upper + unordered as f64, ..losses.random },
             union: Bounds {
                 lower: lost.iter().filter(|write| write.is_certain).count() as u64,
-                upper: lost.len() as u64,
+                upper: lost.len() as u64 + unordered,
             },
             lost,
             turned_up: unanswered.filter(|row| held.contains(&row.value)).count() as u64,
