@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use labctl_text::list;
-use serde_json::Value;
+use serde::Deserialize;
+use serde_json::{Value, json};
 
 use super::Manifest;
 use crate::collections::CollectBTree as _;
 use crate::config::{BackendChoice, Experiment, MASKED_VALUES, MAX_SEED};
+use crate::model::Distribution;
 
 /// The number of differing settings that a message names.
 const MAX_NAMED_SETTINGS: usize = 3;
@@ -143,7 +145,11 @@ impl Conditions {
     }
 
     fn config_difference(&self, other: &Self) -> String {
-        let [ours, theirs] = [self, other].map(|side| serde_json::from_str(&side.config).unwrap_or_default());
+        let mut sides: [Value; 2] = [self, other].map(|side| serde_json::from_str(&side.config).unwrap_or_default());
+        if sides.iter().any(|side| side["network"]["delay"].is_object()) {
+            sides.iter_mut().for_each(replace_delay_bounds);
+        }
+        let [ours, theirs] = sides;
         let mut settings = Vec::new();
         differing_settings("", &ours, &theirs, &mut settings);
         if settings.len() > MAX_NAMED_SETTINGS {
@@ -160,24 +166,58 @@ impl Conditions {
     }
 }
 
+/// Replaces `min_delay_ms` and `max_delay_ms` by the `delay` table that every other distribution has.
+fn replace_delay_bounds(config: &mut Value) {
+    if let Some(network) = config.get_mut("network").and_then(Value::as_object_mut)
+        && let (Some(min), Some(max)) = (network.remove("min_delay_ms"), network.remove("max_delay_ms"))
+    {
+        network.insert("delay".to_owned(), json!({ "kind": "uniform", "min_ms": min, "max_ms": max }));
+    }
+}
+
 /// Describes each setting at or below `key` whose values differ.
 fn differing_settings(key: &str, ours: &Value, theirs: &Value, found: &mut Vec<String>) {
     if ours == theirs {
         return;
     }
-    if let (Value::Object(our_table), Value::Object(their_table)) = (ours, theirs) {
+    if let (Some(ours), Some(theirs)) = (short_value(ours), short_value(theirs)) {
+        found.push(format!("{key} = {ours} instead of {theirs}"));
+    } else if let (Value::Object(our_table), Value::Object(their_table)) = (ours, theirs) {
         for name in our_table.keys().chain(their_table.keys()).collect_btree::<BTreeSet<_>>() {
             // The `system` table of a configuration file has no level for `settings`.
             let key = if name == "settings" { key.to_owned() } else { format!("{key}.{name}") };
             differing_settings(key.trim_start_matches('.'), &ours[name], &theirs[name], found);
         }
-    } else if let (Some(ours), Some(theirs)) = (short_value(ours), short_value(theirs)) {
-        found.push(format!("{key} = {ours} instead of {theirs}"));
     } else {
         found.push(format!("another value of {key}"));
     }
 }
 
 fn short_value(value: &Value) -> Option<String> {
-    Some(value.to_string()).filter(|text| !value.is_null() && !value.is_object() && text.len() <= MAX_VALUE_BYTES)
+    let text = match value {
+        Value::Null => return None,
+        Value::Object(_) => Distribution::deserialize(value).ok()?.to_string(),
+        _ => value.to_string(),
+    };
+    if text.len() <= MAX_VALUE_BYTES { Some(text) } else { None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_difference_in_the_delay_names_both_values() {
+        for (ours, theirs, expected) in [
+            ("uniform(0,3000)", "uniform(0,1000)", "network.max_delay_ms = 3000 instead of 1000"),
+            ("uniform(0.1,1)", "uniform(0,1000)", "network.delay = uniform(0.1,1) instead of uniform(0,1000)"),
+            ("uniform(0,1000)", "constant(0.5)", "network.delay = uniform(0,1000) instead of constant(0.5)"),
+            ("exponential(2)", "constant(0.5)", "network.delay = exponential(2) instead of constant(0.5)"),
+        ] {
+            let mut sides = [Experiment::default(), Experiment::default()];
+            sides[0].network.delay = ours.parse().unwrap();
+            sides[1].network.delay = theirs.parse().unwrap();
+            assert_eq!(Conditions::setting_difference(&sides[0], &sides[1]).as_deref(), Some(expected));
+        }
+    }
 }
