@@ -209,12 +209,44 @@ fn one_fact_decides_whether_overhead_mattered() {
         "explains the order of the means, and overhead raised them",
         "| n/a |",
         "CPUs were saturated, so there is no confidence interval at W = 1.",
+        "latency and divergence may be distorted",
     ];
-    let warning = ["latency and divergence may be distorted"];
     for (overhead_ms, present, absent) in [([5; 3], &small[..], &large[..]), ([110, 55, 35], &large, &small)] {
         let markdown = on_busy_machine(runs(582_013, |_| {}), overhead_ms).markdown;
-        assert_states(&markdown, &[present, &warning].concat(), absent);
+        assert_states(&markdown, present, absent);
     }
+}
+
+#[test]
+fn a_trace_decides_whether_the_machine_distorted_the_results() {
+    for (is_traced, machine_busy, overhead_ms, warning) in [
+        (true, 1.0, 2, None),
+        (true, 0.6, 20, Some("At W = 1, the mean overhead was 20.0 ms per write.")),
+        (false, 1.0, 2, Some("At W = 1, CPU utilization on this machine was 100%")),
+        (false, 0.6, 20, None),
+    ] {
+        let mut run = runs(42, |config| config.quorums.truncate(1)).remove(0);
+        "process".clone_into(&mut run.manifest.backend.name);
+        run.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::ZERO, machine_busy: Some(machine_busy) });
+        run.writes.iter_mut().for_each(|write| write.latency_us += TimeSpan::new(1_000 * overhead_ms));
+        let rendered = edge::render(&[if is_traced { run } else { without_trace(run) }]);
+        assert_eq!(rendered.markdown.contains("may be distorted"), warning.is_some(), "{warning:?}");
+        assert_states(&rendered.terminal.split_whitespace().collect::<Vec<_>>().join(" "), warning.as_slice(), &[]);
+    }
+}
+
+#[test]
+fn means_that_rise_without_an_interval_are_said_to_rise() {
+    let ordered = |config: &mut Experiment| {
+        config.network.link = Some(labctl::model::LinkOrder::Ordered);
+        config.followers = 3.try_into().unwrap();
+        config.quorums = [1, 2, 3].map(|w| w.try_into().unwrap()).into();
+    };
+    let Rendered { markdown, details_markdown, .. } = edge::render(&runs(8, ordered));
+    let present =
+        ["latency rose from 301 ms at W = 1 to 793 ms", "did rise, but these runs give no confidence interval"];
+    assert_states(&markdown, &present, &["clear rise", "quorum increased latency"]);
+    assert_states(&details_markdown, &["From W = 1 to W = 3, the mean rose by"], &[]);
 }
 
 #[test]

@@ -67,6 +67,7 @@ pub use findings::{
     Verdicts, WriteFailures,
 };
 pub use latency::change::{Direction, LatencyChange};
+pub use latency::distortion::Distortion;
 pub use latency::distribution::{Latency, ok_latencies};
 pub use latency::open_loop::{LATE_MS, OpenLoop};
 pub use latency::overhead::{

@@ -19,7 +19,7 @@ use crate::commands::{own_text, report};
 use crate::config::{Config, ExperimentName};
 use crate::data::{BuildProfile, IntegrationTest, IntegrationTests, LEADER, Lock, Manifest, RunData, TestOutcome};
 use crate::metrics::{
-    MACHINE_SATURATED, MissingEvidence, NothingWritten, RunConsistency, Summary, WriteFailures, faults_left_out,
+    Distortion, MissingEvidence, NothingWritten, Overhead, RunConsistency, Summary, WriteFailures, faults_left_out,
 };
 use crate::model::{NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
 use crate::report::files::shows_any;
@@ -202,7 +202,7 @@ impl Observer for Terminal<'_> {
         if !run.is_kept && (self.args.no_report || self.args.format != Format::Text) {
             warn_about_noise(&run.data);
             if !result.has_warned_about_load
-                && let Some(warning) = busy_machine(&run.data.manifest)
+                && let Some(warning) = busy_machine(&run.data)
             {
                 note!("W = {quorum}: {warning}");
                 result.has_warned_about_load = true;
@@ -306,14 +306,16 @@ fn warn_about_noise(run: &RunData) {
     }
 }
 
-/// A warning if the CPUs were saturated. The remedies leave the workload unchanged, because it determines the results.
-fn busy_machine(manifest: &Manifest) -> Option<String> {
-    let busy = manifest.load_cost?.machine_busy.filter(|busy| *busy >= MACHINE_SATURATED)?;
-    let sequential = if manifest.jobs.is_some() { "use `--jobs 1`, " } else { "" };
+/// A warning if the machine was too busy. The remedies leave the workload unchanged, because it determines the results.
+fn busy_machine(run: &RunData) -> Option<String> {
+    let evidence = match Distortion::of(run, &Overhead::of(run))? {
+        Distortion::Overhead { mean_ms } => format!("{mean_ms:.1} ms of overhead per write"),
+        Distortion::Saturation { utilization } => format!("{:.0}% CPU utilization", utilization * 100.0),
+    };
+    let sequential = if run.manifest.jobs.is_some() { "use `--jobs 1`, " } else { "" };
     Some(format!(
-        "this machine was too busy for an accurate measurement ({:.0}% CPU utilization); {sequential}close other \
-         programs or use a machine with more CPU cores",
-        busy * 100.0
+        "this machine was too busy for an accurate measurement ({evidence}); {sequential}close other programs or use a \
+         machine with more CPU cores"
     ))
 }
 

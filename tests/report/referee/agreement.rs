@@ -103,12 +103,33 @@ fn quorums_in_state(json: &Value, state: &str) -> Vec<usize> {
     rows.map(|row| row["quorum"].as_u64().unwrap() as usize).collect()
 }
 
+/// Whether a busy machine may have distorted a run: its trace does not show that the overhead is below 5% of the latency.
+fn may_be_distorted(results: &Results, level: &Level) -> bool {
+    let case = &results.case;
+    level.runs.iter().filter(|run| run.took_time()).any(|run| {
+        let mut latency_ms = 0.0;
+        let mut delay_ms = 0.0;
+        for write in run.acknowledged() {
+            let own = run.messages.iter().filter(|message| Some(message.version) == write.version);
+            let mut delays_us: Vec<u64> = own.map(|message| message.delay_us).collect();
+            delays_us.sort_unstable();
+            if delays_us.len() == case.followers as usize && !run.is_disturbed(write) {
+                latency_ms += write.latency_ms();
+                delay_ms += level.quorum.checked_sub(1).map_or(0.0, |index| delays_us[index] as f64 / 1000.0);
+            }
+        }
+        let is_traced = !case.is_users_node && case.link != "ordered" && (latency_ms > 0.0 || level.quorum == 0);
+        !is_traced || delay_ms < 0.95 * latency_ms
+    })
+}
+
 /// Each condition has one warning, however many runs it affects.
 fn check_warnings(results: &Results, pages: &Pages) {
     let runs = results.levels.iter().flat_map(|level| &level.runs);
     let is_busy = results.case.is_machine_busy && runs.clone().any(Run::took_time);
-    assert_eq!(pages.report.matches("was busy").count(), usize::from(is_busy));
-    assert_eq!(one_line(&pages.terminal).matches("Close other programs").count(), usize::from(is_busy));
+    let is_distorted = is_busy && results.levels.iter().any(|level| may_be_distorted(results, level));
+    assert_eq!(pages.report.matches("was busy").count(), usize::from(is_distorted));
+    assert_eq!(one_line(&pages.terminal).matches("Close other programs").count(), usize::from(is_distorted));
     assert!(!pages.report.contains("Close other programs"));
     let is_late = runs.clone().any(Run::is_behind_schedule);
     assert_eq!(pages.report.matches("writes were sent late").count(), usize::from(is_late));

@@ -139,7 +139,7 @@ fn summary_of(experiment: &str) -> String {
 fn sentences_on_the_first_round_quote_the_numbers() {
     for experiment in EXPERIMENTS {
         let json = summary_of(experiment);
-        assert!(!json.contains("competed for CPU time") && !json.contains("was saturated"), "{experiment}");
+        assert!(!json.contains("may be distorted") && !json.contains("was saturated"), "{experiment}");
         check(&serde_json::from_str(&json).unwrap());
     }
 }

@@ -108,6 +108,12 @@ impl Write {
 }
 
 impl Run {
+    /// Whether a write was in flight between the first fault and its end.
+    pub(super) fn is_disturbed(&self, write: &Write) -> bool {
+        let is_after_start = self.faults.first().is_some_and(|fault| write.end_us() > fault.begun_us);
+        is_after_start && self.faults.get(1).is_none_or(|recovery| write.start_us < recovery.begun_us)
+    }
+
     fn read(dir: &Path, followers: u32) -> Self {
         let names = (1..=followers).map(|number| format!("f{number}"));
         Self {

@@ -8,10 +8,10 @@ use super::guarantee::guaranteed_from;
 use labctl_core::data::OneKey;
 use labctl_core::data::{Contradiction, FaultEvent, Manifest, RunData};
 use labctl_metrics::{
-    ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, FaultPeriod, Lag, Latency, LatencySamples,
-    LeaderEvidence, Load, LossEvidence, Need, NothingWritten, OpenLoop, Overhead, Overtaking, PollingResults,
-    ReplicationHistory, RunFigures, Sample, Staleness, Summary, Survival, Withheld, WriteTimeline, keeps_order,
-    ok_latencies, write_lives, write_overheads,
+    ArrivalFigures, Distortion, Durability, Expected, FailoverFigures, FaultFigures, FaultPeriod, Lag, Latency,
+    LatencySamples, LeaderEvidence, Load, LossEvidence, Need, NothingWritten, OpenLoop, Overhead, Overtaking,
+    PollingResults, ReplicationHistory, RunFigures, Sample, Staleness, Summary, Survival, Withheld, WriteTimeline,
+    keeps_order, ok_latencies, write_lives, write_overheads,
 };
 
 /// Maximum number of simulations for an experiment that appears only in comparisons.
@@ -35,6 +35,8 @@ pub struct RunReport {
     pub overhead: OverheadReport,
     /// Throughput and writes in flight. `None` if the run took no time.
     pub load: Option<Load>,
+    #[serde(skip)]
+    pub(crate) distortion: Option<Distortion>,
     /// The comparison of the followers with the leader.
     pub consistency: ConsistencyReport,
     /// The injected faults and their effects.
@@ -158,6 +160,7 @@ impl RunReport {
             distribution: DistributionCurves::from_latency(latency, latencies),
             overhead: OverheadReport { figures: figures.overhead.clone(), values_ms },
             load: figures.load,
+            distortion: Distortion::of(run, &figures.overhead),
             consistency: ConsistencyReport::from_run(&figures.consistency),
             faults: faults.map(|figures| FaultReport { figures, writes: course.plotted.clone() }),
             failover: figures.failover.clone(),

@@ -13,17 +13,17 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable, config_sha256};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_core::suggestion::Suggestion;
-use labctl_metrics::{CLIENT_BOUND, DriverCost, LATE_MS, MACHINE_SATURATED, OpenLoop};
+use labctl_metrics::{CLIENT_BOUND, Distortion, DriverCost, LATE_MS, MACHINE_SATURATED, OpenLoop};
 
 /// Maximum number of contradictions listed per run.
 const MAX_CONTRADICTIONS: usize = 3;
 
-/// Returns warnings about CPU saturation, quorum violations, defects of the nodes, incomplete data and mixed conditions.
+/// Returns warnings about a busy machine, quorum violations, defects of the nodes, incomplete data and mixed conditions.
 /// They cover all rounds, and each kind of warning appears once.
 #[must_use]
 pub fn warnings(report: &Report) -> Vec<String> {
     let runs: Vec<&RunReport> = report.all_rounds().collect();
-    let mut warnings = Vec::from_iter(saturated(&runs));
+    let mut warnings = Vec::from_iter(distorted(&runs));
     warnings.extend(failures(report));
     warnings.extend(pauses(&runs, GapKind::Stalled, "labctl stalled"));
     warnings.extend(pauses(&runs, GapKind::Suspended, "the machine was suspended"));
@@ -46,7 +46,8 @@ pub(crate) fn failures(report: &Report) -> Vec<String> {
 
 /// The other warnings, as notes under the summary table. A reader cannot act on a remedy, so they contain none.
 pub(crate) fn table_notes(report: &Report) -> Vec<String> {
-    let disturbed: Vec<&RunReport> = report.all_rounds().filter(|run| run.was_disturbed()).collect();
+    let disturbed: Vec<&RunReport> =
+        report.all_rounds().filter(|run| run.distortion.is_some() || !run.manifest.gaps.is_empty()).collect();
     let mut notes = caveats(report);
     if !disturbed.is_empty() {
         let has_stalled = disturbed.iter().any(|run| !run.manifest.gaps.is_empty());
@@ -226,20 +227,36 @@ fn client_bound(runs: &[&RunReport]) -> Option<String> {
     ))
 }
 
-/// Warns that the machine's CPUs were saturated. The advice never changes the workload, which an assignment fixes.
-fn saturated(runs: &[&RunReport]) -> Option<String> {
-    let busy: Vec<&RunReport> = runs.iter().copied().filter(|run| run.was_machine_busy()).collect();
-    let utilization = range(busy.iter().filter_map(|run| run.load?.driver?.machine_busy), percent)?;
+/// Warns that the machine was too busy. The advice never changes the workload, which an assignment fixes.
+fn distorted(runs: &[&RunReport]) -> Option<String> {
+    let mut busy = Vec::new();
+    let mut overheads_ms = Vec::new();
+    let mut utilizations = Vec::new();
+    for run in runs {
+        match run.distortion {
+            Some(Distortion::Overhead { mean_ms }) => overheads_ms.push(mean_ms),
+            Some(Distortion::Saturation { utilization }) => utilizations.push(utilization),
+            None => continue,
+        }
+        busy.push(run);
+    }
+    let evidence = match range(overheads_ms.into_iter(), ms) {
+        Some(overhead) => format!("the mean overhead was {overhead} ms per write"),
+        None => format!(
+            "CPU utilization on this machine was {} (the warning threshold is {})",
+            range(utilizations.into_iter(), percent)?,
+            percent(MACHINE_SATURATED)
+        ),
+    };
     let remedy = if busy.iter().any(|run| run.manifest.jobs.is_some()) {
         "run one W at a time with `--jobs 1`"
     } else {
         "use a machine with more CPU cores"
     };
     Some(format!(
-        "{}, CPU utilization on this machine was {utilization} (the warning threshold is {}). The nodes and labctl \
-         competed for CPU time, so latency, throughput and divergence may be distorted. Close other programs, or {remedy}.",
+        "{}, {evidence}. The machine was busy, so latency, throughput and divergence may be distorted. Close other programs, \
+         or {remedy}.",
         at_quorums(busy.iter().map(|run| run.quorum)),
-        percent(MACHINE_SATURATED)
     ))
 }
 
