@@ -41,12 +41,20 @@ fn check_latency(pages: &Pages, verdict: &str) {
     assert_eq!(conclusions.contains("contradict the expectation"), verdict == "refuted", "{verdict}: {conclusions}");
     let denials: &[&str] = if verdict == "confirmed" {
         &["Mean write latency was"]
+    } else if has_rise_without_interval(pages) {
+        &["Mean write latency was", "clear rise", "Latency rose", "each additional acknowledgement", "measured slope"]
     } else {
         &["latency rose", "Latency rose", "each additional acknowledgement", "measured slope"]
     };
     for denial in denials {
         assert!(!pages.report.contains(denial), "{verdict}, but: {denial}");
     }
+}
+
+/// Whether the evidence for the first hypothesis is a higher mean that has no confidence interval.
+fn has_rise_without_interval(pages: &Pages) -> bool {
+    let hypotheses = text::table(text::section(&pages.details, "The lab's hypotheses"));
+    hypotheses.first().is_some_and(|row| row.cell("Evidence").contains("the mean rose by"))
 }
 
 /// The summary table, the table on consistency and `summary.json` have the same counts.

@@ -8,8 +8,11 @@ use super::raw::{Level, Results, Run};
 use super::sentences::{ends, is_rise_evident};
 use super::text::{self, assert_number, fields, integers};
 
-/// The beginning of each possible answer on latency, and whether it states a rise.
-const LATENCY: [(&str, bool); 7] = [
+pub(super) const ROSE_WITHOUT_INTERVAL: &str = "In theory, a larger W waits for slower followers, and the mean did rise, but these \
+    runs give no confidence interval for the rise";
+
+/// The beginning of each possible answer on latency, and whether it confirms a rise.
+const LATENCY: [(&str, bool); 8] = [
     ("Latency rose because a write waits for the W-th fastest follower, so a larger W waits for slower ones", true),
     ("By design, a write waits for the W-th fastest follower, so a larger W waits for slower ones", true),
     ("A write waits for the W-th fastest follower", false),
@@ -20,6 +23,7 @@ const LATENCY: [(&str, bool); 7] = [
         false,
     ),
     ("In theory, a larger W waits for slower followers, but the delays explain only", false),
+    (ROSE_WITHOUT_INTERVAL, false),
 ];
 
 const NO: &str = "W = N does not by itself guarantee consistency";
@@ -130,6 +134,7 @@ fn latency(results: &Results, sentence: &str) -> Option<bool> {
         _ if sentence == LATENCY[0].0 || sentence == LATENCY[1].0 => rose,
         _ if sentence == LATENCY[3].0 => case.quorums == [0],
         _ if sentence == LATENCY[4].0 => ends(results).is_some() && !is_rise_evident(results),
+        ROSE_WITHOUT_INTERVAL => rose && !is_rise_evident(results),
         _ if sentence == LATENCY[5].0 => ends(results).is_none(),
         "A write waits for the W-th fastest follower"
         | "Here that follower has the same delay at every W, so the theory predicts no rise in latency"

@@ -39,7 +39,8 @@ fn amount(change: &LatencyChange) -> String {
 /// States a change, and why it is not a rise if it is not.
 fn describe(change: &LatencyChange) -> String {
     let quorums = format!("From W = {} to W = {}", change.from, change.to);
-    let changed = format!("{quorums}, the mean changed by {}", amount(change));
+    let verb = if change.rose_without_interval() { "rose" } else { "changed" };
+    let changed = format!("{quorums}, the mean {verb} by {}", amount(change));
     if let Some(explained_ms) = change.explained_ms {
         let explained = duration(explained_ms);
         return format!(

@@ -31,7 +31,7 @@ pub enum LatencyVerdict {
     EqualDelays,
     /// The leader waits for no follower at any W.
     Asynchronous,
-    /// The runs do not show the rise that the theory predicts.
+    /// No confidence interval confirms the rise that the theory predicts.
     NoRiseShown,
     TooFewData,
 }
@@ -48,7 +48,7 @@ impl LatencyVerdict {
                 Self::Follows
             }
             Some(change) if change.direction == Direction::Rise => Self::Rises,
-            Some(change) if change.predicted_rise_ms.is_some_and(|rise_ms| rise_ms.abs() < 1e-6) => Self::EqualDelays,
+            Some(change) if change.has_equal_delays() => Self::EqualDelays,
             Some(_) => Self::NoRiseShown,
         }
     }

@@ -75,6 +75,15 @@ impl LatencyChange {
         }
     }
 
+    /// Whether the mean rose although there is no confidence interval. Equal delays cannot have raised it.
+    pub fn rose_without_interval(&self) -> bool {
+        self.direction == Direction::Unknown && self.rise.value_ms > 0.0 && !self.has_equal_delays()
+    }
+
+    pub(crate) fn has_equal_delays(&self) -> bool {
+        self.predicted_rise_ms.is_some_and(|rise_ms| rise_ms.abs() < 1e-6)
+    }
+
     /// Does not credit a rise to the quorum if the machine may have been busy and the delays explain less than half of it.
     pub(crate) fn discount_overhead(&mut self, low: &PooledLatency, high: &PooledLatency) {
         let (Some(low_ms), Some(high_ms)) = (low.delay_ms(), high.delay_ms()) else { return };

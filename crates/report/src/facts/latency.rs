@@ -27,6 +27,8 @@ pub(super) struct Latency {
     is_comparable: bool,
     /// Whether the mean is significantly higher at `last` than at `first`.
     rises: bool,
+    /// Whether the mean is higher at `last` than at `first`, but the difference has no confidence interval.
+    rose_without_interval: bool,
     /// Whether the runs show that the mean does not rise, as opposed to leaving it open.
     is_flat: bool,
     /// Whether correlated latencies leave the trend open, which more rounds would resolve.
@@ -122,6 +124,7 @@ impl Latency {
             last: LatencyAt::new(last),
             is_comparable: comparable.is_some(),
             rises: trend.is_some_and(LatencyTrend::rises),
+            rose_without_interval: change.is_some_and(|change| change.rose_without_interval()),
             is_flat: change.is_some_and(|change| matches!(change.direction, Direction::Equal | Direction::NoRise)),
             needs_rounds: report.rounds.is_empty()
                 && change.is_some_and(|change| change.direction == Direction::Unknown),
