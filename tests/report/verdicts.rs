@@ -147,7 +147,7 @@ fn without_a_successful_write_there_is_no_conclusion() {
 fn the_write_rate_counts_failed_writes() {
     let runs = runs(313_377, |config| config.network.global_request_timeout_s = 0.7.try_into().unwrap());
     let rendered = edge::render(&runs);
-    assert_states(&rendered.markdown, &["| W | Sent writes/s |", "and 14 writes/s at W = 5"], &["sent/s"]);
+    assert_states(&rendered.markdown, &["| W | Completed writes/s |", "and 14 writes/s at W = 5"], &["sent/s"]);
     assert!(rendered.summary[2].writes_per_s < Some(2.0));
 }
 

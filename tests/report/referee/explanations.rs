@@ -132,9 +132,9 @@ fn check_rates(results: &Results, section: &str) {
         let runs = &results.at(row.cell("W")).runs;
         if runs.iter().all(Run::took_time) {
             let rates: Vec<f64> = runs.iter().map(Run::writes_per_s).collect();
-            assert_number(row.cell("Sent writes/s"), mean(&rates), section);
+            assert_number(row.cell("Completed writes/s"), mean(&rates), section);
         } else {
-            assert_eq!(row.cell("Sent writes/s"), "n/a", "{section}");
+            assert_eq!(row.cell("Completed writes/s"), "n/a", "{section}");
         }
     }
 }
@@ -177,7 +177,7 @@ fn check_divergence(results: &Results, section: &str, latency_rose: bool) {
     let is_late = results.levels.iter().flat_map(|level| &level.runs).any(Run::is_behind_schedule);
     assert_eq!(rates.starts_with(" write rate was "), results.case.pacing != "open" || is_late, "{explanation}");
     for row in text::table(section).iter().filter(|row| rates.contains(&format!("at W = {}", row.cell("W")))) {
-        let rate = format!("{} writes/s at W = {}", row.cell("Sent writes/s"), row.cell("W"));
+        let rate = format!("{} writes/s at W = {}", row.cell("Completed writes/s"), row.cell("W"));
         assert!(rates.contains(&rate), "{rates}: {row:?}");
     }
     assert_number(low_gap, low.mean_gap_ms(), explanation);

@@ -208,7 +208,7 @@ fn the_referee_rejects_an_overstated_race_tail_or_rate() {
     check(&report.0, &report.1);
     assert!(rejects(&report, "not supported", "refuted"));
     assert!(rejects(&report, "further from", "far from"));
-    assert!(rejects(&report, "Sent writes/s", "Writes/s"));
+    assert!(rejects(&report, "Completed writes/s", "Writes/s"));
 }
 
 #[test]

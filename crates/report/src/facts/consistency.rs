@@ -254,7 +254,8 @@ impl Pace {
         let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| last_gap_ms(report, row)).collect();
         let [first_ms, .., last_ms] = gaps_ms[..] else { return None };
         let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(last_gap_ms(report, row)?))));
-        let rates = per_quorum(rows, |row| Some(format!("{} writes/s", per_second(report.send_rate(row.quorum)?))));
+        let rates =
+            per_quorum(rows, |row| Some(format!("{} writes/s", per_second(report.completion_rate(row.quorum)?))));
         let counts: Vec<_> = rows.iter().filter_map(|row| row.divergence.value()).collect();
         Some(Self {
             rates: extremes(&rates, "and"),
@@ -302,7 +303,7 @@ impl ConsistencyRow {
         let earlier_total = row.consistency.compared_at_last_ack;
         Some(Self {
             quorum: row.quorum,
-            rate: maybe(report.send_rate(row.quorum), per_second),
+            rate: maybe(report.completion_rate(row.quorum), per_second),
             compared: grouped(values.compared),
             behind: maybe(row.behind_at_last_ack, |behind| {
                 beside_total(behind, earlier_total, values.compared, grouped)

@@ -241,7 +241,7 @@ impl Report {
         };
         report.claims = all_rounds.claims_with(&others, Some(report.verdicts().full_quorum));
         if is_due_to_rate && let Some(first) = report.runs.first().filter(|first| first.expected.is_some()) {
-            report.steady = report.send_rate(first.quorum).and_then(|rate| SteadyLoad::of(&figures.config, rate));
+            report.steady = report.completion_rate(first.quorum).and_then(|rate| SteadyLoad::of(&figures.config, rate));
         }
         if report.has_race() && !report.is_nothing_written() {
             let races = details.iter().filter_map(|run| run.race.as_ref());
@@ -312,8 +312,8 @@ impl Report {
         self.all_rounds().filter(move |run| run.quorum == quorum)
     }
 
-    /// Returns the writes per second at one W, including the failed ones, averaged over the rounds.
-    pub(crate) fn send_rate(&self, quorum: u32) -> Option<f64> {
+    /// Returns the completed writes per second at one W, including the failed ones, averaged over the rounds.
+    pub(crate) fn completion_rate(&self, quorum: u32) -> Option<f64> {
         let mut total = 0.0;
         for run in self.rounds_at(quorum) {
             let (acknowledged, rate) = (run.latency.n as f64, run.load?.rate_per_s);
