@@ -122,4 +122,12 @@ mod tests {
         assert_eq!(fit_line("repeat: labctl conformance --seed 1", 20), "repeat:\n  labctl conformance --seed 1");
         assert_eq!(fit_line("labctl cannot set the delay", 20), "labctl cannot set\n  the delay");
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(
+            &["- hint:  run `labctl run all`, or pass --seed 1 at W = 1: labctl report --data a."],
+            |line| fit_prose_line(line, 20),
+        );
+    }
 }

@@ -10,3 +10,4 @@ mod documented;
 mod generated;
 mod reference_page;
 mod settings_page;
+mod unicode;

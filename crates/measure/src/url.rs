@@ -207,3 +207,18 @@ fn has_misplaced_password(name: &str, value: &str) -> bool {
         _ => value.contains("password="),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        let urls = [
+            "postgres://u:p%41@[::1]:1,b/d?sslmode=disable&a=b",
+            "host=a password='b\\' c' port = 1",
+            "redis://:p@a:1/0",
+        ];
+        labctl_test_support::unicode::for_each_variant(&urls, |url| Url::parse(url, &ConnectOptions::default()));
+    }
+}

@@ -15,4 +15,5 @@ pub mod program;
 pub mod require;
 pub mod results;
 pub mod servers;
+pub mod unicode;
 pub mod wait;

@@ -136,4 +136,11 @@ mod tests {
         assert_eq!(Notice::Refused("a\nb".into()).to_string(), "refused a b");
         assert!("".parse::<NodeCommand>().is_err() && "x y".parse::<Notice>().is_err());
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(&["ended by signal 9"], |line| {
+            (line.parse::<Notice>(), line.parse::<NodeCommand>())
+        });
+    }
 }

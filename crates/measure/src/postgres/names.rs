@@ -71,4 +71,11 @@ mod tests {
             assert_eq!(StandbyNames::parse(text), StandbyNames { quorum, by_priority, names }, "{text}");
         }
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(&["ANY 2 (a, \"b \"\"c\", *)", "FIRST 1 (a)", "a,b"], |text| {
+            StandbyNames::parse(text).priority(text)
+        });
+    }
 }

@@ -55,4 +55,11 @@ mod tests {
         assert_eq!(password("db1", "ann").as_deref(), Some("any"));
         assert_eq!(password("db1", "bob"), None);
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(&["# a\nh:*:d\\:b:u:p\\\\w"], |text| {
+            find(text, ["h", "1", "d:b", "u"])
+        });
+    }
 }

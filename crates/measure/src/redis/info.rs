@@ -164,4 +164,12 @@ mod tests {
         ];
         assert_eq!(Info(lines.join("\r\n")).acknowledging_clients(), ["192.0.2.3:0"]);
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(
+            &["master_repl_offset:4\r\nslave0:ip=a,port=1,state=online,offset=4,lag=0\r\n"],
+            |text| Info(text.to_owned()).positions(),
+        );
+    }
 }

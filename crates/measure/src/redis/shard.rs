@@ -84,4 +84,12 @@ mod tests {
         assert_eq!(shard.primaries, 2);
         assert_eq!(shard.unpromotable, ["127.0.0.1:7"]);
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(
+            &["a1 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-5460 7 [8->-b2]", "a{b}c"],
+            |text| Shard::parse(text).owns(text),
+        );
+    }
 }

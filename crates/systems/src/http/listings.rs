@@ -130,4 +130,12 @@ mod tests {
         assert_eq!(excerpt(FILE, &["leader".to_owned(), "included".to_owned()]), None);
         assert_eq!(excerpt("{\"services\": {}}", &["leader".to_owned()]), None);
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(
+            &["services:\n  leader: # a\n    environment:\n      - A=b\n      C: 'd'\n    ports: [\"1:2\"]\n"],
+            |text| excerpt(text, &["leader".to_owned()]),
+        );
+    }
 }

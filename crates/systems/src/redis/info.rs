@@ -199,4 +199,15 @@ mod tests {
         assert_eq!(logs.position(&replica("d", 1)), Some(LogPosition::default()));
         assert_eq!(logs.position(&Info("role:slave\r\nslave_repl_offset:5\r\n".into())), None);
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(
+            &["redis_version:7.0.1\r\nmaster_repl_offset:4\r\nslave0:ip=a,port=1,state=online,offset=4,lag=0\r\n"],
+            |text| {
+                let info = Info(text.to_owned());
+                (info.version(), info.log_end(), info.replicas())
+            },
+        );
+    }
 }

@@ -275,4 +275,14 @@ mod tests {
     fn a_dockerfile_without_a_command_is_rejected() {
         assert!(ImageProgram::read("FROM python\nCOPY . .").unwrap_err().contains("neither CMD nor ENTRYPOINT"));
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(
+            &[
+                "FROM a\nWORKDIR /app\nARG P=80\nENV A=\"b c\" D=${P:-1} \\\n E=$P\nCOPY src/ .\nEXPOSE 80/tcp\nENTRYPOINT [\"a\"]\nCMD b --port 80 /app/c",
+            ],
+            ImageProgram::read,
+        );
+    }
 }

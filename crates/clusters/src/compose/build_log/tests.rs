@@ -199,3 +199,13 @@ fn the_quotation_has_the_evidence_and_the_last_error() {
     assert_eq!(quote("a.c:1:2: error: x", &log), format!("a.c:1:2: error: x (the builder's last error: {last})"));
     assert_eq!(quote("exit code: 1", &log), last);
 }
+
+#[test]
+fn arbitrary_unicode_never_panics() {
+    labctl_test_support::unicode::for_each_variant(
+        &[
+            "Step 2/3 : RUN make\n#5 [a 2/3] RUN make\n#5 0.31 app.c:1: error: EOF\n#5 ERROR: process \"make\" did not complete successfully: exit code: 1\nfailed to solve: dial tcp: i/o timeout",
+        ],
+        |log| (diagnose(log), network_error(log), quote(log, log)).2,
+    );
+}

@@ -184,4 +184,14 @@ mod tests {
         assert_eq!(parse(text, None).renamed(|_| Some("new".to_owned())).unwrap(), expected);
         assert_eq!(parse(text, None).renamed(|_| None), None);
     }
+
+    #[test]
+    fn arbitrary_unicode_never_panics() {
+        labctl_test_support::unicode::for_each_variant(
+            &[
+                "# escape=\\\nARG V=\"1\" W\nFROM --platform=x a:${V:-${W}} AS b\nCOPY --from=b <<E /\nx\nE\nRUN --mount=type=bind,\"from=$V\" \\\n y",
+            ],
+            |text| parse(text, None).renamed(|_| Some("x".to_owned())),
+        );
+    }
 }

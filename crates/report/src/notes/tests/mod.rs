@@ -1,4 +1,5 @@
 mod formulas;
+mod unicode;
 
 use std::fs;
 use std::os::unix::fs::symlink;
