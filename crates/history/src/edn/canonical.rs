@@ -38,10 +38,15 @@ pub(crate) fn to_edn(value: &Value<'_>) -> String {
     }
 }
 
-fn canonical(form: Form<'_>) -> Result<Cow<'_, str>, InputError> {
+pub(crate) fn check_depth(form: Form<'_>) -> Result<(), InputError> {
     if form.depth > MAX_DEPTH {
         return Err(InputError::new(form.line, format!("the value is nested more than {MAX_DEPTH} levels deep")));
     }
+    Ok(())
+}
+
+fn canonical(form: Form<'_>) -> Result<Cow<'_, str>, InputError> {
+    check_depth(form)?;
     let text = if let Some(elements) = form.as_sequence() {
         format!("[{}]", canonical_elements(elements)?.join(" ")).into()
     } else if let Some(elements) = form.as_map() {

@@ -3,5 +3,5 @@
 mod canonical;
 mod scanner;
 
-pub(crate) use canonical::{parse_value, to_edn, to_value};
+pub(crate) use canonical::{check_depth, parse_value, to_edn, to_value};
 pub(crate) use scanner::{Form, Forms, Syntax};

@@ -4,7 +4,7 @@ use std::iter::Zip;
 use std::ops::RangeFrom;
 use std::str::Lines;
 
-use crate::edn::{Form, Forms, Syntax};
+use crate::edn::{Form, Forms, Syntax, check_depth};
 use crate::error::{InputError, quoted};
 
 pub(super) const EXAMPLE: &str = "{:process 0, :type :invoke, :f :write, :value 1}";
@@ -81,6 +81,17 @@ impl<'a> Events<'a> {
     }
 
     pub(super) fn next_event(&mut self) -> Result<Option<Event<'a>>, InputError> {
+        let Some(event) = self.read_event()? else { return Ok(None) };
+        // Every later step would scan the value again before it is refused.
+        if let Some(value) = event.value
+            && event.depends_on("value")
+        {
+            check_depth(value)?;
+        }
+        Ok(Some(event))
+    }
+
+    fn read_event(&mut self) -> Result<Option<Event<'a>>, InputError> {
         match self {
             Self::Maps(forms, _) => forms.seek_flattened()?.map(|line| parse_map(forms, line)).transpose(),
             Self::Lines { lines, allows_other_text } => {
