@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::Pages;
 use super::answers::is_only_possible;
-use super::raw::{Level, Results, Run};
+use super::raw::{Level, Results, Run, Write};
 use super::text::{self, Row, fields, integers};
 
 pub(super) fn check(results: &Results, pages: &Pages) {
@@ -121,7 +121,7 @@ fn may_be_distorted(results: &Results, level: &Level) -> bool {
             let own = run.messages.iter().filter(|message| Some(message.version) == write.version);
             let mut delays_us: Vec<u64> = own.map(|message| message.delay_us).collect();
             delays_us.sort_unstable();
-            if delays_us.len() == case.followers as usize && !run.is_disturbed(write) {
+            if delays_us.len() == case.followers as usize && !is_disturbed(run, write) {
                 latency_ms += write.latency_ms();
                 delay_ms += level.quorum.checked_sub(1).map_or(0.0, |index| delays_us[index] as f64 / 1000.0);
             }
@@ -129,6 +129,12 @@ fn may_be_distorted(results: &Results, level: &Level) -> bool {
         let is_traced = !case.is_users_node && case.link != "ordered" && (latency_ms > 0.0 || level.quorum == 0);
         !is_traced || delay_ms < 0.95 * latency_ms
     })
+}
+
+/// Whether a write was in flight between the first fault and its end.
+fn is_disturbed(run: &Run, write: &Write) -> bool {
+    let is_after_start = run.faults.first().is_some_and(|fault| write.end_us() > fault.begun_us);
+    is_after_start && run.faults.get(1).is_none_or(|recovery| write.start_us < recovery.begun_us)
 }
 
 /// Each condition has one warning, however many runs it affects.

@@ -18,7 +18,7 @@ pub(super) struct Write {
     pub(super) key: String,
     pub(super) version: Option<u64>,
     pub(super) value: String,
-    start_us: i64,
+    pub(super) start_us: i64,
     #[serde(default)]
     sent_us: Option<i64>,
     latency_us: i64,
@@ -45,7 +45,7 @@ pub(super) struct Arrival {
 
 #[derive(Deserialize)]
 pub(super) struct FaultEvent {
-    begun_us: i64,
+    pub(super) begun_us: i64,
     pub(super) node: String,
     kind: String,
 }
@@ -108,12 +108,6 @@ impl Write {
 }
 
 impl Run {
-    /// Whether a write was in flight between the first fault and its end.
-    pub(super) fn is_disturbed(&self, write: &Write) -> bool {
-        let is_after_start = self.faults.first().is_some_and(|fault| write.end_us() > fault.begun_us);
-        is_after_start && self.faults.get(1).is_none_or(|recovery| write.start_us < recovery.begun_us)
-    }
-
     fn read(dir: &Path, followers: u32) -> Self {
         let names = (1..=followers).map(|number| format!("f{number}"));
         Self {
