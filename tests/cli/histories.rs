@@ -47,7 +47,7 @@ fn a_required_guarantee_needs_evidence() {
 #[test]
 fn an_undecided_key_exits_with_4_unless_another_is_violated() {
     let crowd: String = (0..1_100).map(|session| format!("{session},write,busy,a,0,9,ok\n")).collect();
-    let lab = lab_with(&format!("{HEADER}{crowd}r,read,busy,a,10,11,ok\nr,read,k,b,12,13,ok\n"));
+    let lab = lab_with(&format!("{HEADER}{crowd}r,read,busy,a,10,11,ok\nr,write,k,a,12,13,ok\nr,read,k,b,14,15,ok\n"));
     assert_eq!(lab.run(&["check-history", "history"]).code, Some(1));
     assert_eq!(lab.run(&["check-history", "history", "--key", "other"]).code, Some(2));
     let ended = lab.run(&["check-history", "history", "--key", "busy", "--format", "json"]);
@@ -276,7 +276,7 @@ fn two_spellings_of_a_number_are_named_on_a_violated_key() {
         ("1,write,x,1.2,0,1,ok, 1,read,x,1.2.0,2,3,ok,", 1, false),
     ] {
         let lab = lab_with(&format!("{},expected\n{}\n", HEADER.trim_end(), rows.replace(' ', "\n")));
-        let ended = lab.run(&["check-history", "history"]);
+        let ended = lab.run(&["check-history", "history", "--initial", ""]);
         let hints = ended.stdout.lines().filter(|line| line.contains("Key x") && line.contains("compared as text"));
         assert_eq!((ended.code, hints.count()), (Some(code), usize::from(is_named)), "{rows}: {ended:?}");
     }
