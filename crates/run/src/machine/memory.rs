@@ -11,6 +11,9 @@ use rustix::process::{Resource, getrlimit};
 use super::error::{LimitError, MemoryError};
 use super::footprint::{PROGRAM_BYTES, Task};
 
+/// The address space that new threads reserve for their stacks and heaps without filling it. It counts against `ulimit -v`.
+const RESERVED_ADDRESS_MIB: u64 = 320;
+
 /// The memory that new programs can use without swapping, if the system reports it.
 pub fn available_memory_mib() -> Option<u64> {
     memory_mib("MemAvailable:")
@@ -40,7 +43,11 @@ pub fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
 
 /// Rejects a workload that cannot fit in memory.
 pub fn check_workload(experiment: &Experiment, task: Task<'_>) -> Result<(), MemoryError> {
-    let Some(usable_mib) = usable_memory_mib() else { return Ok(()) };
+    let Some(mut usable_mib) = usable_memory_mib() else { return Ok(()) };
+    if let Some(limit) = getrlimit(Resource::As).current {
+        let address_mib = remaining_mib(limit, "VmSize:");
+        usable_mib = usable_mib.min(address_mib - RESERVED_ADDRESS_MIB.min(address_mib / 2));
+    }
     // The estimate includes the program, most of which is already loaded.
     let free_mib = usable_mib + proc_mib("self/status", "VmRSS:").unwrap_or(0).min(PROGRAM_BYTES / MIB);
     let needed_mib = task.peak_bytes(experiment).div_ceil(MIB);
@@ -76,10 +83,15 @@ pub fn usable_memory_mib() -> Option<u64> {
     let mut remaining = Vec::from_iter(available_memory_mib());
     for (limit, usage) in limits {
         if let Some(bytes) = limit {
-            remaining.push((bytes / MIB).saturating_sub(proc_mib("self/status", usage).unwrap_or(0)));
+            remaining.push(remaining_mib(bytes, usage));
         }
     }
     remaining.into_iter().min()
+}
+
+/// The part of a limit that a field of `/proc/self/status` does not use yet.
+fn remaining_mib(limit_bytes: u64, usage: &str) -> u64 {
+    (limit_bytes / MIB).saturating_sub(proc_mib("self/status", usage).unwrap_or(0))
 }
 
 #[cfg(test)]
