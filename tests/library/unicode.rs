@@ -5,14 +5,14 @@ use std::path::Path;
 use std::str::FromStr;
 
 use clap::Parser as _;
-use labctl::clusters::{Service, dotenv};
+use labctl::clusters::Service;
 use labctl::commands::cli::Cli;
 use labctl::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive, read_round_trips};
 use labctl::conformance::{OutputFile, Roster};
 use labctl::history::{check, jepsen};
 use labctl::model::{Distribution, NodeId, RunAs, Shard, StopSignal, parse_time, store::Store};
 use labctl::systems::KINDS;
-use labctl_core::input::{decode_text, excerpt, read_history, without_passwords};
+use labctl_core::input::{decode_text, dotenv, excerpt, masked_listing, read_history, without_passwords};
 use labctl_network::proxy::Order;
 use labctl_test_support::unicode::for_each_variant;
 use labnode::config::{BaseUrl, NodeConfig};
@@ -141,6 +141,17 @@ fn projects_and_classes() {
     for_each_variant(&[compose], Service::parse_all);
     for_each_variant(&["# a\nexport A=\"b\\\"\" # c\nD='e'\nF=${A:-g}"], dotenv);
     for_each_file("student;repository\n\"a, b\";https://u:p@example.com/c/tree/main/d\n", Roster::read);
+}
+
+#[test]
+fn values_to_mask() {
+    let listing = "services:\n  a:\n    environment:\n    - \"A=${B:-c}\"\n      'D': http://e:f@g:1/h\n    build:\n      args: {I: \"j, k\", L=1ms}";
+    for_each_variant(&[listing], masked_listing);
+    for_each_variant(&["a|-c|B='c' d.py --e=f;|--g|h:i@j"], |line| {
+        let mut secrets = config::Secrets::new();
+        secrets.add_command(&Vec::from_iter(line.split('|')), &[]);
+        secrets.redact(line)
+    });
 }
 
 #[test]
