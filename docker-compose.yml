@@ -6,7 +6,7 @@
 #   docker compose down
 #
 # The nodes run the image that labctl built when it last ran the lab on Docker (`cargo run -- run all`). If there is no
-# such image, or with `--build`, Compose compiles node/ in a Rust container. The lab's variables can be set in the shell.
+# such image, or with `--build`, Compose compiles node/ in a Rust container. Every variable below can be set in the shell.
 
 x-node: &node
   image: ${LABNODE_IMAGE:-labctl-node}
@@ -27,7 +27,6 @@ x-node: &node
     options: { max-size: 10m, max-file: "2" }
 
 x-environment: &environment
-  LISTEN_ADDR: 0.0.0.0:8000
   WRITE_QUORUM: ${WRITE_QUORUM:-1}
   MIN_DELAY_MS: ${MIN_DELAY_MS:-0}
   MAX_DELAY_MS: ${MAX_DELAY_MS:-1000}
