@@ -186,30 +186,41 @@ fn with_address(text: &str, ports: &[&str]) -> Template {
     Template::constant(&parts.join("{host}"))
 }
 
-/// Splits a text at each address that stands for all interfaces: `0.0.0.0`, `[::]`, `::`, or no host before a port.
+/// Splits a text at each address that stands for all interfaces.
 fn around_wildcards(text: &str) -> Vec<&str> {
-    const DELIMITERS: [char; 5] = [' ', '=', '"', '\'', ';'];
     let mut parts = Vec::new();
     let mut start = 0;
     for (position, _) in text.char_indices() {
-        let (before, rest) = text.split_at(position);
-        if !(before.is_empty() || before.ends_with(DELIMITERS) || before.ends_with("://") || before.ends_with("-b")) {
-            continue;
-        }
-        let wildcards = ["0.0.0.0", "[::]", "::", "+", "*", ""].into_iter();
-        let length = wildcards.filter(|wildcard| rest.starts_with(wildcard)).map(str::len).find(|length| {
-            let after = &rest[*length..];
-            let has_port =
-                after.strip_prefix(':').is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit() || c == '$'));
-            has_port || *length > 1 && (after.is_empty() || after.starts_with(DELIMITERS))
-        });
-        if let Some(length) = length {
+        if let Some(wildcard) = wildcard_between(&text[..position], &text[position..]) {
             parts.push(&text[start..position]);
-            start = position + length;
+            start = position + wildcard.len();
         }
     }
     parts.push(&text[start..]);
     parts
+}
+
+/// The wildcard address with which `rest` starts: `0.0.0.0`, `[::]` or `::`, or else `+`, `*` or no host before a port.
+fn wildcard_between(before: &str, rest: &str) -> Option<&'static str> {
+    const DELIMITERS: [char; 3] = [' ', '=', ';'];
+    const QUOTES: [char; 2] = ['"', '\''];
+    let word = before.rsplit(DELIMITERS).next().unwrap_or_default().trim_start_matches(QUOTES);
+    // `:-` precedes the default of a shell variable.
+    if !(word.is_empty() || word == "-b" || word.ends_with("://") || word.ends_with(":-")) {
+        return None;
+    }
+    let ends_word =
+        |text: &str| text.is_empty() || text.starts_with(DELIMITERS) || text.starts_with(['"', '\'', '}', '/']);
+    ["0.0.0.0", "[::]", "::", "+", "*", ""].into_iter().find(|wildcard| match rest.strip_prefix(wildcard) {
+        Some(after) => match after.strip_prefix(':') {
+            Some(port) if port.starts_with('$') => !port.contains('@'),
+            Some(port) => {
+                port.starts_with(|c: char| c.is_ascii_digit()) && ends_word(port.trim_start_matches(char::is_numeric))
+            }
+            None => wildcard.len() > 1 && ends_word(after) && !after.starts_with('/'),
+        },
+        None => false,
+    })
 }
 
 fn with_port(text: &str, ports: &[&str]) -> String {
@@ -265,6 +276,11 @@ mod tests {
             ("gunicorn -b 0.0.0.0:80 --bind=[::]:$PORT", "gunicorn -b {host}:{port} --bind={host}:$PORT"),
             ("node -addr :80 --host '::'", "node -addr {host}:{port} --host '{host}'"),
             ("http://+:80;http://*:81", "http://{host}:{port};http://{host}:81"),
+            (r#"--bind "0.0.0.0":80 --host ${BIND:-0.0.0.0}"#, r#"--bind "{host}":{port} --host ${{BIND:-{host}}}"#),
+            (
+                r#"{"workers":4} "$HOST":$PORT node-b:9 redis://:1a@b"#,
+                r#"{{"workers":4}} "$HOST":$PORT node-b:9 redis://:1a@b"#,
+            ),
             ("--net 10.0.0.0 --allow 0.0.0.0/0 ::1 a:80 * é", "--net 10.0.0.0 --allow 0.0.0.0/0 ::1 a:{port} * é"),
         ] {
             assert_eq!(with_address(text, &["80"]).to_string(), expected);
