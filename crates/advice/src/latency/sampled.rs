@@ -13,6 +13,9 @@ use super::estimate::{Estimate, WriteLatency, round_to_nanoseconds};
 use crate::gap::Gap;
 use crate::replica::{Delay, Probe, Replica};
 
+/// The median of fewer samples can be in either tail of the true distribution, so its bounds are a confidence interval.
+const SMALL_SAMPLE: u64 = 30;
+
 /// The round trips to a set of followers.
 pub(crate) struct Sampled<'a> {
     replicas: Vec<&'a Replica>,
@@ -75,8 +78,24 @@ impl<'a> Sampled<'a> {
                     format!("a {statistic} needs {least_samples} samples, but {label} has {samples}; {remedy}");
                 Estimate::between(lower_ms, f64::INFINITY, reason)
             }
+            Some((samples, Replica { label, remedy, .. })) if samples < SMALL_SAMPLE => {
+                let mut estimate = self.of_sample(quorum, p);
+                let (lower_ms, upper_ms) = self.confidence_bounds(quorum, p, samples as usize);
+                if lower_ms < upper_ms {
+                    estimate.uncertainty.get_or_insert_with(|| format!("{label} has only {samples} samples; {remedy}"));
+                }
+                Estimate { lower_ms, upper_ms, ..estimate }
+            }
             _ => self.of_sample(quorum, p),
         }
+    }
+
+    /// Bounds that also allow for the sampling error of a small sample.
+    fn confidence_bounds(&self, quorum: usize, p: f64, samples: usize) -> (f64, f64) {
+        let (lower, upper) = quantile_ranks(samples, p);
+        let [lower, upper] =
+            [lower.unwrap_or(1), upper.unwrap_or(samples)].map(|rank| (rank - 1) as f64 / (samples - 1) as f64);
+        (self.bounds(quorum, lower).0, self.bounds(quorum, upper).1)
     }
 
     /// The `p` quantile of the sample itself, however small it is.

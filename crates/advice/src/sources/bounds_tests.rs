@@ -40,6 +40,14 @@ pub(super) fn verdicts(advice: &Advice) -> String {
 }
 
 #[test]
+fn a_few_samples_decide_a_median_only_if_they_agree() {
+    assert_eq!(verdicts(&with_median("h : 1 90 1 90 1", 2.0)), "open");
+    assert_eq!(verdicts(&with_median("h : 90 1 90 1 90", 2.0)), "open");
+    assert_eq!(verdicts(&with_median("h : 1 1.5 1 1.2 1", 2.0)), "passes");
+    assert_eq!(verdicts(&with_median("h : 3 4 3 5 3", 2.0)), "fails");
+}
+
+#[test]
 fn separate_stalls_are_hidden_only_by_probes_that_were_sent_together() {
     let ms = |host: u32, round: u32| if round % 20 == host { 90 } else { 1 };
     let list =
