@@ -55,6 +55,8 @@ pub fn check_workload(experiment: &Experiment, task: Task<'_>) -> Result<(), Mem
         return Ok(());
     }
     let parallelism = match task {
+        Task::Run { jobs: 2.., has_report: true, .. } => ", or `--jobs`, or pass `--no-report`",
+        Task::Run { has_report: true, .. } => ", or pass `--no-report`",
         Task::Run { jobs: 2.., .. } => ", or `--jobs`",
         Task::Run { .. } => "",
         Task::Explore { .. } => ", or `--seeds` or `--threads`",
