@@ -29,7 +29,7 @@ fn users_node(setup: &str) -> Lab {
          [system.mine]
          kind = 'http'
          preset = 'lab'
-         environment = {{ SEPARATOR = 'a|`b', API_TOKEN = 'hunter2hunter2' }}
+         environment = {{ 'a|`b' = '1', API_TOKEN = 'hunter2hunter2' }}
          start.command = ['sh', 'node.sh', {}]",
         program::labctl_in_toml()
     ));

@@ -33,7 +33,8 @@ pub(crate) fn hidden_arguments(words: &[&str], is_shown: &dyn Fn(&str, &str) -> 
             if SCRIPT_OPTIONS.contains(&option) { text.split(char::is_whitespace).collect() } else { vec![*text] };
         for part in parts.into_iter().map(|part| part.trim_matches(['"', '\'', ';'])).filter(|part| !part.is_empty()) {
             let assignment = part.split_once('=').filter(|(name, value)| is_name(name) && !value.starts_with('='));
-            let is_option = assignment.is_none() && part.starts_with('-') && is_name(part);
+            let is_option =
+                assignment.is_none() && part.starts_with('-') && is_name(part) && !has_attached_password(part);
             let (name, value) = assignment.unwrap_or((option, part));
             option = if is_option { part } else { "" };
             if !is_option && !is_shown(name, value) && !is_part_of_launch(name, value) {
@@ -48,6 +49,12 @@ pub(crate) fn hidden_arguments(words: &[&str], is_shown: &dyn Fn(&str, &str) -> 
 /// The name of an option or variable, such as `--peer2` or `-Dserver.port`.
 fn is_name(text: &str) -> bool {
     is_prose(text.trim_end_matches(|c: char| c.is_ascii_digit()))
+}
+
+/// Whether a word may be `-p` followed by a password, instead of an option in Go's style.
+fn has_attached_password(word: &str) -> bool {
+    let is_known = ["-port", "-peer", "-primary"].iter().any(|option| word.starts_with(option));
+    word.starts_with("-p") && word != "-p" && !is_known
 }
 
 fn is_part_of_launch(name: &str, value: &str) -> bool {
@@ -81,8 +88,8 @@ mod tests {
     #[test]
     fn unknown_values_are_hidden_in_every_position() {
         let words =
-            ["./node", "one", "--signer", "two words", "--pin=1234", "-pA7f3k9", "c2VjcmV0Cg==", "--key", "a.pem"];
-        assert_eq!(hidden(&words), ["one", "two words", "1234", "-pA7f3k9", "c2VjcmV0Cg==", "a.pem"]);
+            ["./node", "one", "--signer", "two words", "--pin=1234", "-pswordfish", "c2VjcmV0Cg==", "--key", "a.pem"];
+        assert_eq!(hidden(&words), ["one", "two words", "1234", "-pswordfish", "c2VjcmV0Cg==", "a.pem"]);
         let script = "cd /app && SIGNER=één exec python3 node.py --mode 'fast' --port 80";
         assert_eq!(hidden(&["sh", "-c", script]), ["één", "fast"]);
     }

@@ -43,6 +43,9 @@ const UNITS: [&str; 12] = ["", "ns", "us", "ms", "s", "m", "h", "%", "k", "kb", 
 /// The last words of names whose values are hosts or roles.
 const HOST_WORDS: [&str; 7] = ["host", "hostname", "addr", "address", "addresses", "peer", "role"];
 
+/// Words that mark a credential even if another word follows, as in `DB_PASSWORD_PROD`.
+const QUALIFIED: [&str; 6] = ["password", "passwd", "pass", "pin", "secret", "token"];
+
 /// Headers whose values HTTP defines.
 const HEADERS: [&str; 6] = ["accept", "accept-encoding", "cache-control", "connection", "content-type", "user-agent"];
 
@@ -55,7 +58,11 @@ pub(crate) fn is_harmless(name: &str, value: &str, services: &[&str]) -> bool {
     if value.is_empty() || is_switch(value) || value[after_scheme(value, 0)..] == *MASK {
         return true;
     }
-    if may_name_credential(name) {
+    if value.strip_prefix('$').is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')) {
+        return true;
+    }
+    let mut words = name.rsplit(['_', '-']).skip(1);
+    if may_name_credential(name) || words.any(|word| QUALIFIED.iter().any(|known| known.eq_ignore_ascii_case(word))) {
         return false;
     }
     if HEADERS.iter().any(|header| header.eq_ignore_ascii_case(name)) {
@@ -75,7 +82,7 @@ pub(crate) fn is_harmless(name: &str, value: &str, services: &[&str]) -> bool {
 /// often have another meaning, such as `SORT_KEY`.
 pub(crate) fn may_name_credential(name: &str) -> bool {
     const ENDINGS: [&str; 5] = ["key", "pass", "passcode", "pwd", "pw"];
-    const WORDS: [&str; 8] = ["pin", "salt", "pepper", "otp", "psk", "hmac", "jwt", "passwords"];
+    const WORDS: [&str; 10] = ["login", "creds", "pin", "salt", "pepper", "otp", "psk", "hmac", "jwt", "passwords"];
     let lowercase = name.to_ascii_lowercase();
     let stem = lowercase.trim_end_matches(|c: char| !c.is_ascii_alphabetic());
     let last_word = stem.rsplit(['_', '-', '.']).next().unwrap_or_default();
@@ -124,7 +131,8 @@ fn is_number(text: &str) -> bool {
     let digits = text.trim_start_matches('v').trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%');
     let unit = text.rsplit(|c: char| c.is_ascii_digit() || c == '.').next().unwrap_or_default();
     let is_plain = !digits.is_empty() && digits.chars().all(|c| c.is_ascii_digit() || "+-.".contains(c));
-    text == MASK || is_plain && UNITS.iter().any(|known| known.eq_ignore_ascii_case(unit))
+    let is_scientific = text.contains(['-', '.']) && text.parse::<f64>().is_ok_and(f64::is_finite);
+    text == MASK || is_scientific || is_plain && UNITS.iter().any(|known| known.eq_ignore_ascii_case(unit))
 }
 
 /// Also accepts a numbered role, such as `follower-2` or `f2`.
@@ -188,6 +196,8 @@ mod tests {
             "WRITE_QUORUM=${W:-3}",
             "WRITE_QUORUM=${W:-${QUORUM:-majority}}",
             "MIN_DELAY=0.0001",
+            "MIN_DELAY=1e-4",
+            "QUORUM=$WRITE_QUORUM",
             "MAX_DELAY=1000ms",
             "NUM_KEYS=10",
             "IS_LEADER=True",
@@ -231,7 +241,10 @@ mod tests {
             "URL=https://abcdef@example.org/1",
             "URL=https://example.org/hooks/T0aB3xY9",
             "URL=https://example.org/?sig=abc",
-            "LOGIN=admin:swordfish",
+            "WHO=admin:swordfish",
+            "LOGIN=admin:12345",
+            "DB_PASSWORD_PROD=918273",
+            "SIGNER=$ecret",
             "SIGNER=é",
         ] {
             assert!(!is_shown(assignment), "{assignment}");

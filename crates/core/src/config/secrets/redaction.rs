@@ -1,6 +1,6 @@
 //! Removes known values from free text, such as logs and error messages.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::spellings::Spellings;
 use crate::input::{MASK, credentials, is_path, is_prose, may_name_credential};
@@ -20,7 +20,7 @@ pub struct Secrets {
     /// Values that are replaced wherever they occur, and whether each is known to be a credential.
     anywhere: BTreeMap<Spellings, bool>,
     /// Names with values that also occur as ordinary text. Such a value is replaced after its name, and as a URL's password.
-    named: BTreeSet<(String, String)>,
+    named: BTreeMap<(String, String), bool>,
 }
 
 impl std::fmt::Debug for Secrets {
@@ -31,7 +31,7 @@ impl std::fmt::Debug for Secrets {
 
 impl Secrets {
     pub const fn new() -> Self {
-        Self { anywhere: BTreeMap::new(), named: BTreeSet::new() }
+        Self { anywhere: BTreeMap::new(), named: BTreeMap::new() }
     }
 
     /// Adds a credential of the variable, header or option `name`.
@@ -70,7 +70,9 @@ impl Secrets {
         if is_anywhere {
             *self.anywhere.entry(Spellings::of(value)).or_default() |= is_credential;
         } else if !value.is_empty() && !name.is_empty() {
-            self.named.insert((name.trim_start_matches('-').to_owned(), value.to_owned()));
+            // Without its hyphens, an ordinary option such as `--backend` could match labctl's own words.
+            let name = if is_credential { name.trim_start_matches('-') } else { name };
+            *self.named.entry((name.to_owned(), value.to_owned())).or_default() |= is_credential;
         }
     }
 
@@ -78,11 +80,14 @@ impl Secrets {
         for (value, is_credential) in other.anywhere {
             *self.anywhere.entry(value).or_default() |= is_credential;
         }
-        self.named.extend(other.named);
+        for (value, is_credential) in other.named {
+            *self.named.entry(value).or_default() |= is_credential;
+        }
     }
 
-    /// Forgets the values that occur in `text`, such as the user's own command line, unless they are credentials.
+    /// Forgets the values that occur in `text`, unless they are credentials. It has the user's own arguments, one per line.
     pub fn allow_values_in(&mut self, text: &str) {
+        self.named.retain(|(_, value), is_credential| *is_credential || text.lines().all(|word| word != value));
         let text = text.as_bytes();
         self.anywhere.retain(|value, is_credential| {
             *is_credential || (0..text.len()).all(|position| value.length_at(&text[position..]).is_none())
@@ -117,7 +122,7 @@ impl Secrets {
     /// The bytes with which a value can start. Most positions of a long log need no other test.
     fn first_bytes(&self) -> [bool; 256] {
         let mut can_start = [false; 256];
-        let named = self.named.iter().filter_map(|(_, value)| value.bytes().next());
+        let named = self.named.keys().filter_map(|(_, value)| value.bytes().next());
         for byte in self.anywhere.keys().flat_map(Spellings::first_bytes).chain(named) {
             can_start[usize::from(byte)] = true;
         }
@@ -126,7 +131,7 @@ impl Secrets {
 
     fn length_at(&self, bytes: &[u8], position: usize) -> Option<usize> {
         let (before, text) = bytes.split_at(position);
-        let named = self.named.iter().filter(|(name, value)| is_value_of(name, value, before, text));
+        let named = self.named.keys().filter(|(name, value)| is_value_of(name, value, before, text));
         let anywhere = self.anywhere.keys().filter_map(|value| value.length_at(text));
         anywhere.chain(named.map(|(_, value)| value.len())).max()
     }
@@ -139,10 +144,11 @@ fn is_value_of(name: &str, value: &str, before: &[u8], text: &[u8]) -> bool {
         return true;
     }
     let end = before.iter().rposition(|byte| !SEPARATORS.contains(byte)).map_or(0, |last| last + 1);
-    let found = &before[end.saturating_sub(name.len())..end];
+    let (earlier, found) = before[..end].split_at(end.saturating_sub(name.len()));
+    let is_inside_option = name.starts_with('-') && earlier.last().is_some_and(u8::is_ascii_alphanumeric);
     // Servers change the case of a header's name.
     let has_name = found == name.as_bytes() || name.contains('-') && found.eq_ignore_ascii_case(name.as_bytes());
-    has_name && end < before.len() && !after.first().is_some_and(u8::is_ascii_alphanumeric)
+    has_name && !is_inside_option && end < before.len() && !after.first().is_some_and(u8::is_ascii_alphanumeric)
 }
 
 /// Whether an occurrence of `value` in free text is likely to be the credential. Replacing a short number or a plain

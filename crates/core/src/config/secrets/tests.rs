@@ -90,6 +90,17 @@ fn a_masked_value_still_distinguishes_settings() {
 }
 
 #[test]
+fn an_ordinary_argument_of_a_node_does_not_mask_labctls_words() {
+    let mut secrets = Secrets::new();
+    secrets.add_command(&["node", "--backend", "process", "-d", "data"], &[]);
+    let own = r#"backend process; saved data; {"backend": "process"}"#;
+    assert_eq!(secrets.redact(own), own);
+    assert_eq!(secrets.redact("--backend process"), "--backend ***");
+    secrets.allow_values_in("--backend\nprocess\n");
+    assert_eq!(secrets.redact("--backend process"), "--backend process");
+}
+
+#[test]
 fn only_a_credential_is_masked_in_the_users_own_words() {
     let mut secrets = secrets(&["s3cr3t/x"]);
     secrets.add_private("STYLE", "semi-sync");
