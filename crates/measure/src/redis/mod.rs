@@ -84,20 +84,30 @@ impl Database for Settings {
 /// Returns the connection and the output of `INFO server`.
 async fn connect(settings: &Settings) -> Result<(MultiplexedConnection, Info), Error> {
     let session = log_in(settings, settings.endpoint.connect().await?).await;
-    if session.is_err() && timeout(GREETING_WAIT, is_full(settings)).await == Ok(true) {
-        let advice = "the server has reached its limit of clients; close a connection, or raise `maxclients`";
+    if session.is_err()
+        && let Ok(Some(advice)) = timeout(GREETING_WAIT, limit_of_clients(settings)).await
+    {
         return Err(Error::Unavailable(advice.to_owned()));
     }
     session
 }
 
-/// A full server sends an error as soon as a client connects, even before a TLS handshake, and closes the connection. A
-/// client that is already sending sees that as an unrelated failure, so this connection only listens.
-async fn is_full(settings: &Settings) -> bool {
+/// A full server closes a new connection at once, after an error message unless it uses TLS. A client that is already
+/// sending sees that as an unrelated failure, so this connection only listens.
+async fn limit_of_clients(settings: &Settings) -> Option<&'static str> {
     const REFUSAL: &[u8] = b"-ERR max number of clients";
-    let Ok(mut stream) = settings.endpoint.connect().await else { return false };
-    let mut greeting = [0; REFUSAL.len()];
-    stream.read_exact(&mut greeting).await.is_ok() && greeting == REFUSAL
+    let stream = settings.endpoint.connect().await.ok()?;
+    let mut greeting = Vec::new();
+    stream.take(REFUSAL.len() as u64).read_to_end(&mut greeting).await.ok()?;
+    if greeting == REFUSAL {
+        Some("the server has reached its limit of clients; close a connection, or raise `maxclients`")
+    } else if greeting.is_empty() && settings.tls.is_some() {
+        Some(
+            "the server closes each connection before the TLS handshake; check the port, and the server's `maxclients`",
+        )
+    } else {
+        None
+    }
 }
 
 async fn log_in(settings: &Settings, mut stream: Stream) -> Result<(MultiplexedConnection, Info), Error> {
