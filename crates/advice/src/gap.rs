@@ -61,7 +61,7 @@ pub enum Scope {
     WithoutDisk,
     /// The latencies include the followers' disk flush, but not the leader's.
     WithoutLeaderDisk,
-    /// The latencies were measured on another system than the store in question.
+    /// The latencies were measured on a system other than the store in question.
     OtherSystem,
     /// The input does not show whether a replication client is a logical subscriber.
     UnconfirmedStandbys,

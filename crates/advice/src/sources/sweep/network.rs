@@ -80,7 +80,7 @@ pub(super) fn random_links(kind: Kind, rng: &mut ChaCha8Rng) -> Vec<Link> {
 
 /// The latencies of writes at evenly spaced instants.
 pub(super) struct Truth {
-    /// The ascending latencies of each W, from W = 1 on.
+    /// The ascending latencies of each W, starting with W = 1.
     latencies_ms: Vec<Vec<f64>>,
 }
 
