@@ -86,6 +86,11 @@ mod tests {
     }
 
     #[test]
+    fn a_path_may_contain_apostrophes_and_parentheses() {
+        assert!(hidden(&["sh", "/home/ann/student's labs/node", "./lab (copy)/node"]).is_empty());
+    }
+
+    #[test]
     fn unknown_values_are_hidden_in_every_position() {
         let words =
             ["./node", "one", "--signer", "two words", "--pin=1234", "-pswordfish", "c2VjcmV0Cg==", "--key", "a.pem"];

@@ -102,7 +102,7 @@ pub(crate) fn is_path(text: &str) -> bool {
         (1..=MAX_EXTENSION_LETTERS).contains(&extension.len())
             && extension.bytes().all(|byte| byte.is_ascii_lowercase())
     });
-    let is_plain = text.chars().all(|c| c.is_alphanumeric() || "-_./~ ".contains(c));
+    let is_plain = text.chars().all(|c| c.is_alphanumeric() || "-_./~ '’()".contains(c));
     is_plain
         && (has_extension || first.is_some_and(is_word) || ["./", "../", "~/"].iter().any(|to| text.starts_with(to)))
 }
