@@ -13,8 +13,7 @@ use divan::{Bencher, Divan};
 use labctl::config::Probing;
 use labctl::data::RunData;
 use labctl::metrics::{
-    ArrivalFigures, Durability, Expected, ExperimentFigures, Lag, Latency, Overhead, PollingResults, RunConsistency,
-    Staleness, Survival, claims,
+    ArrivalFigures, Durability, Expected, Lag, Latency, Overhead, PollingResults, RunConsistency, Staleness, Survival,
 };
 use labctl::model::Quorum;
 
@@ -118,18 +117,11 @@ fn polling(bencher: Bencher<'_, '_>) {
     bencher.bench_local(|| PollingResults::of(&run).unwrap());
 }
 
-/// Computes all metrics of five runs, including predictions and paired comparisons.
+/// Computes all metrics of five runs, including predictions, paired comparisons and claims.
 #[divan::bench]
 fn experiment(bencher: Bencher<'_, '_>) {
     let runs = lab_runs();
-    bencher.bench_local(|| ExperimentFigures::of(&runs).unwrap());
-}
-
-/// Evaluates every claim against the metrics of five runs.
-#[divan::bench]
-fn all_claims(bencher: Bencher<'_, '_>) {
-    let figures = ExperimentFigures::of(&lab_runs()).unwrap();
-    bencher.bench_local(|| claims(&figures, &[]));
+    bencher.bench_local(|| labctl::analyze(&mut (&runs).into(), &mut [], None).unwrap());
 }
 
 /// One run of the default experiment per quorum.

@@ -71,7 +71,7 @@ fn draw_and_write(bencher: Bencher<'_, '_>) {
 #[divan::bench]
 fn whole_report(bencher: Bencher<'_, '_>) {
     let (data, folder) = (saved_lab(), tempfile::tempdir().unwrap());
-    bencher.bench_local(|| report::write(&loaded(data.path()), &[], folder.path()).unwrap());
+    bencher.bench_local(|| report::render(&loaded(data.path()), &[]).unwrap().write(folder.path()).unwrap());
 }
 
 /// A folder with the lab's runs at all of its quorums.

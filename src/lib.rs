@@ -4,10 +4,12 @@
 //! the results. A program can use those libraries too: start with [`Plan`] and [`Schedule`], as `examples/library.rs` does.
 //! `docs/library.md` lists the items that a program needs, and `docs/architecture.md` describes how the crates fit together.
 
+mod analysis;
 pub mod commands;
 mod helper;
 mod lab;
 
+pub use analysis::analyze;
 pub use helper::run_if_helper;
 pub use labctl_clusters as clusters;
 pub use labctl_core::{data, model, programs};
@@ -16,7 +18,6 @@ pub use labctl_grading as conformance;
 pub use labctl_grading::AssignmentTests;
 pub use labctl_history as history;
 pub use labctl_metrics as metrics;
-pub use labctl_report as report;
 pub use labctl_run::execute::{FinishedRun, Observer, Plan, Round, Schedule, run_experiment};
 pub use labctl_run::{catalog, load, sim, systems};
 
@@ -38,4 +39,11 @@ pub mod config {
         default_experiment, default_settings, delays_file, is_default, labnode_environment, parse, refuse_pointer,
         refuse_values, saved_text, sections, settings, variable_name,
     };
+}
+
+/// Renders reports.
+pub mod report {
+    pub use labctl_report::*;
+
+    pub use crate::analysis::render;
 }

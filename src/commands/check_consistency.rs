@@ -7,11 +7,11 @@ use serde::Serialize;
 use super::check_history::describe_unmet;
 use super::lab::{self, Lab};
 use super::output::{note, say, say_json};
-use super::saved::{self, SavedRuns};
+use super::saved;
 use super::wrapping::{GLUE, columns, fit_line};
 use crate::commands::cli::{CheckConsistency, Exit, Format};
 use crate::config::ExperimentName;
-use crate::data::{Contradiction, Manifest, ReplicationOutcome, RunData};
+use crate::data::{Contradiction, Manifest, ReplicationOutcome, RunData, SavedExperiment};
 use crate::lab::Planned;
 use crate::metrics::{Bounds, Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
 use crate::report::number::{beside_total, bounds, count, listed};
@@ -72,7 +72,7 @@ impl CheckedRun {
             expected_consistent: expected,
             expectation_held: exit.is_none(),
             exit,
-            unmet_guarantees: UnmetGuarantee::among(run, &expect.guarantees),
+            unmet_guarantees: UnmetGuarantee::find(run, &expect.guarantees),
             finding: Convergence::of_run(run, &consistency),
             rounds: 1,
             contradicted_round: if run.contradictions.is_empty() { None } else { Some(run.round) },
@@ -145,16 +145,14 @@ pub(super) fn missed_expectation(finding: &Convergence, timed_out_messages: u64)
 
 /// Compares every follower with its leader, and checks the results against the experiment's expectations.
 pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
-    let mut all = saved::load(&lab.paths, args.experiment.as_ref(), |run| CheckedRun::from_run(lab, &run))?;
+    let mut all = saved::select(&lab.paths, args.experiment.as_ref())?;
     let mut checked = Vec::new();
     for saved in &mut all {
-        let mut later = saved::rounds(saved, |run| CheckedRun::from_run(lab, run))?;
-        let mut runs: Vec<_> = saved.runs.drain(..).collect();
-        for run in &saved.unsound {
-            let round = if run.round == saved.folder.round_number() { &mut runs } else { &mut later };
-            round.push(CheckedRun::from_run(lab, run));
+        let (mut runs, mut later) = (Vec::new(), Vec::new());
+        for run in saved.runs_mut()? {
+            let round = if run.round == 1 { &mut runs } else { &mut later };
+            round.push(CheckedRun::from_run(lab, &run.read()?));
         }
-        runs.sort_by_key(|run| run.consistency.quorum);
         for run in &mut runs {
             run.add_rounds(&later);
         }
@@ -166,8 +164,8 @@ pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
     if args.format == Format::Json {
         say_json(&checked)?;
     }
-    all.iter().for_each(SavedRuns::warn);
-    all.iter().try_for_each(SavedRuns::check_sound)?;
+    all.iter().for_each(saved::warn);
+    all.iter().try_for_each(SavedExperiment::check_sound)?;
     for run in checked.iter().filter(|run| !run.expectation_held) {
         note!(
             "experiment {} expects the followers to match the leader at W = {}, but {}",
@@ -191,7 +189,7 @@ pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
 /// The width of the text in a file or a pipe, which CI publishes.
 const WIDTH: usize = 100;
 
-fn print<R>(saved: &SavedRuns<R>, runs: &[CheckedRun]) {
+fn print(saved: &SavedExperiment<'_>, runs: &[CheckedRun]) {
     let width = columns(io::stdout()).map_or(WIDTH, usize::from);
     let heading = format!("experiment {} ({}): {}", saved.name, saved.folder.path().display(), verdict(runs));
     for line in [heading].into_iter().chain(runs.iter().map(sentence)) {

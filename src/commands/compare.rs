@@ -3,38 +3,42 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use labctl_metrics::Origin;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use super::output::{Layout, check_output, note, paths_as_text, say, write_figure};
-use super::saved::{self, SavedRuns};
+use super::saved;
 use crate::commands::cli::{Compare, CompareFormat, Exit};
-use crate::data::{DataError, DataFolder, Manifest, RunData};
+use crate::data::{DataError, DataFolder, Manifest, RunData, SavedExperiment};
 use crate::metrics::{
-    Bounds, Comparison, ExperimentFigures, LastAckTotals, PairAgreement, RunComparison, RunFigures, Shift, SideBySide,
-    compare,
+    Bounds, Comparison, Depth, ExperimentFigures, LastAckTotals, PairAgreement, RunAnalysis, RunComparison, Shift,
+    SideBySide, compare,
 };
 use crate::model::SystemName;
+use crate::report::labels;
 use crate::report::number::bounds;
 use crate::report::side_by_side::{NamedSystems, Noted};
-use crate::report::{Origin, labels};
 use crate::sim::simulate;
 
 /// Compares two sets of runs in detail, or several systems in an overview.
 pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
     match args.others.as_slice() {
         [] => {
-            let left = load(&args.left, |run| run)?;
+            let (saved, left) = first_round(&args.left)?;
             pair(args, &left, "the simulation of the same seed", &simulated(args, &left)?)?;
-            left.check_sound()?;
+            say_notice(args, saved::first_round_notice(&saved));
+            saved.check_sound()?;
             Ok(Exit::Success)
         }
         [right] if !args.side_by_side && args.figure.is_none() => {
-            let (left, right_runs) = (load(&args.left, |run| run)?, load(right, |run| run)?);
-            pair(args, &left, &right.display().to_string(), &right_runs.runs)?;
-            say_notice(args, right_runs.first_round_notice());
-            left.check_sound()?;
-            right_runs.check_sound()?;
+            let (left_saved, left_runs) = first_round(&args.left)?;
+            let (right_saved, right_runs) = first_round(right)?;
+            pair(args, &left_runs, &right.display().to_string(), &right_runs)?;
+            say_notice(args, saved::first_round_notice(&left_saved));
+            say_notice(args, saved::first_round_notice(&right_saved));
+            left_saved.check_sound()?;
+            right_saved.check_sound()?;
             Ok(Exit::Success)
         }
         _ => {
@@ -42,11 +46,7 @@ pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
             if let Some(figure) = &args.figure {
                 check_output(figure, run_directories(&paths)?).context("--figure")?;
             }
-            let mut all = paths
-                .iter()
-                .map(|path| load(path, |run| RunFigures::with_arrivals(&run, None)))
-                .collect::<Result<Vec<_>, _>>()?;
-            systems(args, &paths, &mut all)
+            systems(args, &paths)
         }
     }
 }
@@ -63,8 +63,8 @@ fn run_directories(paths: &[&Path]) -> Result<Vec<PathBuf>, DataError> {
 }
 
 /// Repeats the saved runs in virtual time, with the same delays.
-fn simulated(args: &Compare, saved: &SavedRuns) -> anyhow::Result<Vec<RunData>> {
-    if let Some(run) = saved.runs.iter().find(|run| run.manifest.system_name() != SystemName::LABNODE) {
+fn simulated(args: &Compare, runs: &[RunData]) -> anyhow::Result<Vec<RunData>> {
+    if let Some(run) = runs.iter().find(|run| run.manifest.system_name() != SystemName::LABNODE) {
         bail!(
             "{}: these runs measured `{}`, and only `{}` can be simulated; to compare with other runs, pass their \
              folder as the second argument",
@@ -77,18 +77,17 @@ fn simulated(args: &Compare, saved: &SavedRuns) -> anyhow::Result<Vec<RunData>> 
         let Manifest { experiment, config, quorum, .. } = &run.manifest;
         simulate(experiment, config, *quorum, &CancellationToken::new())
     };
-    Ok(saved.runs.iter().map(rerun).collect::<Result<_, _>>()?)
+    Ok(runs.iter().map(rerun).collect::<Result<_, _>>()?)
 }
 
 /// Compares two sets of runs at each W.
-fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -> anyhow::Result<()> {
-    let comparison = compare(&left.runs, right).context("there is nothing to compare")?;
+fn pair(args: &Compare, left: &[RunData], right_name: &str, right: &[RunData]) -> anyhow::Result<()> {
+    let comparison = compare(left, right).context("there is nothing to compare")?;
     if comparison.runs.is_empty() {
         bail!("the two folders have no write quorum in common. {}", one_sided(&comparison).join(" "));
     }
     let names = [&args.left.display().to_string(), right_name];
     Layout::say(args.format, &comparison, |layout| render(layout, names, &comparison))?;
-    say_notice(args, left.first_round_notice());
     Ok(())
 }
 
@@ -101,20 +100,17 @@ fn say_notice(args: &Compare, notice: Option<String>) {
     }
 }
 
-/// Reads the runs stored directly in `folder`. Fails if every run has contradictory files.
-fn load<R>(folder: &Path, keep: fn(RunData) -> R) -> Result<SavedRuns<R>, DataError> {
-    let found = DataFolder::experiments(folder)?.into_iter().find(|(_, found)| found.path() == folder);
-    let Some((name, folder)) = found else {
-        let no_runs = || "there are no runs here; pass a folder that contains W1, W2, ...".to_owned();
-        let what = DataFolder::at(folder).elsewhere().unwrap_or_else(no_runs);
-        return Err(DataError::Missing { path: folder.to_owned(), what });
-    };
-    let saved = saved::read(name, folder, keep)?;
-    saved.warn();
-    if saved.runs.is_empty() {
-        saved.check_sound()?;
-    }
-    Ok(saved)
+fn first_round(folder: &Path) -> Result<(SavedExperiment<'static>, Vec<RunData>), DataError> {
+    let mut saved = saved::in_folder(folder)?;
+    let runs = saved.read_first_round(|run| run)?;
+    check_usable(&saved, runs.len())?;
+    Ok((saved, runs))
+}
+
+/// Prints the warnings about the runs, and fails if every run has contradictory files.
+fn check_usable(saved: &SavedExperiment<'_>, usable_runs: usize) -> Result<(), DataError> {
+    saved::warn(saved);
+    if usable_runs == 0 { saved.check_sound() } else { Ok(()) }
 }
 
 fn render(layout: &Layout, [left, right]: [&str; 2], comparison: &Comparison) -> String {
@@ -243,11 +239,18 @@ struct PrintedSystems<'a> {
 
 /// Prints an overview of several systems. It compares the experiments that have delays and no faults, or all
 /// experiments if none qualifies. The remaining experiments supply each system's baseline and failover results.
-fn systems(args: &Compare, paths: &[&Path], all: &mut [SavedRuns<RunFigures>]) -> anyhow::Result<Exit> {
-    let rounds = all.iter_mut().map(|saved| saved::rounds(saved, |run| RunFigures::of(run, None)));
-    let rounds = rounds.collect::<Result<Vec<_>, DataError>>()?.concat();
-    let figures: Vec<Option<ExperimentFigures>> =
-        all.iter().map(|saved| ExperimentFigures::from_runs(saved.runs.clone())).collect();
+fn systems(args: &Compare, paths: &[&Path]) -> anyhow::Result<Exit> {
+    let (mut all, mut figures, mut rounds) = (Vec::new(), Vec::new(), Vec::new());
+    for path in paths {
+        let mut saved = saved::in_folder(path)?;
+        let runs = saved
+            .read(|run| RunAnalysis::of(&run, if run.round == 1 { Depth::Arrivals } else { Depth::Totals }, None))?;
+        let (first, later): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| run.round == 1);
+        check_usable(&saved, first.len())?;
+        all.push(saved);
+        figures.push(ExperimentFigures::from_runs(first));
+        rounds.extend(later);
+    }
     let mut compared: Vec<_> =
         (paths.iter().zip(&figures)).filter_map(|(path, figures)| Some((*path, figures.as_ref()?))).collect();
     let is_system = |figures: &ExperimentFigures| {
@@ -261,7 +264,7 @@ fn systems(args: &Compare, paths: &[&Path], all: &mut [SavedRuns<RunFigures>]) -
         bail!("cannot compare {} systems; the maximum is {MAX_SYSTEMS}", compared.len());
     }
     let measured: Vec<&ExperimentFigures> = compared.iter().map(|(_, figures)| *figures).collect();
-    let runs: Vec<&RunFigures> = all.iter().flat_map(|saved| &saved.runs).chain(&rounds).collect();
+    let runs: Vec<&RunAnalysis> = figures.iter().flatten().flat_map(|figures| &figures.runs).chain(&rounds).collect();
     let side_by_side = SideBySide::of(&measured, &runs);
     let letters = ('A'..).zip(&compared).map(|(letter, (_, figures))| format!("{letter} {}", figures.system_name()));
     let totals = LastAckTotals::of(&measured);
@@ -271,11 +274,12 @@ fn systems(args: &Compare, paths: &[&Path], all: &mut [SavedRuns<RunFigures>]) -
         paths.iter().copied().filter(|path| !folders.iter().any(|folder| folder == *path)).collect();
     let printed = PrintedSystems { folders: &folders, side_by_side: &side_by_side };
     Layout::say(args.format, &printed, |layout| render_systems(layout, &named, &printed, &others))?;
-    for (path, saved) in paths.iter().zip(&*all) {
+    for ((path, saved), figures) in paths.iter().zip(&all).zip(&figures) {
         // A baseline supplies only the throughput, which covers all rounds.
-        if !others.contains(path) || saved.runs.iter().any(|run| run.failover.is_some()) {
+        if !others.contains(path) || figures.iter().flat_map(|figures| &figures.runs).any(|run| run.failover.is_some())
+        {
             let exception = if side_by_side.throughput.is_empty() { "" } else { ", except for throughput" };
-            say_notice(args, saved.first_round_notice().map(|notice| notice + exception));
+            say_notice(args, saved::first_round_notice(saved).map(|notice| notice + exception));
         }
     }
     if let Some(file) = &args.figure {
@@ -285,7 +289,7 @@ fn systems(args: &Compare, paths: &[&Path], all: &mut [SavedRuns<RunFigures>]) -
         let subtitle = format!("Solid: {}. Dashed: predicted from the network delays", origin.solid());
         write_figure(file, &named.figure(Some((title, &subtitle))))?;
     }
-    all.iter().try_for_each(SavedRuns::check_sound)?;
+    all.iter().try_for_each(SavedExperiment::check_sound)?;
     Ok(Exit::Success)
 }
 

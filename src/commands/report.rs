@@ -1,7 +1,7 @@
 //! `labctl report`.
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{io, mem};
 
 use anyhow::Context;
 use labctl_core::programs::shell_word;
@@ -10,14 +10,14 @@ use super::cover::ChosenCover;
 use super::lab::{self, Lab};
 use super::output::{note, say, say_json};
 use super::own_text;
-use super::saved::{self, SavedRuns};
+use super::saved;
 use super::wrapping::columns;
+use crate::analysis::analyze;
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
 use crate::config::ExperimentName;
-use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA};
-use crate::metrics::{ExperimentFigures, QuorumChoice, RunFigures};
-use crate::report::{self, AnalysedRun, Answer, Extras, Presentation, Rendered, ReportedRuns, Templates};
-use crate::systems::documented_guarantee;
+use crate::data::{DataError, DataFolder, LeftOut, Lock, SavedExperiment};
+use crate::metrics::QuorumChoice;
+use crate::report::{Answer, Presentation, Rendered, Templates};
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
 const LOCK: &str = ".report.lock";
@@ -31,22 +31,20 @@ pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
 pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     let paths = &lab.paths;
     let presentation = presentation(lab, &args.presentation)?;
-    let mut all = saved::load(paths, args.experiment.as_ref(), |run| AnalysedRun::of(&run))?;
-    all.iter().for_each(SavedRuns::warn_about_excluded);
+    let mut all = saved::select(paths, args.experiment.as_ref())?;
     let _lock = lock(paths)?;
     let mut reports = Vec::new();
     for saved in &mut all {
         let is_default = saved.folder.path() == paths.data;
         let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
-        let rounds = saved::rounds(saved, AnalysedRun::of)?;
-        reports.push(write(saved, rounds, lab, &folder, presentation.clone(), false)?);
+        reports.push(write(saved, lab, &folder, presentation.clone(), false)?);
     }
     let files = reports.iter().flat_map(|report| &report.files);
     match args.format {
         Format::Json => say_json(&files.map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
         Format::Text => say!("{}", reports.iter().map(|report| &*report.summary).collect::<Vec<_>>().join("\n\n")),
     }
-    all.iter().try_for_each(SavedRuns::check_sound)?;
+    all.iter().try_for_each(SavedExperiment::check_sound)?;
     if lab::compare(lab, &all).iter().any(|state| state.gaps.lacks_planned_run) {
         return Ok(Exit::Incomplete);
     }
@@ -126,19 +124,23 @@ fn limits_exit(answer: &Answer) -> Option<Exit> {
     }
 }
 
-/// Renders and writes one experiment's report, including its comparison with other saved experiments. It takes the runs out
-/// of `saved`. If the command `has_archived` the earlier runs, the notice about them also covers their report.
+/// Analyzes one experiment and writes its report, including its comparison with other saved experiments. If the command
+/// `has_archived` the earlier runs, the notice about them also covers their report.
 pub(super) fn write(
-    saved: &mut SavedRuns<AnalysedRun>,
-    rounds: Vec<AnalysedRun>,
+    saved: &mut SavedExperiment<'_>,
     lab: &Lab,
     folder: &Path,
     mut presentation: Presentation,
     has_archived: bool,
 ) -> anyhow::Result<Written> {
     let paths = &lab.paths;
-    if saved.runs.is_empty() {
-        saved.check_sound()?;
+    let mut others = other_experiments(&paths.data, &saved.name)?;
+    let configured = lab.experiment(&saved.name);
+    let analysis = analyze(saved, &mut others, configured.as_ref());
+    saved::warn_about_excluded(saved);
+    let analysis = analysis?;
+    for unreachable in analysis.left_out.iter().filter(|runs| matches!(runs, LeftOut::Unreachable { .. })) {
+        note!("{unreachable}");
     }
     let mut cover = ChosenCover::new(lab, &saved.name, &presentation)?;
     (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
@@ -147,30 +149,11 @@ pub(super) fn write(
     if is_default {
         presentation.notes = own_text::read(paths, &presentation)?;
     }
-    let (mut runs, impossible) = reachable(mem::take(&mut saved.runs), |run| &run.figures);
-    let SavedRuns { name, unsound: contradicted, left_out, one_key, .. } = &*saved;
-    for run in &mut runs {
-        run.set_one_key(*one_key);
-    }
-    impossible.iter().for_each(|sentence| note!("{sentence}"));
-    let notes: Vec<String> = left_out
-        .iter()
-        .cloned()
-        .chain(contradiction_warnings(contradicted))
-        .chain(impossible)
-        .chain(old_schema_warning(&runs))
-        .collect();
-    let config = runs.first().map(|run| &run.figures.manifest.config);
-    let promise = config.and_then(documented_guarantee);
-    let current = lab.experiment(name);
-    let extras = Extras { notes: &notes, none_lost_from: promise, today: current.as_ref() };
-    let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
-    add_others(&mut all, &paths.data, name)?;
-    let rendered = report::render_with(all, extras, &presentation)?;
+    let rendered = Rendered::new(analysis, &presentation)?;
     rendered.notes_warnings.iter().for_each(|warning| lab.remark(format!("warning: {warning}")));
     let edited_page = if is_default && !own_text::is_recipe(paths) { own_text::edited_page(folder) } else { None };
     let files = rendered.write(folder)?;
-    if let Some(previous) = cover.replace_templates(name, presentation.templates_dir.as_deref()) {
+    if let Some(previous) = cover.replace_templates(&saved.name, presentation.templates_dir.as_deref()) {
         lab.remark(format!(
             "this report no longer uses `--templates {}`; pass the flag each time",
             shell_word(&previous)
@@ -191,69 +174,13 @@ pub(super) fn write(
     })
 }
 
-/// Warns about runs saved with an older schema.
-fn old_schema_warning(runs: &[AnalysedRun]) -> Option<String> {
-    let manifests = runs.iter().map(|run| &run.figures.manifest);
-    let old: Vec<String> =
-        manifests.filter(|manifest| manifest.schema < SCHEMA).map(|manifest| manifest.quorum.to_string()).collect();
-    (!old.is_empty()).then(|| {
-        format!(
-            "W = {}: saved by an older labctl (schema 1), which did not record the system's version",
-            old.join(", ")
-        )
-    })
-}
-
-/// Removes the runs whose W exceeds the follower count, with a warning for each. If that would remove every run, all
-/// are kept.
-fn reachable<R>(runs: Vec<R>, figures: fn(&R) -> &RunFigures) -> (Vec<R>, Vec<String>) {
-    let is_reachable = |run: &R| {
-        let manifest = &figures(run).manifest;
-        manifest.quorum.get() <= manifest.config.followers.get()
-    };
-    let (possible, impossible): (Vec<R>, Vec<R>) = runs.into_iter().partition(is_reachable);
-    if possible.is_empty() {
-        return (impossible, Vec::new());
-    }
-    let sentence = |run: &R| {
-        let manifest = &figures(run).manifest;
-        let (quorum, followers) = (manifest.quorum, manifest.config.followers);
-        let never = format!("{followers} followers cannot provide {quorum} acknowledgements");
-        let though = match figures(run).latency.n {
-            0 => String::new(),
-            some => {
-                format!("; {some} writes were acknowledged anyway, so the system silently waits for fewer followers")
-            }
-        };
-        format!("W = {quorum} is excluded from the report: {never}{though}")
-    };
-    let sentences = impossible.iter().map(sentence).collect();
-    (possible, sentences)
-}
-
-/// Warns about each run that is excluded because its files contradict each other.
-fn contradiction_warnings(runs: &[RunData]) -> impl Iterator<Item = String> {
-    runs.iter().map(|run| {
-        let first = run.contradictions.first().map(ToString::to_string).unwrap_or_default();
-        let round = if run.round > 1 { format!(" of round {}", run.round) } else { String::new() };
-        format!("W = {}{round} is excluded: its files contradict each other: {first}", run.manifest.quorum)
-    })
-}
-
-/// Adds every other experiment's runs.
-fn add_others(all: &mut ReportedRuns, root: &Path, name: &ExperimentName) -> Result<(), DataError> {
-    let Some(own) = all.runs.first() else { return Ok(()) };
-    let read = || {
-        let others = DataFolder::experiments(root)?.into_iter().filter(|(other, _)| other != name);
-        others.map(|(other, folder)| saved::read(other, folder, |run| own.beside(&run))).collect::<Result<Vec<_>, _>>()
-    };
-    let others = match read() {
+/// Every other experiment in the data directory, unless a file of it is missing.
+fn other_experiments(root: &Path, name: &ExperimentName) -> Result<Vec<SavedExperiment<'static>>, DataError> {
+    let found = match DataFolder::experiments(root) {
         Err(DataError::Missing { .. }) => Vec::new(),
-        others => others?,
+        found => found?,
     };
-    for other in others.into_iter().filter(|saved| !saved.runs.is_empty()) {
-        all.rounds_of_others.extend(saved::usable_rounds(&other, |run| own.beside(run))?);
-        all.others.extend(ExperimentFigures::from_runs(reachable(other.runs, |run| run).0));
-    }
-    Ok(())
+    let others = found.into_iter().filter(|(other, _)| other != name);
+    let others = others.map(|(other, folder)| SavedExperiment::load(other, folder));
+    others.filter(|other| !matches!(other, Err(DataError::Missing { .. }))).collect()
 }

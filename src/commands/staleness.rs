@@ -6,10 +6,10 @@ use serde::Serialize;
 
 use super::lab::{self, Lab};
 use super::output::{note, say, say_json, table_of_figures};
-use super::saved::{self, SavedRuns};
+use super::saved;
 use crate::commands::cli::{Exit, Format, StalenessArgs};
 use crate::config::{ExperimentName, Reads};
-use crate::data::RunData;
+use crate::data::{RunData, SavedExperiment};
 use crate::metrics::{Bounds, Need, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Withheld};
 use crate::report::number::{bounds, share};
 use crate::report::visible_after;
@@ -48,19 +48,19 @@ impl RunStaleness {
 
 /// Prints the estimated probability of stale reads for each saved run.
 pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit> {
-    let mut all = saved::load(&lab.paths, args.experiment.as_ref(), |run| figures(run, args))?;
-    let figures = all.iter_mut().map(|saved| saved.runs.drain(..).collect());
+    let mut all = saved::select(&lab.paths, args.experiment.as_ref())?;
+    let figures = all.iter_mut().map(|saved| saved.read_first_round(|run| figures(run, args))?.into_iter().collect());
     let figures = figures.collect::<anyhow::Result<Vec<Vec<_>>>>()?;
     let (mut printed, mut has_table) = (Vec::new(), false);
-    let is_polled = all.iter().flat_map(|saved| &saved.checked).any(|run| !run.manifest.capabilities().trace);
+    let is_polled = all.iter().flat_map(|saved| &saved.first_round).any(|run| !run.manifest.capabilities().trace);
     // The follower of a log can hide a message that it has received.
-    let has_log = all.iter().flat_map(|saved| &saved.checked).any(|run| run.manifest.capabilities().append_log);
+    let has_log = all.iter().flat_map(|saved| &saved.first_round).any(|run| run.manifest.capabilities().append_log);
     let (missed, meaning) = if has_log {
         ("not readable", "the write is readable on none of the R followers")
     } else {
         ("not received", "none of the R followers has received the write")
     };
-    let has_keys = all.iter().flat_map(|saved| &saved.checked).any(|run| !run.manifest.capabilities().append_log);
+    let has_keys = all.iter().flat_map(|saved| &saved.first_round).any(|run| !run.manifest.capabilities().append_log);
     let stale = if has_keys {
         "the read returns an older value or none, even if the write arrived and was then overwritten"
     } else {
@@ -81,7 +81,7 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
                 }
             }
         }
-        match (saved.first_round_notice(), args.format) {
+        match (saved::first_round_notice(saved), args.format) {
             (Some(notice), Format::Text) => say!("{notice}."),
             (Some(notice), Format::Json) => note!("{notice}."),
             (None, _) => {}
@@ -103,8 +103,8 @@ pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit>
         ),
         Format::Json => say_json(&printed)?,
     }
-    all.iter().for_each(SavedRuns::warn);
-    all.iter().try_for_each(SavedRuns::check_sound)?;
+    all.iter().for_each(saved::warn);
+    all.iter().try_for_each(SavedExperiment::check_sound)?;
     Ok(if lab::compare(lab, &all).iter().any(|state| state.gaps.lacks_planned_run) {
         Exit::Incomplete
     } else {

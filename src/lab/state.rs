@@ -145,7 +145,7 @@ impl Gaps {
                 .is_some_and(|planned| planned.expect.consistent_at.iter().any(|w| missing.contains(w))),
             missing,
             changed_files: results.changed_files.clone(),
-            outdated: OutdatedRuns::among(runs).map(|outdated| outdated.quorums()),
+            outdated: OutdatedRuns::among(runs.iter().map(|run| (1, run))).map(|outdated| outdated.quorums()),
             round: results.incomplete_round(&wanted),
             tests: !results.has_tests && planned.is_some_and(has_integration_tests),
             damaged: None,

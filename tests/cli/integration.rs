@@ -8,10 +8,10 @@ use serde_json::Value;
 use crate::lab::{Lab, SMALL, files};
 use crate::program;
 
-/// The outcome of each test, as saved with the run at `quorum`.
-fn outcomes(lab: &Lab, quorum: u32) -> Vec<String> {
-    let manifest: Value = serde_json::from_str(&lab.read(&format!("data/W{quorum}/manifest.json"))).unwrap();
-    let results = manifest["integration_tests"].as_array().into_iter().flatten();
+/// The saved outcome of each test.
+fn outcomes(lab: &Lab) -> Vec<String> {
+    let saved: Value = serde_json::from_str(&lab.read("data/integration-tests.json")).unwrap();
+    let results = saved["tests"].as_array().into_iter().flatten();
     results.map(|result| result["outcome"].as_str().unwrap().to_owned()).collect()
 }
 
@@ -43,7 +43,7 @@ fn run_all_tests_the_nodes_and_the_report_shows_the_results() {
         let lab = Lab::new(SMALL);
         let printed = lab.ok(&["run", "--backend", backend, "--no-report"]);
         assert!(printed.ends_with("\nintegration tests: 5 of 5 passed\n"), "{printed}");
-        assert_eq!(outcomes(&lab, 3), ["passed"; 5]);
+        assert_eq!(outcomes(&lab), ["passed"; 5]);
         let resumed = lab.run(&["run", "all", "--backend", backend, "--resume"]);
         assert!(!resumed.stderr.contains("running the integration tests"), "{resumed:?}");
         let report = lab.read("report/report.md");
@@ -74,7 +74,7 @@ fn a_list_of_quorums_runs_no_tests_and_the_report_says_so() {
     }
 
     lab.ok(&["run", "all", "--backend", "sim", "--resume", "--no-report"]);
-    assert_eq!(outcomes(&lab, 3), ["passed"; 5]);
+    assert_eq!(outcomes(&lab), ["passed"; 5]);
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn reports_of_several_experiments_equal_those_rendered_again() {
 fn settings_that_make_writes_fail_do_not_fail_the_tests() {
     let lab = Lab::new(SMALL);
     let ended = lab.run(&["run", "--backend", "sim", "--no-report", "--replication-timeout-s", "1ms"]);
-    assert_eq!(outcomes(&lab, 3), ["passed"; 5], "{ended:?}");
+    assert_eq!(outcomes(&lab), ["passed"; 5], "{ended:?}");
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn settings_that_make_writes_fail_do_not_fail_the_tests() {
 fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
     let lab = users_node("export WRITE_QUORUM=1");
     let printed = lab.ok(&["run", "all"]);
-    assert_eq!(outcomes(&lab, 1), ["passed", "passed", "passed", "failed", "passed", "passed"], "{printed}");
+    assert_eq!(outcomes(&lab), ["passed", "passed", "passed", "failed", "passed", "passed"], "{printed}");
     assert!(lab.read("data/integration-tests.json").contains(r#""one_key": "diverged""#));
     let warning = "1 of 6 integration tests failed: \"A write fails if the quorum is impossible\".";
     assert!(printed.contains(warning), "{printed}");
@@ -141,7 +141,7 @@ fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
 fn a_follower_that_receives_nothing_fails_the_tests_of_replication() {
     let lab = users_node("export FOLLOWERS=\"${FOLLOWERS#*,}\"");
     let printed = lab.ok(&["run", "all", "--no-report"]);
-    assert_eq!(outcomes(&lab, 1), ["passed", "passed", "failed", "passed", "failed", "passed"], "{printed}");
+    assert_eq!(outcomes(&lab), ["passed", "passed", "failed", "passed", "failed", "passed"], "{printed}");
     assert!(lab.read("data/integration-tests.json").contains(r#""one_key": "inconclusive""#));
     assert!(printed.contains("the value never appeared on f1"), "{printed}");
 }
@@ -160,7 +160,7 @@ fn a_failed_start_is_the_result_only_of_the_first_test() {
     ] {
         let lab = users_node(&format!("if {exits_if}; then exit 1; fi"));
         let printed = lab.ok(&["run", "all", "--max-delay-ms", "300"]);
-        assert_eq!(outcomes(&lab, 1), expected, "{exits_if}: {printed}");
+        assert_eq!(outcomes(&lab), expected, "{exits_if}: {printed}");
         for quorum in [1, 3] {
             let detail = format!("the nodes did not start at W = {quorum} with a delay of 0 to 200 ms: ");
             assert_eq!(printed.contains(&detail), exits_if == "[ $MAX_DELAY_MS = 200 ]", "{printed}");

@@ -20,9 +20,9 @@ use labctl::config::{Experiment, ExperimentName};
 use labctl::conformance::{CHECKS, Check, CheckVerdict, TestCluster};
 use labctl::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl::load::{NoFaults, Progress, RunRecord, await_ready, record};
-use labctl::metrics::{Latency, LeaderDefect, LeaderEvidence, RunConsistency, diagnose};
+use labctl::metrics::{Latency, LeaderDefect, LeaderEvidence, ReplicationHistory, diagnose};
 use labctl::model::{Quorum, ReplicationOrder, uniform_ms};
-use labctl::report::{Report, ReportedRuns, warnings};
+use labctl::report::warnings;
 use labctl::sim::{SimulatedNodes, simulate, simulate_altered};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
@@ -87,7 +87,7 @@ fn quorums() -> impl Iterator<Item = Quorum> {
 
 /// The report's diagnoses and warnings.
 fn report_findings(runs: &[RunData]) -> (Vec<LeaderDefect>, Vec<String>) {
-    let report = Report::of(ReportedRuns::new(runs, &[])).unwrap();
+    let report = labctl::analyze(&mut runs.into(), &mut [], None).unwrap();
     (report.diagnoses.iter().map(|diagnosis| diagnosis.fault).collect(), warnings(&report))
 }
 
@@ -114,7 +114,7 @@ fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
 fn diagnosed(alter: AlterLeader) -> Vec<LeaderDefect> {
     let evidence = quorums().map(|quorum| {
         let run = simulate_altered(&name(), &experiment(), quorum, &CancellationToken::new(), alter).unwrap();
-        LeaderEvidence::of(&run, &Latency::of(&run), &RunConsistency::of(&run))
+        LeaderEvidence::of(&ReplicationHistory::of(&run), &Latency::of(&run))
     });
     diagnose(&experiment(), &evidence.collect::<Vec<_>>()).iter().map(|diagnosis| diagnosis.fault).collect()
 }

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 
 use labctl::data::{DataError, RunData};
-use labctl::metrics::{Durability, Lag, LeaderEvidence, ReplicationHistory, RunFigures, diagnose, write_lives};
+use labctl::metrics::{RunAnalysis, diagnose};
 
 const FILES: [&str; 6] = ["writes.csv", "replication.csv", "arrivals.csv", "faults.csv", "manifest.json", "f1.json"];
 
@@ -61,11 +61,9 @@ fn load_and_analyse(run: &Path) -> Result<(), DataError> {
 }
 
 fn analyse(run: &RunData) {
-    let figures = RunFigures::of(run, None);
+    let figures = RunAnalysis::of(run, labctl::metrics::Depth::Report, None);
     serde_json::to_string(&figures).unwrap();
-    let evidence = LeaderEvidence::of(run, &figures.latency, &figures.consistency);
-    let _ = diagnose(&run.manifest.config, &[evidence]);
-    serde_json::to_string(&(Lag::of(run), Durability::of(run), write_lives(&ReplicationHistory::of(run)))).unwrap();
+    let _ = diagnose(&run.manifest.config, figures.evidence.as_slice());
     serde_json::to_string(&run.contradictions).unwrap();
 }
 

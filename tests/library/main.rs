@@ -9,5 +9,6 @@ mod cross_check;
 mod documented;
 mod generated;
 mod reference_page;
+mod reports;
 mod settings_page;
 mod unicode;

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use labctl::config::Experiment;
-use labctl::report::{self, Extras, Presentation, ReportedRuns};
+use labctl::report::{self, Presentation};
 use labctl_test_support::require;
 use serde_json::Value;
 
@@ -140,8 +140,8 @@ fn the_lab_report_prints_on_at_most_eight_pages_without_local_paths() {
     let (page, pdf) = (folder.path().join("report.html"), folder.path().join("report.pdf"));
     let mut presentation = Presentation::default();
     presentation.locate(folder.path(), &folder.path().join("data"));
-    let runs = ReportedRuns::new(&sample::runs("quorum", &Experiment::default()), &[]);
-    let html = report::render_with(runs, Extras::default(), &presentation).unwrap().html;
+    let runs = sample::runs("quorum", &Experiment::default());
+    let html = crate::analysed::with_presentation(&runs, &presentation).unwrap().html;
     assert!(html.contains("href=\"data/W1/f1.json\""));
     fs::write(&page, html).unwrap();
     open(&require_browser(), folder.path(), &page, false, &format!("--print-to-pdf={}", pdf.display()));
@@ -168,8 +168,8 @@ fn wide_notes_fit_the_screen_and_the_printed_page() {
     fs::write(folder.path().join("report-notes.md"), notes).unwrap();
     let mut presentation = Presentation::default();
     presentation.notes = presentation.read_notes(folder.path()).unwrap();
-    let runs = ReportedRuns::new(&sample::runs("quorum", &Experiment::default()), &[]);
-    let html = report::render_with(runs, Extras::default(), &presentation).unwrap().html;
+    let runs = sample::runs("quorum", &Experiment::default());
+    let html = crate::analysed::with_presentation(&runs, &presentation).unwrap().html;
     assert_eq!(faults(&look(&require_browser(), &html, 390, false)), Vec::<String>::new());
 
     fs::write(&page, html).unwrap();

@@ -1,11 +1,9 @@
 //! A report on a user's node names only the causes that predict its data.
 
 use labctl::config::{Experiment, Pacing};
-use labctl::data::{
-    BackendFacts, IntegrationTest, IntegrationTests, OneKey, RunData, TestOutcome, TestResult, WriteOutcome,
-};
+use labctl::data::{BackendFacts, IntegrationTest, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
 use labctl::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
-use labctl::report::{self, Extras, ReportedRuns};
+use labctl::report;
 
 use crate::referee::tables;
 use crate::referee::text::section;
@@ -27,9 +25,7 @@ fn own_node_with(mut experiment: Experiment, order: ReplicationOrder) -> Vec<Run
 }
 
 pub(crate) fn render(runs: &[RunData], one_key: Option<OneKey>) -> String {
-    let mut all = ReportedRuns::new(runs, &[]);
-    all.runs[0].set_one_key(one_key);
-    report::render_analysed(all, Extras::default()).unwrap().markdown
+    crate::analysed::with_one_key(runs, one_key).markdown
 }
 
 /// Makes the followers beyond the first `kept(W)` end with the first write to each key.
@@ -98,7 +94,7 @@ fn cancellation_also_needs_the_latency_of_the_fastest_followers() {
 pub(crate) fn add_test(runs: &mut [RunData], test: IntegrationTest, outcome: TestOutcome) {
     let likely_cause = Some("the leader waits for everyone".to_owned());
     let result = TestResult { test, quorum: Quorum::constant(4), outcome, detail: None, likely_cause };
-    runs[0].manifest.integration_tests.get_or_insert(IntegrationTests(Vec::new())).0.push(result);
+    runs[0].manifest.integration_tests.get_or_insert_default().results.push(result);
 }
 
 /// Delays every write so that the predicted mean at each W becomes `mean_ms(W)`, if that is longer.

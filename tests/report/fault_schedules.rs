@@ -7,7 +7,7 @@ use std::{fs, io};
 use labctl::config;
 use labctl::data::RunData;
 use labctl::metrics::QuorumChoice;
-use labctl::report::{self, Extras, Rendered, ReportedRuns};
+use labctl::report::{self, Rendered};
 use labctl::sim::simulate;
 use proptest::prelude::{Strategy, any, prop};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -69,8 +69,9 @@ impl Schedule {
             .unwrap()
             .save(dir)
             .unwrap();
-        let runs = ReportedRuns::new(&[RunData::load(dir).unwrap()], &[]);
-        report::render_analysed(runs, Extras { today: Some(experiment), ..Extras::default() }).unwrap()
+        let runs = [RunData::load(dir).unwrap()];
+        let analysis = labctl::analyze(&mut (&runs).into(), &mut [], Some(experiment)).unwrap();
+        Rendered::new(analysis, &report::Presentation::default()).unwrap()
     }
 }
 

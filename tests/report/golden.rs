@@ -6,8 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use labctl::config::{Experiment, Workload};
-use labctl::data::{DataFolder, ExperimentTests, RunData};
-use labctl::report::{self, AnalysedRun, Extras, ReportedRuns};
+use labctl::data::{DataFolder, RunData};
+use labctl::report;
 
 use crate::sample;
 
@@ -71,14 +71,8 @@ pub(crate) fn saved_runs(experiment: &str) -> Vec<RunData> {
 /// The report on runs of a real system that are saved in `tests/golden/saved`.
 pub(crate) fn saved_report(experiment: &str) -> report::Rendered {
     let folder = DataFolder::at(golden().join("saved").join(experiment));
-    let one_key = ExperimentTests::read(&folder).unwrap().and_then(|tests| tests.one_key);
-    let mut all = ReportedRuns::default();
-    for (_, path) in folder.runs().unwrap() {
-        let mut run = AnalysedRun::of(&RunData::load(&path).unwrap());
-        run.set_one_key(one_key);
-        all.runs.push(run);
-    }
-    report::render_analysed(all, Extras::default()).unwrap()
+    let name = folder.manifests()[0].experiment.clone();
+    report::render(labctl::data::SavedExperiment::load(name, folder).unwrap(), &[]).unwrap()
 }
 
 /// Compares a report with the committed one in this folder.
@@ -115,9 +109,9 @@ fn output_is_independent_of_run_order_and_directory() {
     let mut runs = runs();
     let first = tempfile::tempdir().unwrap();
     let second = tempfile::tempdir().unwrap();
-    let written = report::write(&runs, &[], first.path()).unwrap();
+    let written = report::render(&runs, &[]).unwrap().write(first.path()).unwrap();
     runs.reverse();
-    let again = report::write(&runs, &[], &second.path().join("below")).unwrap();
+    let again = report::render(&runs, &[]).unwrap().write(&second.path().join("below")).unwrap();
     let files: Vec<_> = written.paths().zip(again.paths()).collect();
     assert!(files.len() > 8, "{files:?}");
     for (file, other) in files {
@@ -131,10 +125,10 @@ fn output_is_independent_of_run_order_and_directory() {
 fn a_new_report_replaces_all_previous_files_and_archives_the_edited_ones() {
     let folder = tempfile::tempdir().unwrap();
     let runs = runs();
-    let written = report::write(&runs, &[], folder.path()).unwrap();
+    let written = report::render(&runs, &[]).unwrap().write(folder.path()).unwrap();
     fs::write(&written.html, "an edited report").unwrap();
     fs::write(folder.path().join("experiments.png"), "the user's figure").unwrap();
-    let archive = report::write(&runs, &[], folder.path()).unwrap().set_aside.unwrap();
+    let archive = report::render(&runs, &[]).unwrap().write(folder.path()).unwrap().set_aside.unwrap();
     assert!(fs::read_to_string(&written.html).unwrap().starts_with("<!DOCTYPE html>"));
     assert_eq!(fs::read_to_string(archive.join("report.html")).unwrap(), "an edited report");
     assert_eq!(fs::read_to_string(archive.join("experiments.png")).unwrap(), "the user's figure");

@@ -4,7 +4,7 @@ use std::fs;
 
 use labctl::data::RunData;
 use labctl::model::NodeId;
-use labctl::report::{self, Extras, Presentation, Rendered, ReportError, ReportedRuns, Templates};
+use labctl::report::{Presentation, Rendered, ReportError, Templates};
 
 use crate::{edge, sample};
 
@@ -22,7 +22,7 @@ fn with_template(name: &str, contents: &[u8]) -> Result<Rendered, ReportError> {
     fs::write(dir.path().join(name), contents).unwrap();
     let mut presentation = Presentation::default();
     presentation.templates = Templates::load(dir.path())?;
-    report::render_with(ReportedRuns::new(&runs(), &[]), Extras::default(), &presentation)
+    crate::analysed::with_presentation(&runs(), &presentation)
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use labctl::data::{OneKey, RunData, without_trace};
 use labctl::model::NodeId;
-use labctl::report::{self, Extras, Rendered, ReportedRuns};
+use labctl::report::Rendered;
 
 use crate::assumptions::simulated_lab;
 use crate::causes::assert_states;
@@ -60,9 +60,7 @@ fn log_runs(setting: &str, shift: usize) -> Vec<RunData> {
 
 /// Renders runs that have a saved result of `one-key`.
 fn render(runs: &[RunData]) -> Rendered {
-    let mut all = ReportedRuns::new(runs, &[]);
-    all.runs[0].set_one_key(Some(OneKey::Converged));
-    report::render_analysed(all, Extras::default()).unwrap()
+    crate::analysed::with_one_key(runs, Some(OneKey::Converged))
 }
 
 #[test]

@@ -3,7 +3,8 @@
 use labctl::config::{Experiment, Network};
 use labctl::data::{RunData, WriteOutcome};
 use labctl::model::{LinkOrder, TimeSpan};
-use labctl::report::{self, AnalysedRun, Extras, Rendered, ReportedRuns, Sourced};
+use labctl::report::{self, Rendered};
+use labctl_metrics::Sourced;
 
 use crate::networks::rendered;
 use crate::{edge, sample};
@@ -49,14 +50,9 @@ fn the_summary_pools_the_writes_of_all_rounds() {
     let mut round = |number, ms: u64| {
         run.round = number;
         run.writes.iter_mut().for_each(|write| write.latency_us = TimeSpan::new(ms * 1000));
-        AnalysedRun::of(&run)
+        run.clone()
     };
-    let runs = ReportedRuns {
-        runs: vec![round(1, 1000)],
-        rounds: vec![round(2, 2000), round(3, 6000)],
-        ..ReportedRuns::default()
-    };
-    let rendered = report::render_analysed(runs, Extras::default()).unwrap();
+    let rendered = report::render(&[round(1, 1000), round(2, 2000), round(3, 6000)], &[]).unwrap();
     assert_eq!(rendered.answer.rows[0][1..6], ["3000", "2000", "6000", "6000", "3"]);
     assert!(rendered.answer.rows[0][6].ends_with("/150"));
     assert!(rendered.html.contains("mean: 3000 ms"), "the plot must agree with the table");
@@ -88,8 +84,7 @@ fn untraced() -> Vec<RunData> {
 fn a_loss_without_a_leader_failure_is_the_headline() {
     let mut runs = untraced();
     runs[0].settled.values_mut().for_each(|dump| dump.store.clear());
-    let extras = Extras { none_lost_from: Some(1), ..Extras::default() };
-    let headline = report::render_analysed(ReportedRuns::new(&runs, &[]), extras).unwrap().answer.sentence;
+    let headline = crate::analysed::with_guarantee(&runs).answer.sentence;
     let expected = "Acknowledged writes were lost: 100 of 100 at W = 1. This contradicts the documented guarantee at \
                     W = 1. No acknowledged write was lost at W = 2.";
     assert!(headline.starts_with(expected), "{headline}");
@@ -100,8 +95,7 @@ fn a_best_effort_store_is_not_described_as_guaranteeing_durability() {
     for (kind, is_best_effort) in [("redis", true), ("postgres", false)] {
         let mut runs = untraced();
         runs.iter_mut().for_each(|run| run.manifest.config.system.kind = kind.to_owned().try_into().unwrap());
-        let extras = Extras { none_lost_from: Some(1), ..Extras::default() };
-        let text = report::render_analysed(ReportedRuns::new(&runs, &[]), extras).unwrap().markdown;
+        let text = crate::analysed::with_guarantee(&runs).markdown;
         assert_eq!(text.contains("a failover or restart can still lose writes"), is_best_effort, "{kind}");
         assert_eq!(text.contains("a leader failure loses no acknowledged write"), !is_best_effort, "{kind}");
     }

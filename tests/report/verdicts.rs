@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use labctl::config::{self, Experiment, Pacing};
 use labctl::data::{LoadCost, RunData, without_trace};
 use labctl::model::{ReplicationOrder, TimeSpan, uniform_ms};
-use labctl::report::{self, Extras, Notes, Presentation, Rendered, ReportedRuns};
+use labctl::report::{Notes, Presentation, Rendered};
 use labctl::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
@@ -293,8 +293,8 @@ fn notes_in_the_assignments_outline_join_the_report() {
     std::fs::write(dir.path().join(Notes::FILE), notes).unwrap();
     let mut presentation = Presentation::default();
     presentation.notes = presentation.read_notes(dir.path()).unwrap();
-    let runs = ReportedRuns::new(&runs(1, |config| config.workload.writes = 20.try_into().unwrap()), &[]);
-    let markdown = report::render_with(runs, Extras::default(), &presentation).unwrap().markdown;
+    let runs = runs(1, |config| config.workload.writes = 20.try_into().unwrap());
+    let markdown = crate::analysed::with_presentation(&runs, &presentation).unwrap().markdown;
     for (number, (heading, place)) in (1..).zip(outline) {
         let (marks, _) = place.split_once(' ').unwrap();
         let (_, rest) = markdown.split_once(&format!("\n{place}\n")).expect(place);

@@ -56,8 +56,8 @@ fn the_lab_polls_the_dumps_and_passes_the_integration_tests() {
     lab.ok(&["run", "all", "--writes", "20"]);
     let outcomes = column(&lab.read("data/W1/reads.csv"), "outcome");
     assert!(outcomes.contains(&"found".to_owned()) && !outcomes.contains(&"failed".to_owned()), "{outcomes:?}");
-    let manifest = json(&lab, "data/W3/manifest.json");
-    let tests = manifest["integration_tests"].as_array().unwrap();
+    let saved = json(&lab, "data/integration-tests.json");
+    let tests = saved["tests"].as_array().unwrap();
     assert!(tests.len() == 6 && tests.iter().all(|test| test["outcome"] == "passed"), "{tests:?}");
 }
 

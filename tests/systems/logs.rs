@@ -104,7 +104,7 @@ fn an_impossible_quorum_is_tested_once_the_leader_accepts_writes() {
                 let ended = conformance(&lab, "--only impossible-quorum");
                 assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
                 let printed = lab.ok(&["run", "all", "--no-report"]);
-                let test = &json(&lab, "data/W1/manifest.json")["integration_tests"][3];
+                let test = &json(&lab, "data/integration-tests.json")["tests"][3];
                 assert_eq!([&test["test"], &test["outcome"]], ["impossible_quorum", outcome], "{mode}: {printed}");
             });
         }

@@ -1,7 +1,7 @@
 //! Computes the latency, fault tolerance and verdicts of one W.
 
 use labctl_core::config::{Successor, Survive};
-use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, judge_for};
+use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, judge};
 
 use crate::latency::{Estimate, Sampled, WriteLatency, predict, quantile};
 use crate::question::{Basis, Question};
@@ -142,7 +142,7 @@ impl<'a> Evaluator<'a> {
     /// The store's rules assume healthy followers. An unresponsive follower has already used up one tolerated failure.
     fn check_limits(&self, facts: &LimitFacts, context: &FailureContext<'_>) -> Vec<JudgedLimit> {
         let limits = &self.question.limits;
-        let mut judged = judge_for(limits, facts, context);
+        let mut judged = judge(limits, facts, context);
         let failed = limits
             .survive
             .filter(|_| !limits.writes_may_pause)

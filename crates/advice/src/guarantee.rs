@@ -3,7 +3,7 @@
 use labctl_core::config::{Experiment, Fault};
 use labctl_core::model::store::StoreModel;
 use labctl_core::model::{LinkOrder, SystemName};
-use labctl_report::guaranteed_from;
+use labctl_metrics::guaranteed_from;
 use labctl_systems::documented_guarantee;
 
 pub(crate) const OUT_OF_ORDER: &str = "Writes can reach a follower out of order, so no W guarantees durability.";

@@ -3,7 +3,8 @@
 use futures_util::future::LocalBoxFuture;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_run::execute::{TestResults, TestSuite};
+use labctl_core::data::IntegrationTests;
+use labctl_run::execute::TestSuite;
 use labctl_run::nodes::SharedCluster;
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +25,7 @@ impl TestSuite for AssignmentTests {
         backend: &'a dyn Backend,
         nodes: Option<SharedCluster>,
         cancel: &'a CancellationToken,
-    ) -> Option<LocalBoxFuture<'a, anyhow::Result<TestResults>>> {
+    ) -> Option<LocalBoxFuture<'a, anyhow::Result<IntegrationTests>>> {
         Some(Box::pin(IntegrationRun::new(name, experiment, backend, cancel)?.run_with_one_key(nodes)))
     }
 }

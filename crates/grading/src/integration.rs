@@ -120,15 +120,12 @@ impl<'a> IntegrationRun<'a> {
     /// # Errors
     /// If labctl is interrupted or the nodes cannot be stopped. A failed test is a result, not an error.
     pub async fn run(self) -> anyhow::Result<IntegrationTests> {
-        Ok(self.run_with_one_key(None).await?.0)
+        self.run_with_one_key(None).await
     }
 
     /// Like [`Self::run`], but also returns the result of the `one-key` check for a user's key-value node. The tests at
     /// W = 1 begin on `nodes`; see [`can_reuse_nodes`].
-    pub(crate) async fn run_with_one_key(
-        mut self,
-        nodes: Option<SharedCluster>,
-    ) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
+    pub(crate) async fn run_with_one_key(mut self, nodes: Option<SharedCluster>) -> anyhow::Result<IntegrationTests> {
         if let Some(nodes) = nodes {
             let settings = self.settings(IntegrationTest::Healthy, Quorum::constant(1));
             self.cluster = LiveCluster::adopt(self.backend, nodes, settings, self.cancel).await;
@@ -138,7 +135,7 @@ impl<'a> IntegrationRun<'a> {
         results
     }
 
-    async fn all_tests(&mut self) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
+    async fn all_tests(&mut self) -> anyhow::Result<IntegrationTests> {
         let mut tests: Vec<(usize, &Test)> = TESTS.iter().enumerate().collect();
         if is_labnode(self.experiment) {
             tests.retain(|(_, test)| !matches!(test.name, IntegrationTest::NotLate | IntegrationTest::OwnCopies));
@@ -170,7 +167,7 @@ impl<'a> IntegrationRun<'a> {
             }
         }
         results.sort_by_key(|(position, _)| *position);
-        Ok((merge_steps(results.into_iter().map(|(_, result)| result)), one_key))
+        Ok(IntegrationTests { results: merge_steps(results.into_iter().map(|(_, result)| result)), one_key })
     }
 
     /// If the machine has room, attempts the tests with one cluster per W at the same time, and returns the positions of

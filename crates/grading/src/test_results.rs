@@ -1,7 +1,7 @@
 //! Converts the verdicts of the integration tests to the results that are saved.
 
 use labctl_core::config::Secrets;
-use labctl_core::data::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
+use labctl_core::data::{IntegrationTest, TestOutcome, TestResult};
 use labctl_core::model::Quorum;
 
 use crate::finding::Finding;
@@ -28,7 +28,7 @@ pub(crate) fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdic
 }
 
 /// A test has the result of its first step that does not pass.
-pub(crate) fn merge_steps(steps: impl Iterator<Item = TestResult>) -> IntegrationTests {
+pub(crate) fn merge_steps(steps: impl Iterator<Item = TestResult>) -> Vec<TestResult> {
     let mut tests: Vec<TestResult> = Vec::new();
     for step in steps {
         match tests.last_mut() {
@@ -37,5 +37,5 @@ pub(crate) fn merge_steps(steps: impl Iterator<Item = TestResult>) -> Integratio
             _ => tests.push(step),
         }
     }
-    IntegrationTests(tests)
+    tests
 }

@@ -82,13 +82,7 @@ pub struct UnmetGuarantee {
 }
 
 impl UnmetGuarantee {
-    pub fn find(run: &RunData) -> Vec<Self> {
-        Self::among(run, &run.manifest.config.expect.guarantees)
-    }
-
-    /// Like [`Self::find`], for other guarantees than those that were expected when the run was made.
-    #[doc(hidden)]
-    pub fn among(run: &RunData, expected: &[Guarantee]) -> Vec<Self> {
+    pub fn find(run: &RunData, expected: &[Guarantee]) -> Vec<Self> {
         if expected.is_empty() {
             return Vec::new();
         }
@@ -168,10 +162,16 @@ mod tests {
     fn an_untested_guarantee_does_not_meet_an_expectation() {
         let mut run = run();
         run.manifest.config.expect.guarantees = vec![Guarantee::Linearizable, Guarantee::ReadYourWrites];
-        let unmet: Vec<_> = UnmetGuarantee::find(&run).iter().map(|unmet| unmet.result.guarantee).collect();
+        let unmet: Vec<_> = UnmetGuarantee::find(&run, &run.manifest.config.expect.guarantees)
+            .iter()
+            .map(|unmet| unmet.result.guarantee)
+            .collect();
         assert_eq!(unmet, [Guarantee::ReadYourWrites]);
         run.history.rows.clear();
-        let unmet: Vec<_> = UnmetGuarantee::find(&run).iter().map(|unmet| unmet.result.verdict()).collect();
+        let unmet: Vec<_> = UnmetGuarantee::find(&run, &run.manifest.config.expect.guarantees)
+            .iter()
+            .map(|unmet| unmet.result.verdict())
+            .collect();
         assert_eq!(unmet, ["not tested", "not tested"]);
     }
 }

@@ -6,23 +6,22 @@ use serde::Serialize;
 
 use crate::comparison::paired::{Pairable, Paired, paired, same_writes};
 use crate::prediction::expected::Expected;
-use crate::run_figures::RunFigures;
+use crate::run::{Depth, RunAnalysis};
 use crate::statistics::descriptive::Interval;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::RunData;
 use labctl_core::model::{SystemFacts, SystemName};
 
 /// The runs of one experiment, by quorum.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone)]
 pub struct ExperimentFigures {
     pub name: ExperimentName,
     /// The configuration of the first run that has the largest follower count.
     pub config: Experiment,
     /// The system under test. `None` in schema 1, where it is always labnode.
-    #[serde(skip)]
     pub system: Option<SystemFacts>,
     /// The metrics of each run, sorted by quorum.
-    pub runs: Vec<RunFigures>,
+    pub runs: Vec<RunAnalysis>,
     /// The paired comparison of every two runs, sorted by the lower and then the higher quorum.
     pub paired: Vec<Paired>,
     /// The latency added per acknowledgement, if it can be estimated.
@@ -57,10 +56,10 @@ pub struct CostPerAck {
 impl CostPerAck {
     /// `runs` must be sorted by quorum. Returns `None` if no write had the same delays in all runs, or if latencies at
     /// the lowest or highest W are correlated.
-    fn estimate(runs: &[&Pairable], figures: &[RunFigures]) -> Option<Self> {
+    fn estimate(runs: &[&Pairable], figures: &[RunAnalysis]) -> Option<Self> {
         let (first, last) = (runs.first()?, runs.last().filter(|_| runs.len() > 1)?);
         let (from, to) = (first.quorum, last.quorum);
-        let at = |quorum: u32| figures.iter().find(|run| run.quorum() == quorum);
+        let at = |quorum: u32| figures.iter().find(|run| run.quorum == quorum);
         if [from, to].into_iter().filter_map(at).any(|run| run.latency.dependence.is_dependent) {
             return None;
         }
@@ -101,19 +100,21 @@ impl ExperimentFigures {
         runs: impl IntoIterator<Item = &'a RunData>,
         trials: impl Fn(&Experiment) -> Option<u32>,
     ) -> Option<Self> {
-        Self::from_runs(runs.into_iter().map(|run| RunFigures::of(run, trials(&run.manifest.config))).collect())
+        Self::from_runs(
+            runs.into_iter().map(|run| RunAnalysis::of(run, Depth::Totals, trials(&run.manifest.config))).collect(),
+        )
     }
 
     /// Combines runs that have already been analyzed.
-    pub fn from_runs(mut runs: Vec<RunFigures>) -> Option<Self> {
-        runs.sort_by_key(RunFigures::quorum);
+    pub fn from_runs(mut runs: Vec<RunAnalysis>) -> Option<Self> {
+        runs.sort_by_key(|run| run.quorum);
         let pairable: Option<Vec<Pairable>> = runs.iter_mut().map(|run| run.pairable.take()).collect();
         let pairable = pairable.unwrap_or_default();
         let first = &runs.first()?.manifest;
         let largest = runs.iter().map(|run| &run.manifest.config).min_by_key(|config| Reverse(config.followers))?;
         let within: Vec<&Pairable> =
             pairable.iter().filter(|run| (1..=largest.followers.get()).contains(&run.quorum)).collect();
-        let predicted_ms = runs.iter().filter_map(|run| Some((run.quorum(), run.latency.predicted?.mean_ms)));
+        let predicted_ms = runs.iter().filter_map(|run| Some((run.quorum, run.latency.predicted?.mean_ms)));
         Some(Self {
             name: first.experiment.clone(),
             config: largest.clone(),
@@ -131,12 +132,12 @@ impl ExperimentFigures {
 
     /// The paired comparisons of adjacent quorums.
     pub fn steps(&self) -> impl Iterator<Item = &Paired> {
-        self.runs.windows(2).filter_map(|pair| self.pair(pair[0].quorum(), pair[1].quorum()))
+        self.runs.windows(2).filter_map(|pair| self.pair(pair[0].quorum, pair[1].quorum))
     }
 
     /// The run at quorum W.
-    pub fn at(&self, quorum: u32) -> Option<&RunFigures> {
-        self.runs.iter().find(|run| run.quorum() == quorum)
+    pub fn at(&self, quorum: u32) -> Option<&RunAnalysis> {
+        self.runs.iter().find(|run| run.quorum == quorum)
     }
 
     /// The name of the measured system.
@@ -159,9 +160,9 @@ mod tests {
     fn runs_are_sorted_by_quorum() {
         let runs: Vec<RunData> = [5, 1, 3].map(|w| RunBuilder::new(w).write_with_delays(0, 9, &[1; 5]).build()).into();
         let figures = ExperimentFigures::of(&runs).unwrap();
-        assert_eq!(figures.runs.iter().map(RunFigures::quorum).collect::<Vec<_>>(), [1, 3, 5]);
-        assert_eq!(figures.at(3).map(RunFigures::quorum), Some(3));
-        assert_eq!((figures.at(2), figures.followers()), (None, 5));
+        assert_eq!(figures.runs.iter().map(|run| run.quorum).collect::<Vec<_>>(), [1, 3, 5]);
+        assert_eq!(figures.at(3).map(|run| run.quorum), Some(3));
+        assert_eq!((figures.at(2).is_none(), figures.followers()), (true, 5));
         assert_eq!(figures.runs[0].expected.as_ref().map(|expected| expected.trials), Some(2_000));
     }
 
@@ -202,6 +203,6 @@ mod tests {
 
     #[test]
     fn without_a_run_there_is_no_experiment() {
-        assert_eq!(ExperimentFigures::of([]), None);
+        assert!(ExperimentFigures::of([]).is_none());
     }
 }

@@ -1,21 +1,23 @@
 //! Computes latency, consistency, staleness and durability metrics from recorded runs.
 //!
-//! Start with [`RunFigures`], which collects the metrics of one [`RunData`](labctl_core::data::RunData), and
-//! [`ExperimentFigures`], which combines the runs of an experiment. [`AllRounds`] adds the later rounds, and
-//! computes the findings from which every verdict is rendered.
+//! Start with [`ExperimentAnalysis`], which holds every result of a report. It reduces each run of a
+//! [`SavedExperiment`](labctl_core::data::SavedExperiment) to a [`RunAnalysis`], and combines those into findings and one
+//! [`SummaryRow`] per write quorum. Each result of a row is [`Sourced`]: measured, estimated, documented or unavailable.
 //!
 //! [`Latency`] and [`Overhead`] describe write latency, and [`Prediction`] gives its theoretical value.
 //! [`RunConsistency`] compares the followers with the leader. [`Lag`] and [`Staleness`] describe how far behind the
 //! followers are. [`Durability`] estimates the writes that a leader failure would lose, while [`FailoverFigures`] and
-//! [`Survival`] count actual losses. [`claims()`], [`diagnose`] and [`compare`] draw conclusions across runs.
+//! [`Survival`] count actual losses. [`diagnose`] and [`compare`] draw conclusions across runs.
 //!
 //! A *copy* is one write as replicated to one follower. Its arrival time is exact if the system has a trace, and is
 //! otherwise bounded by polling the follower. Metrics based on arrivals are therefore [`Bounds`], which coincide when
 //! the value is exact.
 //!
-//! All functions are pure and deterministic. Inputs are in integer microseconds and results are in milliseconds, unless
+//! Apart from reading the runs, all functions are pure and deterministic. Inputs are in integer microseconds and results are in milliseconds, unless
 //! a name says otherwise. A metric that cannot be computed is `None`, never NaN.
 
+mod analysis;
+mod arrivals;
 mod claims;
 mod client_reads;
 mod comparison;
@@ -30,9 +32,10 @@ mod findings;
 mod latency;
 mod limits;
 mod loss;
+pub mod metric;
 mod prediction;
 mod rounds;
-mod run_figures;
+mod run;
 mod staleness;
 mod statistics;
 
@@ -41,7 +44,12 @@ mod fixture;
 #[cfg(test)]
 mod tests;
 
-pub use claims::{Claim, ClaimFinding, Counterexample, Divergence, Evidence, Step, TailShape, claims};
+pub use analysis::{
+    Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis, FollowerOrder, LatencySummary,
+    LossScope, LostWrites, MatchCause, MeasuredFacts, Origin, Outlook, Sourced, SummaryRow, decline, tail_narrows,
+};
+pub use arrivals::ArrivalFigures;
+pub use claims::{Claim, ClaimFinding, ClaimKind, Counterexample, Divergence, Evidence, Step, TailShape};
 pub use client_reads::{ClientReads, UnmetGuarantee};
 pub use comparison::conditions::{Concern, ConditionDifference, DifferingCondition};
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
@@ -55,7 +63,7 @@ pub use consistency::{
     RacingCopy, RunConsistency, Verdict, can_be_replaced,
 };
 pub use copies::{ReplicationHistory, is_gone};
-pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Symptom, diagnose, latency_mismatch};
+pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Symptom, diagnose};
 pub use early::EarlyFollower;
 pub use evidence::{Need, NothingWritten, Withheld};
 pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, RecoveredFollower, Spread, faults_left_out};
@@ -73,12 +81,12 @@ pub use latency::open_loop::{LATE_MS, OpenLoop};
 pub use latency::overhead::{
     CLIENT_BOUND, DriverCost, Load, MACHINE_SATURATED, Overhead, WarmUp, WriteOverhead, write_overheads,
 };
-pub use latency::pooled::{Exclusion, LatencySamples, MIN_WRITES_FOR_TREND, PooledLatency};
+pub use latency::pooled::{Exclusion, MIN_WRITES_FOR_TREND, PooledLatency};
+pub(crate) use latency::samples::LatencySamples;
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_lives};
 pub use limits::{
-    AskedNetwork, FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN,
-    LEAST_SAMPLES_FOR_P99, LimitFacts, LimitKind, LimitVerdict, PredictedQuorum, QuorumChoice, RoundTime, decisive,
-    in_three_digits, judge, judge_for,
+    FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99,
+    LimitFacts, LimitKind, LimitVerdict, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
 };
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,
@@ -94,8 +102,14 @@ pub use prediction::theory::{
     MonteCarlo, NotPredicted, OrderStatistic, PredictedFigures, PredictedLag, Prediction, PredictionMethod, RunSpread,
     Simulated,
 };
-pub use rounds::AllRounds;
-pub use run_figures::{ArrivalFigures, RunFigures, Summary};
+pub(crate) use rounds::AllRounds;
+pub use run::excerpts::{
+    ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries,
+};
+pub use run::{
+    Depth, FaultReport, FinalValue, FinalValues, Listings, OverheadReport, Race, RacingWrite, RunAnalysis, Summary,
+    TracedWrite, guaranteed_from,
+};
 pub use staleness::lag::{Lag, LagFigures, PredictedLagFigures};
 pub use staleness::polling::{LagEstimate, LagPoint, PollingResults};
 pub use staleness::{
@@ -105,16 +119,3 @@ pub use staleness::{
 pub use statistics::bounds::Bounds;
 pub use statistics::descriptive::{Dependence, Difference, Interval, Mean, Quantile, Sample, Series, quantile_ranks};
 pub use statistics::proportion::{Probability, chance};
-
-labctl_core::former_names! {
-    Met = AffectedWrites;
-    Spell = FaultPeriod;
-    OwnCostBasis = OverheadBasis;
-    Outside = PollingResults;
-    Chance = Probability;
-    Returned = RecoveredFollower;
-    Account<'a> = ReplicationHistory;
-    Sign = Symptom;
-    OwnCost = SystemOverhead;
-    WriteLife = WriteTimeline;
-}

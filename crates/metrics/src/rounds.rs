@@ -3,45 +3,40 @@
 use crate::figures::ExperimentFigures;
 use crate::findings::{Convergence, LatencyFit, LatencyTrend};
 use crate::latency::change::LatencyChange;
-use crate::latency::pooled::{LatencySamples, PooledLatency};
-use crate::run_figures::RunFigures;
+use crate::latency::pooled::PooledLatency;
+use crate::run::RunAnalysis;
 
 /// An experiment's runs in every round, and their pooled latency.
 #[derive(Debug)]
-pub struct AllRounds<'a> {
+pub(crate) struct AllRounds<'a> {
     pub(crate) first: &'a ExperimentFigures,
-    later: Vec<&'a RunFigures>,
+    later: &'a [RunAnalysis],
     latencies: Vec<PooledLatency>,
 }
 
 impl<'a> AllRounds<'a> {
-    /// `samples` has one entry per run: those of `first`, followed by those of `later`.
-    pub fn new(first: &'a ExperimentFigures, later: &'a [RunFigures], samples: &[LatencySamples]) -> Self {
-        let all: Vec<_> = first.runs.iter().chain(later).zip(samples).collect();
+    /// The runs must have been analyzed at [`Depth::Report`](crate::Depth::Report), which keeps their samples.
+    pub(crate) fn new(first: &'a ExperimentFigures, later: &'a [RunAnalysis]) -> Self {
         let mut latencies = Vec::new();
-        for quorum in first.runs.iter().map(RunFigures::quorum) {
-            let rounds: Vec<_> = all.iter().copied().filter(|(run, _)| run.quorum() == quorum).collect();
+        for quorum in first.runs.iter().map(|run| run.quorum) {
+            let rounds: Vec<_> = first.runs.iter().chain(later).filter(|run| run.quorum == quorum).collect();
             latencies.extend(PooledLatency::new(&rounds));
         }
-        Self { first, later: later.iter().collect(), latencies }
+        Self { first, later, latencies }
     }
 
-    /// Like [`Self::new`], but latency covers only the first round. Runs of other experiments in `later` are ignored.
-    pub fn without_samples(first: &'a ExperimentFigures, later: &'a [RunFigures]) -> Self {
-        Self {
-            first,
-            later: later.iter().filter(|run| run.manifest.experiment == first.name).collect(),
-            latencies: first.runs.iter().filter_map(PooledLatency::of_run).collect(),
-        }
+    /// Like [`Self::new`], but latency covers only the first round.
+    pub(crate) fn without_samples(first: &'a ExperimentFigures, later: &'a [RunAnalysis]) -> Self {
+        Self { first, later, latencies: first.runs.iter().filter_map(PooledLatency::of_run).collect() }
     }
 
     /// The latency at each quorum that has one, in order of W.
-    pub fn latencies(&self) -> &[PooledLatency] {
+    pub(crate) fn latencies(&self) -> &[PooledLatency] {
         &self.latencies
     }
 
     /// The change in mean latency from the lowest to the highest quorum that can be compared.
-    pub fn latency_change(&self) -> Option<LatencyChange> {
+    pub(crate) fn latency_change(&self) -> Option<LatencyChange> {
         match self.comparable().as_slice() {
             [lowest, .., highest] => Some(self.change(lowest, highest)),
             _ => None,
@@ -49,33 +44,30 @@ impl<'a> AllRounds<'a> {
     }
 
     /// The finding on latency. `None` unless at least two quorums can be compared.
-    #[doc(hidden)]
-    pub fn latency_trend(&self) -> Option<LatencyTrend> {
+    pub(crate) fn latency_trend(&self) -> Option<LatencyTrend> {
         let steps = self.comparable().windows(2).map(|pair| self.change(pair[0], pair[1])).collect();
         Some(LatencyTrend { whole: self.latency_change()?, steps })
     }
 
     /// Whether the configured delays predict the latency. `None` if that theory does not apply to the experiment.
-    #[doc(hidden)]
-    pub fn latency_fit(&self) -> Option<LatencyFit> {
-        let runs: Vec<&RunFigures> = self.runs().collect();
+    pub(crate) fn latency_fit(&self) -> Option<LatencyFit> {
+        let runs: Vec<&RunAnalysis> = self.runs().collect();
         LatencyFit::new(&runs, &self.latencies, self.latency_change())
     }
 
     /// The finding on convergence at each quorum, in order of W.
-    #[doc(hidden)]
-    pub fn convergence(&self) -> Vec<Convergence> {
+    pub(crate) fn convergence(&self) -> Vec<Convergence> {
         let mut findings = Vec::new();
         for first in &self.first.runs {
-            let later = self.later.iter().copied().filter(|run| run.quorum() == first.quorum());
+            let later = self.later.iter().filter(|run| run.quorum == first.quorum);
             let rounds: Vec<Convergence> = [first].into_iter().chain(later).map(Convergence::of_figures).collect();
             findings.extend(Convergence::of_rounds(&rounds));
         }
         findings
     }
 
-    pub(crate) fn runs(&self) -> impl Iterator<Item = &RunFigures> {
-        self.first.runs.iter().chain(self.later.iter().copied())
+    pub(crate) fn runs(&self) -> impl Iterator<Item = &RunAnalysis> {
+        self.first.runs.iter().chain(self.later)
     }
 
     /// The latencies that may be used for a trend.

@@ -1,10 +1,8 @@
-//! Turns saved runs into a lab report: HTML, Markdown, CSV, JSON and PNG files. The same inputs produce the same bytes
-//! on any machine.
+//! Formats an [`ExperimentAnalysis`](labctl_metrics::ExperimentAnalysis) as a lab report: HTML, Markdown, CSV, JSON and PNG
+//! files. The same inputs produce the same bytes on any machine.
 //!
-//! Start reading at [`render_with`], which runs the pipeline. `model` reduces each run to an [`AnalysedRun`] and
-//! combines the runs into a [`Report`]. `summary` computes one [`SummaryRow`] per write quorum, in which each result is
-//! [`Sourced`]: measured, estimated, documented or unavailable. The rows contain the findings over all rounds, which
-//! decide every verdict. `exports::first_round` has the released outputs that cover only the first round.
+//! Start reading at [`Rendered::new`]. The analysis has the findings over all rounds, which decide every verdict.
+//! `exports::first_round` has the outputs that cover only the first round.
 //!
 //! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
 //! figures, using the plot types in [`charts`]. `layout::outline` merges both into a [`document::Document`], which [`page`]
@@ -15,7 +13,6 @@ mod divergent_keys;
 mod exports;
 mod facts;
 mod layout;
-mod model;
 mod notes;
 mod options;
 mod prose;
@@ -35,33 +32,20 @@ pub use exports::files;
 pub use exports::summary_json::SCHEMA;
 pub use layout::templates::Templates;
 pub use layout::{document, figures, number, page};
-pub use model::{
-    AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, DistributionCurves, DistributionPoint,
-    FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport, WriteSeries,
-};
-#[doc(hidden)]
-pub use model::{Origin, guaranteed_from};
 #[doc(hidden)]
 pub use notes::{Notes, NotesError};
 pub use options::Presentation;
 pub use prose::labels;
 pub use prose::warnings::warnings;
-pub use rendered::{Extras, Rendered, ReportFiles, render, render_analysed, render_with, write};
-#[doc(hidden)]
-pub use summary::MeasuredFacts;
+pub use rendered::{Rendered, ReportFiles};
 pub use summary::answer::Answer;
-pub use summary::{Divergence, LatencySummary, LossScope, LostWrites, Sourced, SummaryRow};
 pub use topics::side_by_side;
 pub use topics::visible_after;
-
-labctl_core::former_names! {
-    Course = WriteSeries;
-}
 
 /// An error in rendering or writing a report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
-    /// The list of runs is empty.
+    /// There is no usable run.
     #[error("no run to report on")]
     NoRuns,
     /// A file or directory could not be read or written.
@@ -72,9 +56,9 @@ pub enum ReportError {
         action: &'static str,
         source: io::Error,
     },
-    /// The previous report could not be archived.
+    /// A run could not be read, or the previous report could not be archived.
     #[error(transparent)]
-    SetAside(#[from] DataError),
+    Data(#[from] DataError),
     /// A figure could not be drawn.
     #[error("cannot draw a figure: {0}")]
     Draw(String),

@@ -1,10 +1,8 @@
-//! The rendering pipeline, from analysed runs to files.
+//! The rendering pipeline, from an experiment's results to files.
 
 use std::path::{Path, PathBuf};
 
-use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::data::RunData;
-use labctl_metrics::Claim;
+use labctl_metrics::{ClaimKind, ExperimentAnalysis, SummaryRow};
 use tera::{Context, Tera, TeraResult};
 
 use crate::exports::first_round::{FirstRound, summary_csv};
@@ -16,14 +14,13 @@ use crate::layout::figures::Figures;
 use crate::layout::number::capitalized;
 use crate::layout::outline;
 use crate::layout::templates::{HTML, MARKDOWN};
-use crate::model::{Report, ReportedRuns};
 use crate::notes::Notes;
 use crate::options::Presentation;
 use crate::prose::method;
-use crate::prose::warnings::{failures, total_failures, warnings};
+use crate::prose::warnings::{data_warnings, failures, total_failures, warnings};
 use crate::recipe::{RECIPE, recipe};
 use crate::summary::answer::Answer;
-use crate::summary::{SummaryRow, SummaryTable, TerminalSummary, answer_csv, check_limits, summarize, terminal_reads};
+use crate::summary::{SummaryTable, TerminalSummary, answer_csv, terminal_reads};
 use crate::topics::TOPICS;
 use crate::topics::exhibits::Exhibits;
 use crate::topics::topic::Inputs;
@@ -88,67 +85,27 @@ impl ReportFiles {
     }
 }
 
-/// Inputs to a report that are not stored with the runs.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Extras<'a> {
-    /// Additional warnings, such as about excluded runs. Each is a sentence without a full stop.
-    pub notes: &'a [String],
-    /// The smallest W at which a system other than labnode is documented to lose no acknowledged write, provided that
-    /// the most up-to-date follower is promoted.
-    pub none_lost_from: Option<u32>,
-    /// The current configuration of the experiment, which supplies the limits. `None` if it is no longer configured.
-    pub today: Option<&'a Experiment>,
-}
-
-/// Renders a report on the runs of one experiment, comparing it with the experiments in `others`.
-///
-/// # Errors
-/// Returns [`ReportError::NoRuns`] if `runs` is empty. Other errors indicate a broken template or figure.
-pub fn render(runs: &[RunData], others: &[(ExperimentName, Vec<RunData>)]) -> Result<Rendered, ReportError> {
-    render_analysed(ReportedRuns::new(runs, others), Extras::default())
-}
-
-/// Renders a report on runs that have already been analysed.
-///
-/// # Errors
-/// See [`render`].
-pub fn render_analysed(runs: ReportedRuns, extras: Extras<'_>) -> Result<Rendered, ReportError> {
-    render_with(runs, extras, &Presentation::default())
-}
-
-/// Renders a report with a custom title, author or templates.
-///
-/// # Errors
-/// See [`render`].
-pub fn render_with(
-    runs: ReportedRuns,
-    extras: Extras<'_>,
-    presentation: &Presentation,
-) -> Result<Rendered, ReportError> {
-    let (report, details) = Report::with_details(runs).ok_or(ReportError::NoRuns)?;
-    let mut report = report.with_guarantee(extras.none_lost_from);
-    let summary = summarize(&report, &details);
-    if let Some(current) = extras.today {
-        report.limits = check_limits(&report, current);
-    }
+fn render(mut report: ExperimentAnalysis, presentation: &Presentation) -> Result<Rendered, ReportError> {
     let first_round = FirstRound::new(&report, presentation);
     let run_warnings = warnings(&report);
-    let notes: Vec<String> = extras.notes.iter().map(|note| format!("{note}.")).collect();
+    let notes = data_warnings(&report);
     let all_warnings = [notes.as_slice(), &run_warnings].concat();
-    let reads: Vec<_> = details.iter().flat_map(|run| &run.reads).collect();
-    let facts = Facts::new(&report, &summary, &details, &reads, &first_round).ok_or(ReportError::NoRuns)?;
+    let reads: Vec<_> = report.all_rounds().flat_map(|run| &run.reads).cloned().collect();
+    let reads: Vec<_> = reads.iter().collect();
+    let facts = Facts::new(&report, &reads, &first_round).ok_or(ReportError::NoRuns)?;
     let tera = presentation.templates.prose()?;
     let (context, evidence) = facts.with_wording(&tera)?;
     let prose = Prose::render(&tera, context)?;
-    if let Some(claim) = report.claims.iter_mut().find(|claim| claim.statement == Claim::CONSISTENT_AT_N) {
+    if let Some(claim) = report.claims.iter_mut().find(|claim| claim.kind == ClaimKind::ConsistentAtN) {
         claim.sentence = format!("{}.", capitalized(&evidence));
     }
 
-    let recipe = report.runs.first().and_then(|run| recipe(&run.manifest, extras.today, presentation).ok());
+    let recipe =
+        report.runs.first().and_then(|run| recipe(&run.manifest, report.configured.as_ref(), presentation).ok());
     let mut figures = Figures::default();
     let mut exhibits = Exhibits::new(
         &report,
-        Inputs { summary: &summary, details: &details, reads: &reads, presentation, recipe: recipe.as_ref() },
+        Inputs { summary: &report.rows, reads: &reads, presentation, recipe: recipe.as_ref() },
         &mut figures,
     )?;
     let mut document = front_matter(&report, notes, presentation);
@@ -161,9 +118,9 @@ pub fn render_with(
     let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
 
     let mut terminal_findings = prose.findings;
-    terminal_findings.extend(declaration_hint(&report, &summary));
+    terminal_findings.extend(declaration_hint(&report, &report.rows));
     terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
-    let table = SummaryTable::new(&report, &summary);
+    let table = SummaryTable::new(&report, &report.rows);
     let terminal_summary = TerminalSummary {
         headline: prose.headline.clone(),
         reads: terminal_reads(&reads),
@@ -176,7 +133,7 @@ pub fn render_with(
         details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")), "")?,
         details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")), "")?,
         csv: summary_csv(&report),
-        json: summary_json::json(&report, &prose.headline, &summary, &all_warnings, &first_round, &reads)?,
+        json: summary_json::json(&report, &prose.headline, &report.rows, &all_warnings, &first_round, &reads)?,
         metrics: metrics_csv(&report),
         recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
         terminal: terminal_summary.text(usize::MAX),
@@ -187,10 +144,10 @@ pub fn render_with(
             columns: table.headings,
             rows: table.rows,
             notes: table.notes,
-            csv: answer_csv(&summary, &report.limits),
+            csv: answer_csv(&report.rows, &report.limits),
             choice: report.limits.choice(),
         },
-        summary,
+        summary: report.rows,
         figures,
     })
 }
@@ -207,7 +164,7 @@ fn link(text: &str, file: &str) -> Link {
     Link { text: text.to_owned(), href: Some(file.to_owned()) }
 }
 
-fn front_matter(report: &Report, notes: Vec<String>, presentation: &Presentation) -> Document {
+fn front_matter(report: &ExperimentAnalysis, notes: Vec<String>, presentation: &Presentation) -> Document {
     Document {
         title: presentation.title.clone().unwrap_or_else(|| DEFAULT_TITLE.to_owned()),
         author: presentation.author.clone(),
@@ -235,6 +192,14 @@ impl Prose {
 }
 
 impl Rendered {
+    /// Formats the results of an experiment.
+    ///
+    /// # Errors
+    /// If a template or a figure is broken.
+    pub fn new(analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<Self, ReportError> {
+        render(analysis, presentation)
+    }
+
     /// Like [`Self::terminal`], for a terminal that may have fewer columns.
     #[doc(hidden)]
     pub fn terminal_within(&self, columns: usize) -> String {
@@ -274,16 +239,4 @@ impl Rendered {
             set_aside,
         })
     }
-}
-
-/// Renders a report with [`render`] and writes it to `folder`.
-///
-/// # Errors
-/// After an error, the files are those of one report.
-pub fn write(
-    runs: &[RunData],
-    others: &[(ExperimentName, Vec<RunData>)],
-    folder: &Path,
-) -> Result<ReportFiles, ReportError> {
-    render(runs, others)?.write(folder)
 }

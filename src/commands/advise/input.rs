@@ -84,25 +84,25 @@ fn is_connection_string(argument: &str) -> bool {
 /// Saved runs do not record limits or zones, so those come from the current configuration.
 fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
     let paths = &Paths { data: directory.to_owned(), ..paths.clone() };
-    let mut saved =
-        saved::load(paths, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
-    let later_rounds = saved::rounds(&mut saved, |run| (run.round, run.manifest.quorum, MeasuredRun::new(run)))?;
+    let mut saved = saved::select(paths, None)?.pop().context("no saved runs were found")?;
+    let all = saved.read(|run| (run.round, run.manifest.quorum, MeasuredRun::new(&run)))?;
+    saved::warn(&saved);
     saved.check_sound()?;
-    saved.warn_about_changed_code();
     // As in the report, the first round decides which W were measured.
-    for (round, quorum, run) in later_rounds {
-        if saved.checked.iter().any(|first| first.manifest.quorum == quorum) {
-            saved.runs.push(run);
+    let mut runs = Vec::new();
+    for (round, quorum, run) in all {
+        if saved.first_round.iter().any(|first| first.manifest.quorum == quorum) {
+            runs.push(run);
         } else {
             note!("W = {quorum} of round {round} is excluded, because the first round lacks that W");
         }
     }
     // A majority-based system runs a larger cluster for each W, so the last run has the most followers.
-    let mut experiment = saved.checked.last().context("no saved runs were found")?.manifest.config.clone();
+    let mut experiment = saved.first_round.last().context("no saved runs were found")?.manifest.config.clone();
     if let Some(current) = lab::with(paths, |lab| Ok(lab.experiment(&saved.name)))? {
         (experiment.expect, experiment.network.zones) = (current.expect, current.network.zones);
     }
-    Ok(sources::from_runs(&experiment, saved.runs))
+    Ok(sources::from_runs(&experiment, runs))
 }
 
 fn override_limits(limits: &mut Expect, args: &Advise) {

@@ -10,9 +10,8 @@ use labctl_run::execute::Plan;
 
 pub(super) use self::file::Lab;
 use super::exit;
-use super::saved::SavedRuns;
 use crate::commands::cli::{Exit, Paths};
-use crate::data::{DataError, DataFolder};
+use crate::data::{DataError, DataFolder, SavedExperiment};
 use crate::lab::{Invocation, Planned, Results, State, remember_flags};
 use crate::model::Quorum;
 
@@ -25,7 +24,7 @@ pub(super) fn with<T>(paths: &Paths, command: impl FnOnce(&Lab) -> anyhow::Resul
 }
 
 /// Adds the state of each experiment to the closing lines, and returns those states.
-pub(super) fn compare<R>(lab: &Lab, all: &[SavedRuns<R>]) -> Vec<State> {
+pub(super) fn compare(lab: &Lab, all: &[SavedExperiment<'_>]) -> Vec<State> {
     let mut states = Vec::new();
     // The default experiment is loaded first, and only the last state gets a command.
     for saved in all.iter().rev() {

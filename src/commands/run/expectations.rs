@@ -6,7 +6,7 @@ use crate::commands::check_consistency::{exit_unless_consistent, missed_expectat
 use crate::commands::check_history::describe_unmet;
 use crate::commands::cli::Exit;
 use crate::config::Expect;
-use crate::data::RunData;
+use crate::data::{DataError, RunData, SavedExperiment};
 use crate::metrics::{Convergence, RunConsistency, UnmetGuarantee};
 use crate::model::Quorum;
 
@@ -25,7 +25,7 @@ pub(super) fn violations(run: &RunData, consistency: &RunConsistency, expect: &E
         let outcome = missed_expectation(&Convergence::of_run(run, consistency), timed_out_messages(run));
         violations.push(Violation { text: describe_mismatch(quorum, &outcome), exit });
     }
-    for unmet in UnmetGuarantee::among(run, &expect.guarantees) {
+    for unmet in UnmetGuarantee::find(run, &expect.guarantees) {
         violations.push(Violation { text: describe_unmet(&unmet), exit: Exit::Expectation });
     }
     violations
@@ -35,14 +35,22 @@ pub(super) fn describe_mismatch(quorum: Quorum, outcome: &str) -> String {
     format!("the followers were expected to match the leader at W = {quorum}, but {outcome}")
 }
 
-/// The violations of a run at one of the plan's quorums, if it belongs to a further round that an earlier command saved.
-pub(super) fn saved_violations(run: &RunData, consistency: &RunConsistency, plan: &Plan) -> Vec<Violation> {
-    if run.round <= plan.rounds || !plan.quorums.contains(&run.manifest.quorum) {
-        return Vec::new();
+/// The violations at the plan's quorums in the further rounds that an earlier command saved.
+pub(super) fn saved_violations(saved: &mut SavedExperiment<'_>, plan: &Plan) -> Result<Vec<Violation>, DataError> {
+    let expect = &plan.experiment.expect;
+    let mut all = Vec::new();
+    for saved in saved.runs_mut()? {
+        let quorum = saved.manifest.quorum;
+        let has_expectation = expect.consistent_at.contains(&quorum) || !expect.guarantees.is_empty();
+        if saved.round <= plan.rounds || !plan.quorums.contains(&quorum) || !has_expectation {
+            continue;
+        }
+        let run = saved.read()?;
+        if run.has_sound_writes() {
+            for Violation { text, exit } in violations(&run, &RunConsistency::of(&run), expect) {
+                all.push(Violation { text: format!("saved round {}: {text}", run.round), exit });
+            }
+        }
     }
-    let mut violations = violations(run, consistency, &plan.experiment.expect);
-    for violation in &mut violations {
-        violation.text.insert_str(0, &format!("saved round {}: ", run.round));
-    }
-    violations
+    Ok(all)
 }

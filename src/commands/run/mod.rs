@@ -25,15 +25,14 @@ use self::terminal::{Archived, Outcome, RoundResult, Terminal};
 use super::cover::ChosenCover;
 use super::lab::{self, Lab};
 use super::output::{self, note, say, say_json};
-use super::saved::{self, SavedRuns};
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat, own_text, report};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::config::Config;
-use crate::data::DataFolder;
+use crate::data::{DataFolder, SavedExperiment};
 use crate::lab::Results;
-use crate::report::{AnalysedRun, Presentation};
+use crate::report::Presentation;
 
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
@@ -205,15 +204,15 @@ async fn write_reports(
         let plan = round.plan.clone();
         // Rendering has its own thread, so that signals are still handled.
         let rendering = spawn_blocking(move || {
-            let mut saved = saved::read(name, data, |run| AnalysedRun::of(&run))?;
-            saved.warn_about_excluded();
-            let (rounds, violations) = later_rounds(&mut saved, &plan, &lab)?;
-            let written = report::write(&mut saved, rounds, &lab, &folder, presentation, has_archived)?;
+            let mut saved = SavedExperiment::load(name, data)?;
+            let written = report::write(&mut saved, &lab, &folder, presentation, has_archived)?;
+            let violations = expectations::saved_violations(&mut saved, &plan)?;
+            violations.iter().for_each(|violation| lab.remark(violation.text.clone()));
             anyhow::Ok((written, violations, saved.check_sound()))
         });
         let reported = rendering.await.context("rendering the report")?.and_then(|(written, violations, integrity)| {
             done.written.extend(written.files);
-            done.exits.extend(violations.into_iter().chain(written.limits));
+            done.exits.extend(violations.iter().map(|violation| violation.exit).chain(written.limits));
             if args.format == Format::Text {
                 say!("\n{}", written.summary);
             }
@@ -222,26 +221,4 @@ async fn write_reports(
         result = result.and(reported.with_context(|| format!("experiment {}", round.plan.name)));
     }
     result
-}
-
-/// Analyses the later rounds for the report. Also returns an exit code for each expectation that an earlier command's round missed.
-fn later_rounds(
-    saved: &mut SavedRuns<AnalysedRun>,
-    plan: &Plan,
-    lab: &Lab,
-) -> anyhow::Result<(Vec<AnalysedRun>, Vec<Exit>)> {
-    let checked = saved::rounds(saved, |run| {
-        let analysed = AnalysedRun::of(run);
-        (expectations::saved_violations(run, &analysed.figures.consistency, plan), analysed)
-    })?;
-    let mut rounds = Vec::new();
-    let mut exits = Vec::new();
-    for (violations, run) in checked {
-        rounds.push(run);
-        for violation in violations {
-            lab.remark(violation.text);
-            exits.push(violation.exit);
-        }
-    }
-    Ok((rounds, exits))
 }

@@ -334,8 +334,8 @@ fn not_empty(initial_entries: &BTreeMap<NodeId, u64>) -> Option<String> {
 /// The number of tests that passed, followed by a line for each other test.
 fn test_lines(tests: &IntegrationTests) -> String {
     let passed = tests.with_outcome(TestOutcome::Passed).count();
-    let mut text = format!("integration tests: {passed} of {} passed", tests.0.len());
-    for result in &tests.0 {
+    let mut text = format!("integration tests: {passed} of {} passed", tests.results.len());
+    for result in &tests.results {
         let label = match result.outcome {
             TestOutcome::Passed => continue,
             TestOutcome::Failed => "FAILED",

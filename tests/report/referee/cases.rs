@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use labctl::config;
 use labctl::data::{LoadCost, OneKey, RunData, without_trace};
 use labctl::model::{ReplicationOrder, TimeSpan};
-use labctl::report::{self, AnalysedRun, Extras, Rendered, ReportedRuns};
+use labctl::report::Rendered;
 use labctl::sim::simulate;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -256,7 +256,7 @@ impl Case {
         let config =
             config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
         let mut experiment = config.experiments[&config.default].clone();
-        let mut all = ReportedRuns::default();
+        let mut all = Vec::new();
         for round in 1..=self.rounds {
             for quorum in &experiment.quorums {
                 let dir = Self::run_dir(root, round, quorum.get());
@@ -269,17 +269,15 @@ impl Case {
                     write.latency_us += TimeSpan::new(1_000 * u64::from(self.overhead_ms));
                 }
                 data.save(&dir).unwrap();
-                let mut data = RunData { round, ..RunData::load(&dir).unwrap() };
+                let mut data = RunData::load(&dir).unwrap();
                 if self.is_users_node {
                     data = as_users_node(data);
                 }
-                let mut run = AnalysedRun::of(&data);
-                run.set_one_key(self.one_key);
-                if round == 1 { &mut all.runs } else { &mut all.rounds }.push(run);
+                all.push(data);
             }
             experiment.seed += 1;
         }
-        report::render_analysed(all, Extras::default()).unwrap()
+        crate::analysed::with_one_key(&all, self.one_key)
     }
 }
 

@@ -63,15 +63,33 @@ pub struct TestResult {
     pub likely_cause: Option<String>,
 }
 
+/// The result of the `one-key` check on a user's node: several concurrent writes to one key at W = 1. The assignment does
+/// not require convergence, so this result explains divergence and is not one of the tests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OneKey {
+    /// Every follower ended with the leader's value.
+    Converged,
+    /// A follower ended with another value, although writes to different keys reached every follower.
+    Diverged,
+    /// A request failed, or the followers do not receive every write.
+    Inconclusive,
+}
+
 /// The results of the integration tests, in the assignment's order.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct IntegrationTests(pub Vec<TestResult>);
+pub struct IntegrationTests {
+    pub results: Vec<TestResult>,
+    /// Absent for labnode, and for results of labctl 0.2. [`ExperimentTests`](super::ExperimentTests) saves it.
+    #[serde(skip)]
+    pub one_key: Option<OneKey>,
+}
 
 impl IntegrationTests {
     pub fn result(&self, test: IntegrationTest) -> Option<&TestResult> {
-        self.0.iter().find(|result| result.test == test)
+        self.results.iter().find(|result| result.test == test)
     }
 
     pub fn has_failed(&self, test: IntegrationTest) -> bool {
@@ -83,6 +101,6 @@ impl IntegrationTests {
     }
 
     pub fn with_outcome(&self, outcome: TestOutcome) -> impl Iterator<Item = &TestResult> {
-        self.0.iter().filter(move |result| result.outcome == outcome)
+        self.results.iter().filter(move |result| result.outcome == outcome)
     }
 }

@@ -10,6 +10,7 @@ mod folder;
 mod history;
 mod integration;
 mod lab_archive;
+mod left_out;
 mod lock;
 mod manifest;
 mod own_files;
@@ -17,6 +18,7 @@ mod placement;
 mod read;
 mod row_order;
 mod rows;
+mod saved;
 mod staging;
 #[cfg(test)]
 mod tests;
@@ -38,12 +40,12 @@ pub use aside::{Archive, ArchiveRequest};
 pub use checksums::{Checksums, sha256_of_text};
 pub use conditions::{Conditions, seed_of_round};
 pub use cross_check::{Contradiction, RunFile};
-#[doc(hidden)]
-pub use experiment_tests::{ExperimentTests, OneKey};
+pub use experiment_tests::ExperimentTests;
 pub use folder::DataFolder;
 pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
-pub use integration::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
+pub use integration::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
 pub use lab_archive::LabArchive;
+pub use left_out::LeftOut;
 pub use lock::{Lock, command_line};
 pub use manifest::{
     BuildProfile, GapFacts, GapKind, GitFacts, HostFacts, LeaderChangeFacts, LoadCost, Manifest, ReadingCost, SCHEMA,
@@ -51,9 +53,10 @@ pub use manifest::{
 };
 pub use placement::{NewRuns, Placement};
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
+pub use saved::{SavedExperiment, SavedRun};
 #[doc(hidden)]
 pub use versions::{OutdatedRuns, without_added_files};
-pub use write::{StagedRun, save_integration_tests};
+pub use write::StagedRun;
 
 pub use crate::config::FaultEvent;
 pub use crate::model::{
@@ -89,7 +92,7 @@ pub const EXAMPLE_WRITE_LOG: &str = "example-write";
 /// The contents of one run directory.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunData {
-    /// The round number, starting at 1. It is derived from the directory's path.
+    /// The round number, starting at 1. A saved run's round follows from its path.
     pub round: u32,
     pub manifest: Manifest,
     /// One row per client write, sorted by `write`.

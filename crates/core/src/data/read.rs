@@ -19,9 +19,8 @@ use crate::model::{Micros, NodeId, Packed, Project, RowIndex, TIME_LIMIT, TimeSp
 const OVER_TEN_YEARS: &str = "an out-of-range time (over ten years)";
 
 impl RunData {
-    /// Loads the run in `folder`. If data is missing, malformed or from a newer schema, the error gives the file and
-    /// line.
-    pub fn load(folder: &Path) -> Result<Self, DataError> {
+    /// Reads only the run's own directory, as a run of the first round.
+    pub(super) fn read_files(folder: &Path) -> Result<Self, DataError> {
         let manifest = manifest(folder)?;
         let writes = read_writes(&folder.join("writes.csv"), &manifest)?;
         let (replication, arrivals) = read_trace(folder, &manifest)?;

@@ -23,22 +23,17 @@ pub struct OutdatedRuns {
 }
 
 impl OutdatedRuns {
-    /// Returns `None` if all runs measured the same code. Runs without a fingerprint are ignored.
-    pub fn among<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Option<Self> {
+    /// Takes each run with its round number. Returns `None` if all runs measured the same code. Runs without a fingerprint
+    /// are ignored.
+    pub fn among<'a>(runs: impl IntoIterator<Item = (u32, &'a Manifest)>) -> Option<Self> {
+        let (rounds, manifests): (Vec<u32>, Vec<&Manifest>) = runs.into_iter().unzip();
         let runs: Vec<_> = manifests.into_iter().filter_map(|run| Some((run, run.fingerprint()?))).collect();
         let (_, newest) = runs.iter().max_by_key(|(run, _)| &run.started)?;
-        let mut outdated = Self::default();
+        let mut outdated = Self { rounds: rounds.into_iter().max()?, ..Self::default() };
         for (run, fingerprint) in &runs {
             outdated.add(run.quorum, without_added_files(fingerprint.changed_files(newest), fingerprint));
         }
         if outdated.is_empty() { None } else { Some(outdated) }
-    }
-
-    /// Like [`Self::among`], for runs with their round numbers. The warning then says how to repeat every round.
-    #[doc(hidden)]
-    pub fn among_rounds<'a>(runs: impl IntoIterator<Item = (u32, &'a Manifest)>) -> Option<Self> {
-        let (rounds, manifests): (Vec<u32>, Vec<&Manifest>) = runs.into_iter().unzip();
-        Some(Self { rounds: rounds.into_iter().max()?, ..Self::among(manifests)? })
     }
 
     /// Adds a run, unless none of its files has changed.

@@ -12,8 +12,8 @@ use super::aside::ArchiveRequest;
 use super::own_files::{LOG_INDEX, foreign_in_run};
 use super::staging;
 use super::{
-    ArrivalRow, Checksums, DataError, FaultRow, HistoryRow, IntegrationTests, Manifest, ReadRow, ReplicationRow,
-    RunData, Snapshot, WriteRow, at_once, read,
+    ArrivalRow, Checksums, DataError, FaultRow, HistoryRow, Manifest, ReadRow, ReplicationRow, RunData, Snapshot,
+    WriteRow, at_once, read,
 };
 use crate::model::{Columns, Project};
 use crate::output::sync_folder;
@@ -124,31 +124,10 @@ pub(super) fn archive_reason(path: &Path) -> Result<Option<String>, DataError> {
 /// Whether saving the run again would produce the same files. For a run without checksums, this detects added columns and
 /// sorted or reformatted rows.
 fn is_in_saved_form(path: &Path) -> bool {
-    let (Ok(run), Ok(copy)) = (RunData::load(path), tempfile::tempdir()) else { return false };
+    let (Ok(run), Ok(copy)) = (RunData::read_files(path), tempfile::tempdir()) else { return false };
     // Most logs are not loaded, so the copy has another index.
     run.write_files(copy.path()).is_ok()
         && Checksums::read(copy.path()).edited(path).all(|name| name.starts_with("logs"))
-}
-
-/// Adds the results of the integration tests to the manifest of the run at `path`, atomically.
-pub fn save_integration_tests(path: &Path, tests: &IntegrationTests) -> Result<(), DataError> {
-    let manifest = Manifest { integration_tests: Some(tests.clone()), ..read::manifest(path)? };
-    let folder = staging::create_next_to(path).map_err(DataError::io(path, "create a staging folder"))?;
-    let staged = folder.path();
-    write_manifest(staged, &manifest)?;
-    let mut names = vec!["manifest.json"];
-    let mut checksums = Checksums::read(path);
-    // The checksum of an edited manifest is kept, so that the edit is still detected.
-    if checksums.matches(path, Path::new(names[0])) {
-        checksums.add_existing(staged, Path::new(names[0])).map_err(DataError::io(staged, "list"))?;
-        write_checksums(staged, &checksums)?;
-        names.push(Checksums::FILE);
-    }
-    for name in names {
-        let saved = path.join(name);
-        fs::rename(staged.join(name), &saved).map_err(DataError::io(&saved, "write"))?;
-    }
-    sync(path)
 }
 
 fn write_manifest(folder: &Path, manifest: &Manifest) -> Result<(), DataError> {

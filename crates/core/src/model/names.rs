@@ -65,6 +65,13 @@ impl ExperimentName {
     }
 }
 
+/// The name of the lab's experiment.
+impl Default for ExperimentName {
+    fn default() -> Self {
+        Self("quorum".to_owned())
+    }
+}
+
 accepts!(ExperimentName: format!("a name consisting of {NAME_SYNTAX} (`all` is reserved)"));
 
 impl TryFrom<String> for ExperimentName {

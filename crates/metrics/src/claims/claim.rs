@@ -26,6 +26,8 @@ pub enum ClaimFinding {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Claim {
+    #[serde(skip)]
+    pub kind: ClaimKind,
     /// The claim as the lab assignment states it.
     pub statement: &'static str,
     /// The result of the evaluation.
@@ -36,16 +38,16 @@ pub struct Claim {
     pub evidence: Evidence,
 }
 
-impl Claim {
-    /// The statement of the claim on W = N, which a report words differently.
-    #[doc(hidden)]
-    pub const CONSISTENT_AT_N: &str = "Followers are consistent at W = N: they are guaranteed to converge";
-
-    /// Always false, because the model is now applied only to labnode.
-    #[deprecated(note = "the model is applied only to labnode")]
-    pub const fn refutes_model(&self) -> bool {
-        false
-    }
+/// The hypothesis that a [`Claim`] evaluates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ClaimKind {
+    /// The mean latency at different quorums.
+    MeanLatency,
+    Tails,
+    InconsistentBelowN,
+    ConsistentAtN,
+    GuaranteedOnlyAtN,
+    OrderedLinks,
 }
 
 /// The numbers behind a [`Claim`].
@@ -153,10 +155,6 @@ pub struct Divergence {
     /// The number of simulated runs.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub trials: Option<u32>,
-    /// Always `None`. Kept for compatibility.
-    #[doc(hidden)]
-    #[serde(skip)]
-    pub refutes_model: Option<(f64, f64)>,
 }
 
 /// A counterexample to "consistency is guaranteed only when W = N".

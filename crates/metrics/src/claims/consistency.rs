@@ -2,14 +2,14 @@
 //! chance.
 
 use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
-use super::claim::{Claim, Counterexample, Divergence, Evidence, duration, quorum_list};
+use super::claim::{Claim, ClaimKind, Counterexample, Divergence, Evidence, duration, quorum_list};
 use crate::consistency::{Mechanism, Verdict};
 use crate::figures::ExperimentFigures;
 use crate::findings::{Convergence, ConvergenceState, FullQuorumVerdict};
 use crate::loss::failover::keeps_order;
 use crate::prediction::theory::Prediction;
 use crate::rounds::AllRounds;
-use crate::run_figures::RunFigures;
+use crate::run::RunAnalysis;
 use labctl_core::model::{LinkOrder, Quorum};
 
 impl Divergence {
@@ -29,7 +29,6 @@ impl Divergence {
             mechanism: finding.mechanism,
             chance_of_any: finding.simulated_probability,
             trials: finding.simulated_runs,
-            refutes_model: None,
         }
     }
 }
@@ -102,14 +101,26 @@ pub(super) fn inconsistent_below_n(below_n: &[&Convergence]) -> Claim {
         (NotTestable, describe(below_n))
     };
     let statement = "Followers are inconsistent for W < N: they are not guaranteed to converge";
-    Claim { statement, finding, sentence, evidence: evidence(below_n, Verdict::Inconsistent) }
+    Claim {
+        kind: ClaimKind::InconsistentBelowN,
+        statement,
+        finding,
+        sentence,
+        evidence: evidence(below_n, Verdict::Inconsistent),
+    }
 }
 
 pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Convergence>, followers: u32) -> Claim {
     let finding = verdict.is_guaranteed().map_or(NotTestable, |holds| if holds { Confirmed } else { Refuted });
     let sentence = at_n.map_or_else(|| format!("There are no results at W = {followers}."), |at_n| describe(&[at_n]));
-    let statement = Claim::CONSISTENT_AT_N;
-    Claim { statement, finding, sentence, evidence: evidence(at_n.as_slice(), Verdict::Consistent) }
+    let statement = "Followers are consistent at W = N: they are guaranteed to converge";
+    Claim {
+        kind: ClaimKind::ConsistentAtN,
+        statement,
+        finding,
+        sentence,
+        evidence: evidence(at_n.as_slice(), Verdict::Consistent),
+    }
 }
 
 /// "Only when" claims that W = N is necessary, so only a guarantee at a smaller W refutes it. The evidence also lists
@@ -151,7 +162,13 @@ pub(super) fn guaranteed_only_at_n(
         _ => (NotTestable, "These runs do not establish whether a W below N is enough.".to_owned()),
     };
     let statement = "Consistency is guaranteed only when W = N";
-    Claim { statement, finding, sentence, evidence: Evidence::Counterexamples { examples } }
+    Claim {
+        kind: ClaimKind::GuaranteedOnlyAtN,
+        statement,
+        finding,
+        sentence,
+        evidence: Evidence::Counterexamples { examples },
+    }
 }
 
 fn diverged_at_n(experiment: &AllRounds<'_>) -> Option<Counterexample> {
@@ -185,7 +202,13 @@ pub(super) fn never_diverge(experiment: &ExperimentFigures, findings: &[Converge
     let sentence = format!("{sentence}{}", cost_of_order(experiment));
     let statement = "With ordered links, followers converge at any W unless a message is lost, at the cost of \
      head-of-line blocking";
-    Some(Claim { statement, finding, sentence, evidence: evidence(&findings, Verdict::Consistent) })
+    Some(Claim {
+        kind: ClaimKind::OrderedLinks,
+        statement,
+        finding,
+        sentence,
+        evidence: evidence(&findings, Verdict::Consistent),
+    })
 }
 
 fn evaluate_ordered(findings: &[&Convergence]) -> (ClaimFinding, String) {
@@ -231,12 +254,12 @@ fn cost_of_order(experiment: &ExperimentFigures) -> String {
     }
     let mut independent = experiment.config.clone();
     independent.network.link = Some(LinkOrder::Independent);
-    let compare = |run: &RunFigures| {
-        let quorum = Quorum::try_from(i64::from(run.quorum())).ok()?;
+    let compare = |run: &RunAnalysis| {
+        let quorum = Quorum::try_from(i64::from(run.quorum)).ok()?;
         let unordered = Prediction::new(&independent, quorum).ok()?.mean_ms();
         Some((quorum, run.latency.predicted?.mean_ms, unordered))
     };
-    let compared: Vec<_> = experiment.runs.iter().filter(|run| run.quorum() > 0).filter_map(compare).collect();
+    let compared: Vec<_> = experiment.runs.iter().filter(|run| run.quorum > 0).filter_map(compare).collect();
     if !compared.is_empty() && compared.iter().all(|(_, ordered, unordered)| ordered == unordered) {
         return " The model predicts no latency cost from ordering, because each link's delay is constant.".to_owned();
     }

@@ -1,7 +1,7 @@
 //! Claims about latency.
 
 use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
-use super::claim::{Claim, Evidence, Step, TailShape, duration, quorum_list};
+use super::claim::{Claim, ClaimKind, Evidence, Step, TailShape, duration, quorum_list};
 use crate::findings::LatencyTrend;
 use crate::latency::change::{Direction, LatencyChange};
 use crate::latency::pooled::{Correlation, Exclusion, PooledLatency};
@@ -91,6 +91,7 @@ const fn verdict(change: &LatencyChange) -> ClaimFinding {
 
 fn claim(statement: &'static str, finding: ClaimFinding, sentence: String, changes: &[LatencyChange]) -> Claim {
     Claim {
+        kind: ClaimKind::MeanLatency,
         statement,
         finding,
         sentence,
@@ -193,7 +194,7 @@ pub(super) fn tails(experiment: &AllRounds<'_>) -> Claim {
         _ => (NotTestable, "The median latency is zero, so it cannot be compared with the tail.".to_owned()),
     };
     let statement = "The tail dominates at high W: a typical write is about as slow as the slowest followers";
-    Claim { statement, finding, sentence, evidence: Evidence::Tails { shapes } }
+    Claim { kind: ClaimKind::Tails, statement, finding, sentence, evidence: Evidence::Tails { shapes } }
 }
 
 fn evaluate_tails(low: &TailShape, high: &TailShape, correlation: Option<Correlation>) -> (ClaimFinding, String) {

@@ -2,7 +2,6 @@
 
 use self::consistency::{consistent_at_n, guaranteed_only_at_n, inconsistent_below_n, never_diverge};
 use self::latency::{extremes, rises, tails};
-use crate::figures::ExperimentFigures;
 use crate::findings::FullQuorumVerdict;
 use crate::rounds::AllRounds;
 
@@ -10,31 +9,18 @@ mod claim;
 mod consistency;
 mod latency;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
-pub use claim::{Claim, ClaimFinding, Counterexample, Divergence, Evidence, Step, TailShape};
-
-/// Evaluates the claims on the first round of an experiment. See [`AllRounds::claims`].
-pub fn claims(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> Vec<Claim> {
-    let others: Vec<_> = others.iter().map(|other| AllRounds::without_samples(other, &[])).collect();
-    AllRounds::without_samples(experiment, &[]).claims(&others)
-}
+pub use claim::{Claim, ClaimFinding, ClaimKind, Counterexample, Divergence, Evidence, Step, TailShape};
 
 impl AllRounds<'_> {
     /// Evaluates the lab's six claims, plus a seventh if links are ordered. Experiments on the same system in `others`
-    /// can supply counterexamples to general claims.
-    pub fn claims(&self, others: &[AllRounds<'_>]) -> Vec<Claim> {
-        self.claims_with(others, None)
-    }
-
-    /// Like [`Self::claims`], but with a report's verdict on W = N, which also uses the tests of fit and the integration tests.
-    #[doc(hidden)]
-    pub fn claims_with(&self, others: &[AllRounds<'_>], full_quorum: Option<FullQuorumVerdict>) -> Vec<Claim> {
+    /// can supply counterexamples to general claims. `full_quorum` is the verdict on W = N.
+    pub(crate) fn claims(&self, others: &[AllRounds<'_>], full_quorum: FullQuorumVerdict) -> Vec<Claim> {
         let findings = self.convergence();
         let followers = self.first.followers();
         let below_n: Vec<_> = findings.iter().filter(|finding| finding.quorum < followers).collect();
         let at_n = findings.iter().find(|finding| finding.quorum == followers);
-        let full_quorum = full_quorum.unwrap_or_else(|| FullQuorumVerdict::of(at_n));
         let mut claims = vec![
             rises(self),
             extremes(self),

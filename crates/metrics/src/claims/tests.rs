@@ -1,5 +1,6 @@
 use super::claim::quorum_list;
 use super::*;
+use crate::ExperimentFigures;
 use crate::consistency::Verdict;
 use crate::faults::FaultFigures;
 use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader};
@@ -301,14 +302,9 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
         }
     };
     mentions(&lab, "The latencies of consecutive writes are correlated");
-    lab.runs[4].faults = Some(FaultFigures {
-        quorum: 5,
-        spells: Vec::new(),
-        met: 40,
-        missed: 0,
-        returned: Vec::new(),
-        leader_loss: None,
-    });
+    let figures =
+        FaultFigures { quorum: 5, spells: Vec::new(), met: 40, missed: 0, returned: Vec::new(), leader_loss: None };
+    lab.runs[4].faults = Some(crate::FaultReport { figures, writes: Vec::new() });
     mentions(&lab, "The latencies of consecutive writes are correlated");
     lab.runs[4].load.as_mut().unwrap().is_saturated = Some(true);
     mentions(&lab, "Under this load");
@@ -321,7 +317,7 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
         is_machine_saturated: Some(true),
     });
     mentions(&lab, "Under this load");
-    lab.runs[4].overhead.share_of_latency = Some(0.2);
+    lab.runs[4].overhead.figures.share_of_latency = Some(0.2);
     assert!(claims(&lab, &[])[TAILS].sentence.contains("The machine's CPUs were saturated"));
 }
 
@@ -370,4 +366,12 @@ fn the_model_of_labnode_is_not_evidence_about_another_system() {
     let mine = figures(&[run]);
     assert_eq!(mine.runs[0].expected, None);
     assert_eq!(findings(&mine, &[quorum()])[BELOW_N..], [ClaimFinding::NotTestable; 3]);
+}
+
+/// The claims on one round. The verdict on W = N follows from its finding alone.
+pub(crate) fn claims(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> Vec<Claim> {
+    let others: Vec<_> = others.iter().map(|other| AllRounds::without_samples(other, &[])).collect();
+    let rounds = AllRounds::without_samples(experiment, &[]);
+    let at_n = rounds.convergence().into_iter().find(|finding| finding.quorum == experiment.followers());
+    rounds.claims(&others, FullQuorumVerdict::of(at_n.as_ref()))
 }

@@ -94,13 +94,6 @@ pub enum Cause {
     Unknown,
 }
 
-impl Cause {
-    /// Whether the cause was inferred from polling rather than from a trace.
-    pub const fn is_seen_from_outside(self) -> bool {
-        matches!(self, Self::Overtaken { seen_from_outside: true, .. } | Self::Erased { seen_from_outside: true, .. })
-    }
-}
-
 /// The number of divergent values with each cause.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::consistency::RunConsistency;
 use crate::copies::{Arrival, Copies, ReplicationHistory, WriteCopies};
 use crate::evidence::Need;
 use crate::faults::undisturbed;
@@ -39,25 +38,14 @@ pub struct LeaderEvidence {
     /// The fraction of replication messages that were never delivered. `None` without a trace, or if the leader may not
     /// be the cause.
     pub undelivered: Option<Bounds<f64>>,
-    /// The fraction of follower-key pairs missing from the final dumps. `None` if the leader may not be the cause.
-    /// Superseded by the report's test of fit for divergence; no diagnosis reads it.
-    pub missing: Option<f64>,
     /// The predicted latency.
     pub predicted: Option<PredictedFigures>,
     /// Whether an integration test saved with this run found that the leader waits for a paused follower at W = N - 1.
     pub failed_not_late: bool,
-    /// Whether an integration test saved with this run found writes that a follower or the leader lacked.
-    /// Superseded by the report's verdict on consistency, which reads the tests itself; no diagnosis reads it.
-    pub failed_replication: bool,
 }
 
 impl LeaderEvidence {
-    pub fn of(run: &RunData, latency: &Latency, consistency: &RunConsistency) -> Self {
-        Self::by(&ReplicationHistory::of(run), latency, consistency)
-    }
-
-    /// Like [`Self::of`], but reuses an existing reconstruction of the run.
-    pub fn by(history: &ReplicationHistory<'_>, latency: &Latency, consistency: &RunConsistency) -> Self {
+    pub fn of(history: &ReplicationHistory<'_>, latency: &Latency) -> Self {
         let run = history.run;
         let predicted = if run.faults.is_empty() {
             latency.predicted
@@ -74,10 +62,8 @@ impl LeaderEvidence {
             is_shown_later: has_arrivals && is_shown_later(latency.quorum, history.copies()),
             follows_last: has_arrivals && follows_last(run, history.copies()),
             undelivered: if Need::Trace.is_met(run) { undelivered(run, history.copies()) } else { None },
-            missing: missing(run, consistency),
             predicted,
             failed_not_late: tests.is_some_and(|tests| tests.has_failed(IntegrationTest::NotLate)),
-            failed_replication: tests.is_some_and(|tests| tests.has_failed(IntegrationTest::FollowersMatch)),
         }
     }
 }
@@ -144,14 +130,4 @@ fn undelivered(run: &RunData, copies: &Copies<'_>) -> Option<Bounds<f64>> {
     let all = copies.writes.iter().map(|write| write.arrivals().len()).sum::<usize>();
     let is_known = run.faults.is_empty() && lacking.len() != 1 && lost.upper - lost.lower < all;
     is_known.then(|| lost.map(|lost| lost as f64 / all as f64))
-}
-
-/// The fraction of follower-key pairs missing from the final dumps. `None` if a fault or a single follower could be the
-/// cause, or if no stores could be compared.
-fn missing(run: &RunData, consistency: &RunConsistency) -> Option<f64> {
-    let settled = &consistency.settled;
-    let lacking =
-        settled.followers.iter().filter(|follower| follower.counts.is_some_and(|counts| counts.missing > 0)).count();
-    let is_known = run.faults.is_empty() && lacking != 1 && settled.total.pairs() > 0;
-    is_known.then(|| settled.total.missing as f64 / settled.total.pairs() as f64)
 }

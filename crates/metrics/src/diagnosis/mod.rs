@@ -62,32 +62,12 @@ const LATENCY_TOLERANCE: f64 = 0.1;
 /// The factor by which a busy machine may inflate the latency of a leader that waits for every follower.
 const MAX_LOAD_FACTOR: f64 = 1.5;
 
-/// Latency is far from the prediction if it differs by this factor and by this many milliseconds.
-const MISMATCH_RATIO: f64 = 2.0;
-const MISMATCH_MS: f64 = 50.0;
-
 /// Checks an experiment for every known defect. `evidence` must be sorted by quorum.
 pub fn diagnose(experiment: &Experiment, evidence: &[LeaderEvidence]) -> Vec<Diagnosis> {
     let experiment = ExperimentEvidence::new(experiment, evidence);
     // Waiting for no follower also implies fewer than W, so report only the more specific defect.
     let responds_early = waits_for_none(&experiment).or_else(|| below_prediction(&experiment));
     [waits_for_all(&experiment), responds_early, cancels_at_quorum(&experiment)].into_iter().flatten().collect()
-}
-
-/// The run whose mean latency is farthest from the prediction, if the difference is too large for sampling error and
-/// ordinary overhead.
-///
-/// Superseded by the report's test of fit, which compares the means at every W. labctl no longer calls this function.
-pub fn latency_mismatch(evidence: &[LeaderEvidence]) -> Option<Symptom> {
-    let mut runs = compared(evidence);
-    runs.retain(|run| shortfall(run).abs() > run.margin_ms.max(MISMATCH_MS) && latency_ratio(run) >= MISMATCH_RATIO);
-    let worst = runs.into_iter().max_by(|a, b| latency_ratio(a).total_cmp(&latency_ratio(b)))?;
-    readings(&[worst]).pop()
-}
-
-/// The larger of the measured and the predicted latency, divided by the smaller.
-fn latency_ratio(run: &Compared) -> f64 {
-    run.mean_ms.max(run.predicted.mean_ms) / run.mean_ms.min(run.predicted.mean_ms)
 }
 
 /// A run with both a measured and a predicted latency.

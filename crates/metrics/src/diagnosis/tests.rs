@@ -1,5 +1,5 @@
 use super::*;
-use crate::consistency::RunConsistency;
+use crate::copies::ReplicationHistory;
 use crate::faults::undisturbed;
 use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader};
 use crate::latency::distribution::Latency;
@@ -14,7 +14,7 @@ fn runs(configure: impl Fn(&mut Experiment), leader: impl Fn(&Drawn<'_>) -> Lead
 }
 
 fn evidence(runs: &[RunData]) -> Vec<LeaderEvidence> {
-    runs.iter().map(|run| LeaderEvidence::of(run, &Latency::of(run), &RunConsistency::of(run))).collect()
+    runs.iter().map(|run| LeaderEvidence::of(&ReplicationHistory::of(run), &Latency::of(run))).collect()
 }
 
 fn found(runs: &[RunData]) -> Vec<Diagnosis> {
@@ -210,17 +210,6 @@ fn bounds_on_the_undelivered_share_do_not_prove_cancellation() {
     let mut evidence = evidence(&runs);
     for run in &mut evidence {
         run.undelivered = run.undelivered.map(|share| Bounds { lower: 0.0, ..share });
-        run.failed_replication = true;
     }
     assert_eq!(diagnose(&runs[0].manifest.config, &evidence), []);
-}
-
-#[test]
-fn latency_far_from_the_prediction_is_found_in_both_directions() {
-    let worst = |runs: &[RunData]| latency_mismatch(&evidence(runs)).map(|run| (run.quorum, run.measured.round()));
-    assert_eq!(worst(&runs(|_| {}, |_| LeaderAnswer::after(1_973_000))), Some((1, 1_973.0)));
-    assert_eq!(worst(&runs(|_| {}, |_| LeaderAnswer::after(69_000))), Some((5, 69.0)));
-    assert_eq!(worst(&runs(|_| {}, right_leader)), None);
-    let fast = |config: &mut Experiment| config.network.delay = uniform_ms(0, 2).unwrap();
-    assert_eq!(worst(&runs(fast, |_| LeaderAnswer::after(20_000))), None, "ordinary overhead");
 }

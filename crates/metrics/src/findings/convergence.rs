@@ -3,7 +3,8 @@
 use serde::Serialize;
 
 use crate::consistency::{CauseCounts, Mechanism, RunConsistency, Verdict, can_be_replaced};
-use crate::run_figures::RunFigures;
+use crate::run::RunAnalysis;
+use crate::run::excerpts::ConsistencyReport;
 use labctl_core::data::{Manifest, RunData};
 use labctl_core::model::NodeId;
 
@@ -90,10 +91,16 @@ pub struct Convergence {
 impl Convergence {
     /// The finding for one run, without the trace's overwrites or a simulation.
     pub fn of_run(run: &RunData, consistency: &RunConsistency) -> Self {
-        Self::new(&run.manifest, consistency, run.contradictions.is_empty(), Mechanism::of(run), None)
+        Self::new(
+            &run.manifest,
+            &ConsistencyReport::totals(consistency),
+            run.contradictions.is_empty(),
+            Mechanism::of(run),
+            None,
+        )
     }
 
-    pub(crate) fn of_figures(run: &RunFigures) -> Self {
+    pub(crate) fn of_figures(run: &RunAnalysis) -> Self {
         let is_sound = run.summary.diverged.is_some();
         Self {
             behind_at_last_ack: run.summary.behind_at_last_ack,
@@ -105,12 +112,12 @@ impl Convergence {
 
     fn new(
         manifest: &Manifest,
-        consistency: &RunConsistency,
+        consistency: &ConsistencyReport,
         is_sound: bool,
         mechanism: Option<Mechanism>,
         overwritten: Option<u64>,
     ) -> Self {
-        let RunConsistency { quorum, at_last_ack, settled, .. } = consistency;
+        let ConsistencyReport { at_last_ack, settled, .. } = consistency;
         let missing = missing_evidence(manifest, consistency, is_sound);
         let state = if missing.is_some() {
             ConvergenceState::Unknown
@@ -122,12 +129,12 @@ impl Convergence {
             ConvergenceState::Matched
         };
         Self {
-            quorum: *quorum,
+            quorum: manifest.quorum.get(),
             state,
             missing,
             divergent: settled.total.differing(),
             compared: settled.total.pairs(),
-            causes: CauseCounts::of(settled.differing()),
+            causes: settled.causes,
             behind_at_last_ack: if at_last_ack.has_leader() { Some(at_last_ack.total.differing()) } else { None },
             compared_at_last_ack: at_last_ack.total.pairs(),
             absent: settled.absent.iter().copied().filter(|node| !node.is_leader()).collect(),
@@ -217,7 +224,7 @@ fn allows_race(manifest: &Manifest) -> bool {
         && Mechanism::of_workload(&manifest.config.workload, waits_for_all).is_none()
 }
 
-fn missing_evidence(manifest: &Manifest, consistency: &RunConsistency, is_sound: bool) -> Option<MissingEvidence> {
+fn missing_evidence(manifest: &Manifest, consistency: &ConsistencyReport, is_sound: bool) -> Option<MissingEvidence> {
     let settled = &consistency.settled;
     if !settled.has_leader() {
         Some(MissingEvidence::Leader)

@@ -5,7 +5,6 @@ use super::*;
 use crate::consistency::RunConsistency;
 use crate::figures::ExperimentFigures;
 use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader, without_trace};
-use crate::latency::pooled::LatencySamples;
 use crate::rounds::AllRounds;
 use labctl_core::config::Experiment;
 use labctl_core::data::{LoadCost, RunData, WriteOutcome};
@@ -33,9 +32,8 @@ fn runs(leader: Leader) -> Vec<RunData> {
 }
 
 fn latency(runs: &[RunData]) -> LatencyFit {
-    let figures = ExperimentFigures::with_trials(runs, |_| None).unwrap();
-    let samples: Vec<LatencySamples> = runs.iter().map(LatencySamples::of).collect();
-    AllRounds::new(&figures, &[], &samples).latency_fit().unwrap()
+    let runs = runs.iter().map(|run| crate::RunAnalysis::of(run, crate::Depth::Report, None)).collect();
+    AllRounds::new(&ExperimentFigures::from_runs(runs).unwrap(), &[]).latency_fit().unwrap()
 }
 
 fn last_writes(runs: &[RunData]) -> Vec<LastWrites> {

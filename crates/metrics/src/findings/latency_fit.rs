@@ -10,7 +10,7 @@ use crate::evidence::Need;
 use crate::latency::change::{Direction, LatencyChange};
 use crate::latency::pooled::{MIN_WRITES_FOR_TREND, PooledLatency, predicted_deviation_ms};
 use crate::prediction::theory::{PredictedFigures, Prediction};
-use crate::run_figures::RunFigures;
+use crate::run::RunAnalysis;
 use labctl_core::config::{Experiment, Pacing};
 
 /// The allowed sampling error, in standard errors of the mean.
@@ -91,8 +91,8 @@ struct Point<'a> {
 }
 
 impl<'a> Point<'a> {
-    fn new(latency: &'a PooledLatency, runs: &[&RunFigures]) -> Option<Self> {
-        let rounds: Vec<&&RunFigures> = runs.iter().filter(|run| run.quorum() == latency.quorum).collect();
+    fn new(latency: &'a PooledLatency, runs: &[&RunAnalysis]) -> Option<Self> {
+        let rounds: Vec<&&RunAnalysis> = runs.iter().filter(|run| run.quorum == latency.quorum).collect();
         // A small sample that misses the tail underestimates its own variance.
         let deviation_ms = latency.deviation_ms.max(predicted_deviation_ms(rounds.first()?)?);
         // Rounds with one seed repeat the same delays.
@@ -245,7 +245,7 @@ impl Curve<'_> {
         constant_ms.is_some_and(|constant_ms| is_steeper || constant_ms == 0.0)
     }
 
-    fn causes(&self, run: &RunFigures, has_ceiling: bool) -> Vec<LatencyCause> {
+    fn causes(&self, run: &RunAnalysis, has_ceiling: bool) -> Vec<LatencyCause> {
         let is_never_too_fast = !self.points.iter().any(|point| self.is_too_fast(point));
         let is_capped = self.is_too_fast(self.last)
             && (self.last.has_failures || (self.last.is_narrow() && !self.first.is_narrow()));
@@ -287,7 +287,7 @@ impl LatencyFit {
     /// `runs` contains every round. Returns `None` if the theory does not apply: it needs an independent delay per
     /// message, no faults, and enough acknowledged writes at some W above 0.
     pub(crate) fn new(
-        runs: &[&RunFigures],
+        runs: &[&RunAnalysis],
         latencies: &[PooledLatency],
         change: Option<LatencyChange>,
     ) -> Option<Self> {

@@ -126,7 +126,7 @@ fn nodes_that_share_a_store_are_not_consistent() {
         detail: None,
         likely_cause: None,
     };
-    run.manifest.integration_tests = Some(IntegrationTests(vec![result]));
+    run.manifest.integration_tests = Some(IntegrationTests { results: vec![result], one_key: None });
     assert_eq!(convergence(&run).missing, Some(MissingEvidence::SeparateStores));
     assert_eq!(RunConsistency::of(&run).verdict, Verdict::Unknown);
 }

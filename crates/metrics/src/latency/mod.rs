@@ -6,4 +6,5 @@ pub(crate) mod distribution;
 pub(crate) mod open_loop;
 pub(crate) mod overhead;
 pub(crate) mod pooled;
+pub(crate) mod samples;
 pub(crate) mod timeline;

@@ -4,41 +4,13 @@ use std::collections::BTreeSet;
 
 use crate::evidence::Need;
 use crate::prediction::theory::PredictedFigures;
-use crate::run_figures::RunFigures;
+use crate::run::RunAnalysis;
 use crate::statistics::descriptive::{Interval, Mean, Quantile, Sample};
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{RunData, WriteOutcome};
-use labctl_core::model::{Micros, TimeSpan};
+use labctl_core::model::Micros;
 
 /// The smallest number of acknowledged writes from which a trend is stated.
 pub const MIN_WRITES_FOR_TREND: u64 = 10;
-
-/// The latencies of a run's writes. Percentiles cannot be combined across rounds, so these samples are
-/// kept until the rounds are pooled, at 8 bytes per write.
-#[derive(Debug, Default)]
-pub struct LatencySamples {
-    /// The writes acknowledged before the first fault, or all acknowledged writes if there was no fault.
-    before_fault: Vec<TimeSpan>,
-    after_fault: Vec<TimeSpan>,
-    failed: Vec<TimeSpan>,
-}
-
-impl LatencySamples {
-    pub fn of(run: &RunData) -> Self {
-        let first_fault = run.faults.iter().map(|fault| fault.begun_us).min();
-        let mut samples = Self::default();
-        for write in &run.writes {
-            if write.outcome != WriteOutcome::Ok {
-                samples.failed.push(write.latency_us);
-            } else if first_fault.is_none_or(|fault| write.end() <= fault) {
-                samples.before_fault.push(write.latency_us);
-            } else {
-                samples.after_fault.push(write.latency_us);
-            }
-        }
-        samples
-    }
-}
 
 /// Why the latency at one quorum is excluded from comparisons with other quorums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,7 +45,7 @@ pub(crate) enum Correlation {
 }
 
 impl Correlation {
-    fn of(run: &RunFigures) -> Option<Self> {
+    fn of(run: &RunAnalysis) -> Option<Self> {
         if was_saturated(run) == Some(true) && !has_small_overhead(run) {
             Some(Self::BusyMachine)
         } else if !run.latency.dependence.is_dependent {
@@ -96,31 +68,31 @@ impl Correlation {
     }
 }
 
-fn was_saturated(run: &RunFigures) -> Option<bool> {
+fn was_saturated(run: &RunAnalysis) -> Option<bool> {
     let measured = run.load.and_then(|load| load.driver?.is_machine_saturated);
     if run.manifest.backend.is_virtual_time() { measured.or(Some(false)) } else { measured }
 }
 
 /// Whether the overhead is less than half of the delays' standard deviation, so that the delays decide the statistics.
-fn has_small_overhead(run: &RunFigures) -> bool {
+fn has_small_overhead(run: &RunAnalysis) -> bool {
     let delay_ms = drawn_mean_ms(run).or(run.latency.predicted.map(|predicted| predicted.mean_ms));
     let (Some(mean), Some(delay_ms)) = (run.latency.mean, delay_ms) else { return false };
     predicted_deviation_ms(run).is_some_and(|deviation_ms| mean.value_ms - delay_ms < deviation_ms / 2.0)
 }
 
 /// A rough standard deviation of the predicted latency.
-pub(crate) fn predicted_deviation_ms(run: &RunFigures) -> Option<f64> {
+pub(crate) fn predicted_deviation_ms(run: &RunAnalysis) -> Option<f64> {
     let prediction = run.latency.prediction.as_ref().ok()?;
     Some((prediction.quantile_ms(0.99) - prediction.quantile_ms(0.01)) / 4.0)
 }
 
 /// The mean latency without overhead. `None` unless the trace has the independent delays of every acknowledged write.
-fn drawn_mean_ms(run: &RunFigures) -> Option<f64> {
+fn drawn_mean_ms(run: &RunAnalysis) -> Option<f64> {
     let is_known = run.withheld.iter().all(|missing| !matches!(missing.need(), Need::Delays | Need::IndependentWrites));
-    if !is_known || run.overhead.n != run.latency.n {
+    if !is_known || run.overhead.figures.n != run.latency.n {
         return None;
     }
-    Some(run.latency.mean?.value_ms * (1.0 - run.overhead.share_of_latency.unwrap_or(0.0)))
+    Some(run.latency.mean?.value_ms * (1.0 - run.overhead.figures.share_of_latency.unwrap_or(0.0)))
 }
 
 /// The latency of the acknowledged writes at one quorum. Every statement about latency across quorums uses these values.
@@ -155,15 +127,14 @@ pub struct PooledLatency {
 
 impl PooledLatency {
     /// Pools the rounds of one quorum. Returns `None` if no write was acknowledged, or none before an interruption.
-    pub fn new(rounds: &[(&RunFigures, &LatencySamples)]) -> Option<Self> {
-        let runs: Vec<&RunFigures> = rounds.iter().map(|(run, _)| *run).collect();
+    pub(crate) fn new(runs: &[&RunAnalysis]) -> Option<Self> {
         let is_interrupted = runs.iter().any(|run| run.latency.cut_off > 0);
-        let before = rounds.iter().flat_map(|(_, samples)| &samples.before_fault);
-        let after = rounds.iter().filter(|_| !is_interrupted).flat_map(|(_, samples)| &samples.after_fault);
+        let before = runs.iter().flat_map(|run| &run.samples.before_fault);
+        let after = runs.iter().filter(|_| !is_interrupted).flat_map(|run| &run.samples.after_fault);
         let sample: Sample = before.chain(after).copied().collect();
         let quantiles = [sample.quantile(0.5)?, sample.quantile(0.95)?, sample.quantile(0.99)?];
-        let pooled = Self::from_statistics(&runs, sample.mean()?, quantiles)?;
-        let failed: Sample = rounds.iter().flat_map(|(_, samples)| &samples.failed).copied().collect();
+        let pooled = Self::from_statistics(runs, sample.mean()?, quantiles)?;
+        let failed: Sample = runs.iter().flat_map(|run| &run.samples.failed).copied().collect();
         Some(Self { ceiling_ms: ceiling_ms(&failed, pooled.p95.value_ms), ..pooled })
     }
 
@@ -186,7 +157,7 @@ impl PooledLatency {
     }
 
     /// The latency of a single round. Returns `None` if no write was acknowledged or a fault interrupted writes.
-    pub(crate) fn of_run(run: &RunFigures) -> Option<Self> {
+    pub(crate) fn of_run(run: &RunAnalysis) -> Option<Self> {
         let latency = &run.latency;
         let mut mean = latency.mean?;
         if is_constant(&[run]) {
@@ -195,7 +166,7 @@ impl PooledLatency {
         Self::from_statistics(&[run], mean, [latency.median?, latency.p95?, latency.p99?])
     }
 
-    fn from_statistics(runs: &[&RunFigures], mut mean: Mean, mut quantiles: [Quantile; 3]) -> Option<Self> {
+    fn from_statistics(runs: &[&RunAnalysis], mut mean: Mean, mut quantiles: [Quantile; 3]) -> Option<Self> {
         let first = runs.first()?;
         let deviation_ms = mean.standard_error_ms.unwrap_or(0.0) * (mean.n as f64).sqrt();
         let is_repeated = has_repeated_delays(runs);
@@ -213,7 +184,7 @@ impl PooledLatency {
         let [median, p95, p99] = quantiles;
         let drawn_ms = runs.iter().map(|run| Some(drawn_mean_ms(run)? * run.latency.n as f64 / mean.n as f64));
         Some(Self {
-            quorum: first.quorum(),
+            quorum: first.quorum,
             rounds: runs.len(),
             mean,
             median,
@@ -248,20 +219,20 @@ pub(crate) fn interval_of_rounds(value_ms: f64, rounds_ms: impl Iterator<Item = 
 }
 
 /// Whether every write took the same virtual time, so that there is no sampling error.
-fn is_constant(runs: &[&RunFigures]) -> bool {
+fn is_constant(runs: &[&RunAnalysis]) -> bool {
     let first_ms = runs.first().and_then(|run| run.latency.min_ms);
     runs.iter().all(|run| {
         run.manifest.backend.is_virtual_time() && run.latency.min_ms == first_ms && run.latency.max_ms == first_ms
     })
 }
 
-fn has_repeated_delays(runs: &[&RunFigures]) -> bool {
+fn has_repeated_delays(runs: &[&RunAnalysis]) -> bool {
     let seeds: BTreeSet<u64> = runs.iter().map(|run| run.manifest.seed).collect_btree();
     let mut configs = runs.iter().map(|run| &run.manifest.config);
     seeds.len() < runs.len() && configs.any(|config| !config.network.has_constant_delays(config.followers.get()))
 }
 
-fn exclusion(runs: &[&RunFigures], acknowledged: u64) -> Option<Exclusion> {
+fn exclusion(runs: &[&RunAnalysis], acknowledged: u64) -> Option<Exclusion> {
     let failed: u64 = runs.iter().map(|run| run.latency.failed + run.latency.unknown).sum();
     if runs.iter().any(|run| run.latency.cut_off > 0) {
         Some(Exclusion::Interrupted)

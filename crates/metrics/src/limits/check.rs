@@ -1,8 +1,7 @@
 //! Checks all limits at one W.
 
 use labctl_core::config::{Expect, Survive};
-use labctl_core::model::store::Rules;
-use labctl_core::model::{Millis, Zones};
+use labctl_core::model::Millis;
 
 use super::facts::{FailureContext, LimitFacts};
 use super::verdict::JudgedLimit;
@@ -19,7 +18,7 @@ pub enum LimitKind {
 }
 
 impl LimitKind {
-    /// The limits that are set, in the order of the verdicts of [`judge_for`].
+    /// The limits that are set, in the order of the verdicts of [`judge`].
     pub fn all(expect: &Expect) -> impl Iterator<Item = Self> + use<> {
         let limits = [
             expect.median_ms.map(Self::Median),
@@ -30,19 +29,14 @@ impl LimitKind {
         limits.into_iter().flatten()
     }
 
-    /// The index of the `survive` limit among the verdicts of [`judge_for`].
+    /// The index of the `survive` limit among the verdicts of [`judge`].
     pub fn survive_index(expect: &Expect) -> Option<usize> {
         Self::all(expect).position(|kind| matches!(kind, Self::Survive(_)))
     }
 }
 
-/// Checks each limit for a store that fails over by promotion.
-pub fn judge(expect: &Expect, facts: &LimitFacts) -> Vec<JudgedLimit> {
-    judge_for(expect, facts, &FailureContext { rules: Rules::Promotion, zones: &Zones::default(), measured_loss: None })
-}
-
 /// Checks each limit under a store's own failover rules.
-pub fn judge_for(expect: &Expect, facts: &LimitFacts, context: &FailureContext<'_>) -> Vec<JudgedLimit> {
+pub fn judge(expect: &Expect, facts: &LimitFacts, context: &FailureContext<'_>) -> Vec<JudgedLimit> {
     let mut judged = Vec::new();
     for kind in LimitKind::all(expect) {
         let (limit, verdict) = match kind {

@@ -3,14 +3,12 @@
 mod check;
 mod facts;
 mod latency;
-mod predicted;
 mod survival;
 #[cfg(test)]
 mod tests;
 mod verdict;
 
-pub use check::{LimitKind, judge, judge_for};
+pub use check::{LimitKind, judge};
 pub use facts::{FailureContext, LimitFacts, RoundTime};
 pub use latency::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99, in_three_digits};
-pub use predicted::{AskedNetwork, PredictedQuorum};
 pub use verdict::{JudgedLimit, JudgedQuorums, LimitVerdict, QuorumChoice, decisive};

@@ -1,8 +1,8 @@
 use super::*;
 use crate::statistics::descriptive::{Interval, Quantile};
-use labctl_core::config::{Expect, Experiment, FollowerNetwork, Successor, Survive};
+use labctl_core::config::{Expect, Successor, Survive};
+use labctl_core::model::Zones;
 use labctl_core::model::store::Rules;
-use labctl_core::model::{NodeId, Zones};
 
 #[test]
 fn times_have_three_digits() {
@@ -33,7 +33,7 @@ fn facts(quorum: u32) -> LimitFacts {
 }
 
 fn passing(expect: &Expect) -> Vec<u32> {
-    (0..=3).filter(|w| decisive(&judge(expect, &facts(*w))).is_none()).collect()
+    (0..=3).filter(|w| decisive(&judge_promotion(expect, &facts(*w))).is_none()).collect()
 }
 
 #[test]
@@ -63,7 +63,8 @@ fn a_quorum_of_w_survives_w_failures() {
 #[test]
 fn unordered_links_guarantee_nothing() {
     let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
-    let verdict = |lost| judge(&expect, &LimitFacts { none_lost_from: None, lost, ..facts(2) })[0].verdict.clone();
+    let verdict =
+        |lost| judge_promotion(&expect, &LimitFacts { none_lost_from: None, lost, ..facts(2) })[0].verdict.clone();
     assert!(
         matches!(verdict(Some(crate::Bounds::exactly(2.5))), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged"))
     );
@@ -79,8 +80,8 @@ fn a_missing_guarantee_removes_every_pass_and_no_failure() {
             let expect = Expect { survive: Some(Survive::Nodes(failed)), writes_may_pause, ..Expect::default() };
             for quorum in 0..=3 {
                 let unguaranteed = LimitFacts { none_lost_from: None, ..facts(quorum) };
-                let verdict = judge_for(&expect, &unguaranteed, &context).remove(0).verdict;
-                match judge_for(&expect, &facts(quorum), &context).remove(0).verdict {
+                let verdict = judge(&expect, &unguaranteed, &context).remove(0).verdict;
+                match judge(&expect, &facts(quorum), &context).remove(0).verdict {
                     LimitVerdict::Passes => assert!(matches!(verdict, LimitVerdict::NotJudged(_)), "{verdict:?}"),
                     failure => assert_eq!(verdict, failure),
                 }
@@ -93,7 +94,7 @@ fn a_missing_guarantee_removes_every_pass_and_no_failure() {
 fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
     let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
     let verdict = |rounds: &[RoundTime]| {
-        let mut judged = judge(&expect, &LimitFacts { p99: Ok(rounds.to_vec()), ..facts(1) });
+        let mut judged = judge_promotion(&expect, &LimitFacts { p99: Ok(rounds.to_vec()), ..facts(1) });
         judged.pop().unwrap().verdict
     };
     let p99 = |value_ms, lower, upper| round(0.99, value_ms, (lower, upper), 100);
@@ -115,44 +116,8 @@ fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
 fn writes_that_were_not_acknowledged_count_as_slow() {
     let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
     let p99 = Ok(vec![round(0.99, 1.0, (Some(1.0), Some(1.0)), 1_000)]);
-    let judged = judge(&expect, &LimitFacts { p99, unanswered: 0.2, ..facts(1) });
+    let judged = judge_promotion(&expect, &LimitFacts { p99, unanswered: 0.2, ..facts(1) });
     assert_eq!(judged[0].verdict, LimitVerdict::Fails("20% of writes were not acknowledged".to_owned()));
-}
-
-fn network(delays_ms: &[f64]) -> AskedNetwork {
-    let followers = i64::try_from(delays_ms.len()).unwrap().try_into().unwrap();
-    let mut experiment = Experiment { followers, ..Experiment::default() };
-    for (index, ms) in delays_ms.iter().enumerate() {
-        let delay = Some(format!("constant({ms})").parse().unwrap());
-        let own = FollowerNetwork { delay, ..FollowerNetwork::default() };
-        experiment.network.follower.insert(NodeId::Follower(index as u32), own);
-    }
-    AskedNetwork { experiment, no_median: None, no_p99: None, longest_ms: 1e6, waits_for_all: false, keeps_order: true }
-}
-
-#[test]
-#[expect(deprecated, reason = "released functions must keep working")]
-fn latency_is_that_of_the_wth_nearest_follower() {
-    let mut asked = network(&[20.0, 70.0, 40.0]);
-    asked.experiment.expect =
-        Expect { p99_ms: Some(60.0.try_into().unwrap()), survive: Some(Survive::Nodes(1)), ..Expect::default() };
-    let (rows, judged) = asked.advise(&[1, 2, 3]);
-    let medians: Vec<f64> = rows.iter().map(|row| row.median_ms.clone().unwrap()).collect();
-    assert_eq!(medians, [20.0, 40.0, 70.0]);
-    assert_eq!(judged.choice(), Some(QuorumChoice::Passing { least: 1, most: 2 }));
-    asked.waits_for_all = true;
-    assert!(asked.advise(&[1]).0.iter().all(|row| row.median_ms == Ok(70.0)));
-}
-
-#[test]
-#[expect(deprecated, reason = "released functions must keep working")]
-fn an_unknown_latency_is_inconclusive() {
-    let mut asked = network(&[20.0]);
-    asked.no_p99 = Some("10 pings are too few".to_owned());
-    asked.experiment.expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
-    assert_eq!(asked.advise(&[1]).1.choice(), Some(QuorumChoice::NotJudged));
-    (asked.no_p99, asked.longest_ms) = (None, 10.0);
-    assert_eq!(asked.advise(&[1]).1.choice(), Some(QuorumChoice::AllFail));
 }
 
 #[test]
@@ -160,7 +125,7 @@ fn a_measured_loss_or_failure_overrides_the_guarantee() {
     let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
     let verdict = |facts, measured_loss| {
         let context = FailureContext { rules: Rules::Promotion, zones: &Zones::default(), measured_loss };
-        judge_for(&expect, &facts, &context).remove(0).verdict
+        judge(&expect, &facts, &context).remove(0).verdict
     };
     assert_eq!(verdict(facts(1), Some(crate::Bounds::exactly(0))), LimitVerdict::Passes);
     for (upper, bound) in [(7, ""), (9, "at least ")] {
@@ -179,6 +144,10 @@ fn a_measured_loss_or_failure_overrides_the_guarantee() {
 #[test]
 fn a_latency_limit_fails_if_every_write_failed() {
     let expect = Expect { median_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
-    let judged = judge(&expect, &LimitFacts { unanswered: 1.0, ..LimitFacts::unknown(1, 3) });
+    let judged = judge_promotion(&expect, &LimitFacts { unanswered: 1.0, ..LimitFacts::unknown(1, 3) });
     assert!(matches!(judged[0].verdict, LimitVerdict::Fails(_)));
+}
+
+fn judge_promotion(expect: &Expect, facts: &LimitFacts) -> Vec<JudgedLimit> {
+    judge(expect, facts, &FailureContext { rules: Rules::Promotion, zones: &Zones::default(), measured_loss: None })
 }

@@ -164,7 +164,7 @@ fn coverage_of_every_interval() {
 
 fn check_experiment(coverage: &mut Coverage, experiment: &ExperimentFigures, expected: &[Expected]) {
     for (run, expected) in experiment.runs.iter().zip(expected) {
-        let (w, latency) = (run.quorum(), &run.latency);
+        let (w, latency) = (run.quorum, &run.latency);
         let predicted = latency.predicted.unwrap();
         coverage.count(0, "latency: mean", w, latency.mean.unwrap().interval_ms, predicted.mean_ms);
         coverage.quantile(1, "latency: median", w, latency.median, predicted.median_ms);

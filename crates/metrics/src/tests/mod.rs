@@ -1,6 +1,7 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 
+use crate::claims::tests::claims;
 use crate::fixture::{RunBuilder, right_leader};
 use crate::*;
 use labctl_core::data::{ReplicationOutcome, RunData, WriteOutcome};
@@ -146,7 +147,7 @@ fn inflict(run: &mut RunData, damage: &Damage) {
 fn analyze_all(runs: &[RunData], others: &[RunData]) -> String {
     let experiment = ExperimentFigures::with_trials(runs, |_| Some(2)).unwrap();
     let analyze = |run: &RunData| {
-        let evidence = LeaderEvidence::of(run, &Latency::of(run), &RunConsistency::of(run));
+        let evidence = LeaderEvidence::of(&ReplicationHistory::of(run), &Latency::of(run));
         (evidence, Lag::of(run), Durability::of(run), write_lives(&ReplicationHistory::of(run)))
     };
     let each: Vec<_> = runs.iter().map(analyze).collect();

@@ -1,17 +1,17 @@
 //! The released outputs that describe only the first round: `summary.csv`, and the sentences in `summary.json`.
 //!
-//! Add nothing here. A new result belongs in [`SummaryRow`](crate::SummaryRow), which covers all rounds.
+//! Add nothing here. A new result belongs in [`SummaryRow`](labctl_metrics::SummaryRow), which covers all rounds.
 
 use std::collections::BTreeMap;
 
 use labctl_core::collections::CollectBTree as _;
-
-use crate::exports::metric_files::field;
-use crate::model::Report;
-use crate::model::metrics::{
+use labctl_metrics::ExperimentAnalysis;
+use labctl_metrics::metric::{
     ACKNOWLEDGED, BEHIND, DIVERGENT, FAILED, IN_GAPS, MEAN, MEDIAN, Metric, OVERHEAD_MEDIAN, OVERHEAD_P99, P95, P99,
     UNANSWERED, WALL,
 };
+
+use crate::exports::metric_files::field;
 use crate::options::Presentation;
 use crate::prose::method::method;
 use crate::prose::warnings::total_failures;
@@ -29,7 +29,7 @@ pub(crate) struct FirstRound {
 }
 
 impl FirstRound {
-    pub(crate) fn new(report: &Report, presentation: &Presentation) -> Self {
+    pub(crate) fn new(report: &ExperimentAnalysis, presentation: &Presentation) -> Self {
         let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
         let findings = with_finding.map(|topic| (topic.id, topic.finding(report)));
         Self {
@@ -72,7 +72,7 @@ const SUMMARY: &[(&str, Metric, Content)] = &[
 ];
 
 /// Returns the contents of `summary.csv`. An unavailable value is an empty field.
-pub(crate) fn summary_csv(report: &Report) -> String {
+pub(crate) fn summary_csv(report: &ExperimentAnalysis) -> String {
     let names: Vec<&str> = SUMMARY.iter().map(|(name, ..)| *name).collect();
     let mut csv = format!("quorum,{}\n", names.join(","));
     for run in &report.runs {

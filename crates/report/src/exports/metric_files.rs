@@ -1,7 +1,7 @@
 //! Writes `metrics.csv`, which has every metric of every run.
 
-use crate::model::metrics::{METRICS, Metric, MetricValue, Range};
-use crate::model::{Report, RunReport};
+use labctl_metrics::metric::{METRICS, Metric, MetricValue, Range};
+use labctl_metrics::{ExperimentAnalysis, RunAnalysis};
 
 const DECIMALS: usize = 5;
 
@@ -10,7 +10,7 @@ pub(crate) fn field(value: Option<f64>, decimals: usize) -> String {
 }
 
 /// Returns the contents of `metrics.csv`: one row per run, applicable metric and part, with later rounds last.
-pub(crate) fn metrics_csv(report: &Report) -> String {
+pub(crate) fn metrics_csv(report: &ExperimentAnalysis) -> String {
     let mut text = "experiment,round,w,part,metric,unit,value,low,high,range,predicted,samples,why_not\n".to_owned();
     for run in report.runs.iter().chain(&report.rounds) {
         for metric in METRICS {
@@ -24,7 +24,7 @@ pub(crate) fn metrics_csv(report: &Report) -> String {
     text
 }
 
-fn row(report: &Report, run: &RunReport, metric: &Metric, part: String, result: MetricValue) -> String {
+fn row(report: &ExperimentAnalysis, run: &RunAnalysis, metric: &Metric, part: String, result: MetricValue) -> String {
     let (low, high, kind) = match result.range {
         Some(Range::Interval(ends)) => (ends.lower, ends.upper, "interval"),
         Some(Range::Bounds(ends)) => (Some(ends.lower), Some(ends.upper), "bounds"),

@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use labctl_metrics::ClientReads;
+use labctl_metrics::{ClientReads, ExperimentAnalysis, SummaryRow};
 use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
 use crate::exports::first_round::FirstRound;
-use crate::model::Report;
-use crate::summary::SummaryRow;
 
 /// Version of `summary.json`.
 pub const SCHEMA: u32 = 3;
@@ -39,7 +37,7 @@ pub(crate) struct SummaryFile<'a> {
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "findings_schema"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
     #[serde(flatten)]
-    report: &'a Report,
+    report: &'a ExperimentAnalysis,
     /// The results of the workload's reads, per run and read quorum. Absent if there were none.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     client_reads: &'a [&'a ClientReads],
@@ -72,7 +70,7 @@ fn findings_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 
 /// Returns the contents of `summary.json`, with fields in declaration order.
 pub(crate) fn json(
-    report: &Report,
+    report: &ExperimentAnalysis,
     headline: &str,
     rows: &[SummaryRow],
     warnings: &[String],

@@ -1,13 +1,13 @@
 //! Template variables with the verdicts on the lab's questions.
 
 use labctl_metrics::{
-    Claim, ClaimFinding, ConsistencyVerdict, Evidence, FullQuorumVerdict, LatencyVerdict, Mechanism, Verdicts,
+    Claim, ClaimFinding, ConsistencyVerdict, Evidence, ExperimentAnalysis, FullQuorumVerdict, LatencyVerdict,
+    Mechanism, RunAnalysis, Verdicts, tail_narrows,
 };
 use serde::Serialize;
 
 use crate::labels;
 use crate::layout::number::{grouped, percent};
-use crate::model::{Report, RunReport, tail_narrows};
 
 /// `wording.md` adds `latency_statement`, `consistency_statement` and `full_quorum.reason`.
 #[derive(Serialize)]
@@ -63,7 +63,7 @@ struct Tail {
 }
 
 impl Answers {
-    pub(super) fn new(report: &Report, is_lab_subject: bool) -> Self {
+    pub(super) fn new(report: &ExperimentAnalysis, is_lab_subject: bool) -> Self {
         let Verdicts { latency, consistency, full_quorum } = report.verdicts();
         let at_n = FullQuorum::new(report, full_quorum);
         Self {
@@ -78,12 +78,12 @@ impl Answers {
 }
 
 impl FullQuorum {
-    fn new(report: &Report, verdict: FullQuorumVerdict) -> Self {
+    fn new(report: &ExperimentAnalysis, verdict: FullQuorumVerdict) -> Self {
         let finding = report.at_full_quorum().map(|(_, finding)| finding);
-        let quorum = report.runs.last().map_or(0, RunReport::followers);
+        let quorum = report.runs.last().map_or(0, RunAnalysis::followers);
         let values = report.causes.last_writes(|other| other == quorum);
         let overwritten = finding.and_then(|finding| finding.overwritten);
-        let is_log = report.runs.iter().any(RunReport::is_append_log);
+        let is_log = report.runs.iter().any(RunAnalysis::is_append_log);
         Self {
             verdict,
             label: labels::full_quorum(verdict, report.lacks_counterexample()),

@@ -2,14 +2,12 @@
 
 use std::cmp::Reverse;
 
-use labctl_metrics::{FailureCause, WriteFailures};
+use labctl_metrics::{FailureCause, RunAnalysis, SummaryRow, WriteFailures};
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums, total_share};
 use super::user_text::code_in_paragraph;
 use crate::layout::number::{count, grouped, listed};
-use crate::model::RunReport;
-use crate::summary::SummaryRow;
 
 #[derive(Serialize)]
 pub(super) struct Availability {
@@ -45,7 +43,7 @@ struct FailureRow {
 }
 
 impl Availability {
-    pub(super) fn new(run: &RunReport, rows: &[SummaryRow]) -> Self {
+    pub(super) fn new(run: &RunAnalysis, rows: &[SummaryRow]) -> Self {
         let network = &run.manifest.config.network;
         let all = WriteFailures::total(rows.iter().map(|row| &row.failures));
         let mut table = Vec::new();

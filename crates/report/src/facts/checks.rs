@@ -1,11 +1,10 @@
 //! The results of the correctness checks that were applied to the recorded data.
 
 use labctl_core::data::IntegrationTest::{ImpossibleQuorum, NotLate};
-use labctl_metrics::{Bounds, Convergence, ConvergenceState, LeaderDefect};
+use labctl_metrics::{Bounds, Convergence, ConvergenceState, ExperimentAnalysis, LeaderDefect, RunAnalysis};
 use serde::Serialize;
 
 use crate::layout::number::listed;
-use crate::model::{Report, RunReport};
 use crate::prose::several_runs::group_quorums;
 use crate::topics::verified;
 
@@ -67,7 +66,7 @@ impl Outcome {
 }
 
 impl Checks {
-    pub(super) fn new(report: &Report) -> Self {
+    pub(super) fn new(report: &ExperimentAnalysis) -> Self {
         let all = [
             ("acknowledged", outcomes(report, acknowledged)),
             ("quorum", outcomes(report, quorum)),
@@ -99,15 +98,15 @@ impl Checks {
     }
 }
 
-fn is_quorum_in_doubt(report: &Report) -> bool {
+fn is_quorum_in_doubt(report: &ExperimentAnalysis) -> bool {
     // A leader that cancels replication still waits for the W fastest followers.
     report.diagnoses.iter().any(|found| found.fault != LeaderDefect::CancelsAtQuorum)
         || report.tests().is_some_and(|tests| tests.has_failed(ImpossibleQuorum) || tests.has_failed(NotLate))
         || report.all_rounds().any(|run| quorum(run) == Outcome::Failed)
 }
 
-fn quorum_evidence(report: &Report) -> Option<String> {
-    let all: Vec<_> = report.all_rounds().filter(|run| run.quorum > 0).filter_map(RunReport::durability).collect();
+fn quorum_evidence(report: &ExperimentAnalysis) -> Option<String> {
+    let all: Vec<_> = report.all_rounds().filter(|run| run.quorum > 0).filter_map(RunAnalysis::durability).collect();
     if all.is_empty() || all.iter().any(|found| found.breach.is_some()) {
         return None;
     }
@@ -116,7 +115,7 @@ fn quorum_evidence(report: &Report) -> Option<String> {
     Some(verified(checked, unchecked, report.runs.iter().any(|run| run.is_outside)))
 }
 
-fn outcomes(report: &Report, check: fn(&RunReport) -> Outcome) -> Vec<(u32, Outcome)> {
+fn outcomes(report: &ExperimentAnalysis, check: fn(&RunAnalysis) -> Outcome) -> Vec<(u32, Outcome)> {
     let mut outcomes = Vec::new();
     for first in &report.runs {
         let worst = report.rounds_at(first.quorum).map(check).max();
@@ -138,22 +137,22 @@ fn describe(outcomes: &[(u32, Outcome)]) -> String {
     parts.collect::<Vec<_>>().join("; ")
 }
 
-const fn acknowledged(run: &RunReport) -> Outcome {
+const fn acknowledged(run: &RunAnalysis) -> Outcome {
     Outcome::passed_if(run.latency.n == run.course.writes)
 }
 
-fn failover(run: &RunReport) -> Outcome {
+fn failover(run: &RunAnalysis) -> Outcome {
     Outcome::from_violations(run.failover.as_ref().and_then(|failover| failover.lost))
 }
 
-fn quorum(run: &RunReport) -> Outcome {
+fn quorum(run: &RunAnalysis) -> Outcome {
     Outcome::from_violations(run.durability().filter(|durability| durability.acknowledged > 0).map(|durability| {
         let certain = durability.breach.map_or(0, |breach| breach.writes);
         Bounds { lower: certain, upper: certain + durability.unchecked }
     }))
 }
 
-fn drained(run: &RunReport) -> Outcome {
+fn drained(run: &RunAnalysis) -> Outcome {
     if run.leader_failed() && !run.manifest.settled {
         Outcome::NotChecked
     } else {
@@ -161,7 +160,7 @@ fn drained(run: &RunReport) -> Outcome {
     }
 }
 
-fn retained(run: &RunReport) -> Outcome {
+fn retained(run: &RunAnalysis) -> Outcome {
     if run.latency.n == 0 {
         return Outcome::NotChecked;
     }
@@ -171,7 +170,7 @@ fn retained(run: &RunReport) -> Outcome {
     }
 }
 
-fn no_foreign_values(run: &RunReport) -> Outcome {
+fn no_foreign_values(run: &RunAnalysis) -> Outcome {
     let settled = &run.consistency.settled;
     match (settled.total.pairs(), settled.total.foreign) {
         (0, _) => Outcome::NotChecked,

@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 use labctl_core::data::{Manifest, OneKey};
 use labctl_core::model::{ReplicationOrder, SystemName, TimeSpan};
 use labctl_metrics::{
-    CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, LatencyTrend, Mechanism, SteadyLoad,
+    CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, ExperimentAnalysis, FollowerOrder,
+    LatencyTrend, Mechanism, Outlook, SteadyLoad, SummaryRow, decline,
 };
 use serde::Serialize;
 
@@ -13,8 +14,6 @@ use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use super::matches::{Match, matches, outlook};
 use super::race::RaceFacts;
 use crate::layout::number::{beside_total, compact_ms, fixed, grouped, listed, maybe, per_second, percent, seconds};
-use crate::model::{FollowerOrder, Outlook, Report, decline};
-use crate::summary::SummaryRow;
 
 #[derive(Serialize)]
 pub(super) struct Consistency {
@@ -139,7 +138,7 @@ struct ConstantRate {
 }
 
 impl Consistency {
-    pub(super) fn new(report: &Report, rows: &[SummaryRow]) -> Self {
+    pub(super) fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Self {
         let by_cause = report.cause_counts();
         let verdict = report.verdicts().consistency;
         let probably_reordered = by_cause.unknown > 0 && report.causes.divergence == Some(DivergenceFit::Race);
@@ -229,7 +228,7 @@ fn describe_share(finding: &Convergence) -> String {
 }
 
 /// The longest quiet period at the quorums where a missing value may only have been late.
-fn quiet_period_before_missing_values(report: &Report, rows: &[SummaryRow]) -> Option<TimeSpan> {
+fn quiet_period_before_missing_values(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<TimeSpan> {
     let mut longest = None;
     for row in rows {
         let missing = report.causes.last_writes(|quorum| quorum == row.quorum).missing;
@@ -240,12 +239,12 @@ fn quiet_period_before_missing_values(report: &Report, rows: &[SummaryRow]) -> O
     longest
 }
 
-fn last_gap_ms(report: &Report, row: &SummaryRow) -> Option<f64> {
+fn last_gap_ms(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<f64> {
     report.causes.last_writes(|quorum| quorum == row.quorum).mean_gap_ms()
 }
 
 impl Pace {
-    fn new(report: &Report, rows: &[SummaryRow]) -> Option<Self> {
+    fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<Self> {
         // A simulated W = 0 has no write rate to compare.
         let rows = match rows {
             [first, rest @ ..] if rest.len() > 1 && first.writes_per_s.is_none() => rest,
@@ -271,7 +270,7 @@ type CauseName = (&'static str, &'static str);
 
 /// Returns each cause that occurred with its count, most frequent first. The values that are neither recorded nor
 /// `unexplained` have the cause that predicts them.
-fn ranked_causes(report: &Report, mut counts: CauseCounts, unexplained: u64) -> Vec<(u64, CauseName)> {
+fn ranked_causes(report: &ExperimentAnalysis, mut counts: CauseCounts, unexplained: u64) -> Vec<(u64, CauseName)> {
     let mut predicted = counts.unknown.saturating_sub(unexplained);
     let mut prediction = ("unknown", "probably stored by only W followers");
     if report.causes.divergence == Some(DivergenceFit::Race) && report.cause_counts().unknown > 0 {
@@ -296,7 +295,7 @@ fn describe_causes(causes: &[(u64, CauseName)]) -> String {
 }
 
 impl ConsistencyRow {
-    fn new(report: &Report, row: &SummaryRow) -> Option<Self> {
+    fn new(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<Self> {
         let values = row.divergence.value()?;
         let unexplained = report.unexplained_values(|quorum| quorum == row.quorum);
         let predicted = report.causes.last_writes(|quorum| quorum == row.quorum).predicted;
@@ -322,7 +321,7 @@ impl ConstantRate {
 }
 
 impl LuckyRun {
-    fn new(report: &Report, row: &SummaryRow) -> Option<Self> {
+    fn new(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<Self> {
         let finding = &row.consistency;
         if !finding.has_matched() || !report.has_simulated_counterexample(finding) {
             return None;

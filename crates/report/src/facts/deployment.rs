@@ -3,13 +3,13 @@
 use labctl_core::config::with_stars;
 use labctl_core::data::Manifest;
 use labctl_core::model::SystemName;
+use labctl_metrics::{ExperimentAnalysis, RunAnalysis};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::user_text::{code, code_in_paragraph};
 use super::variables::{Variable, of_labnode, of_mapping};
 use crate::layout::number::listed;
-use crate::model::{Report, RunDetails};
 
 /// The report names this many source files, and counts the rest.
 const MAX_SOURCES: usize = 30;
@@ -55,7 +55,8 @@ struct Compose {
 }
 
 impl Deployment {
-    pub(super) fn new(report: &Report, manifest: &Manifest, details: &RunDetails) -> Self {
+    pub(super) fn new(report: &ExperimentAnalysis, run: &RunAnalysis) -> Self {
+        let manifest = &run.manifest;
         let settings: Value = manifest.config.system.settings.parse().unwrap_or_default();
         let is_http = manifest.config.system.kind.as_str() == "http";
         let is_compose = manifest.backend.name == "compose";
@@ -71,8 +72,8 @@ impl Deployment {
             variables,
             compose: if is_compose { compose(&settings["start"]["compose"], manifest) } else { None },
             sources: sources(&manifest.sources),
-            has_compose_listing: details.listings.compose.is_some(),
-            has_request_listing: details.listings.request.is_some(),
+            has_compose_listing: run.listings.compose.is_some(),
+            has_request_listing: run.listings.request.is_some(),
         }
     }
 }

@@ -1,13 +1,12 @@
 //! Template variables that describe lost writes and stale reads.
 
-use labctl_metrics::{Bounds, can_be_replaced};
+use labctl_metrics::{Bounds, ExperimentAnalysis, LossScope, LostWrites, Sourced, SummaryRow, can_be_replaced};
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, maybe, per_second, range, share};
-use crate::model::Report;
 use crate::prose::several_runs::group_quorums;
-use crate::summary::{LossScope, LostWrites, Sourced, SummaryRow};
+use crate::summary::loss;
 
 /// An estimate of the share of stale reads is omitted if its bounds are further apart than this.
 const MAX_STALE_RANGE: f64 = 0.25;
@@ -72,7 +71,7 @@ struct DurabilityRow {
 }
 
 impl Durability {
-    pub(super) fn new(report: &Report, rows: &[SummaryRow]) -> Self {
+    pub(super) fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Self {
         let estimates: Vec<Bounds<f64>> = rows.iter().filter_map(comparable_estimate).collect();
         let table: Vec<DurabilityRow> = rows.iter().map(DurabilityRow::new).collect();
         let losses: Vec<&SummaryRow> = rows.iter().filter(|row| row.has_measured_loss()).collect();
@@ -124,20 +123,20 @@ impl DurabilityRow {
 fn measured_losses(rows: &[SummaryRow], is_selected: fn(&LostWrites) -> bool) -> String {
     at_each_quorum(rows, |row| {
         let lost = row.lost_writes.measured().filter(|lost| is_selected(lost))?;
-        Some(format!("{} of {}", lost.count(), grouped(lost.acknowledged)))
+        Some(format!("{} of {}", loss::amount(lost), grouped(lost.acknowledged)))
     })
 }
 
-fn had_election(report: &Report, row: &SummaryRow) -> bool {
+fn had_election(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
     report.rounds_at(row.quorum).any(|run| !run.manifest.leader_changes.is_empty())
 }
 
-fn was_emptied(report: &Report, row: &SummaryRow) -> bool {
+fn was_emptied(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
     report.rounds_at(row.quorum).any(|run| run.survival.was_leader_emptied && run.lost_acknowledged_writes())
 }
 
 /// At W = N, every follower has received each acknowledged write. Without a follower fault, only an overwrite removes it.
-fn was_overwritten_at_n(report: &Report, row: &SummaryRow) -> bool {
+fn was_overwritten_at_n(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
     let is_successors = row.lost_writes.measured().is_some_and(|lost| lost.scope == LossScope::Successor);
     row.has_measured_loss()
         && is_successors
@@ -149,12 +148,12 @@ fn was_overwritten_at_n(report: &Report, row: &SummaryRow) -> bool {
         })
 }
 
-fn stayed_unwritable(report: &Report, row: &SummaryRow) -> bool {
+fn stayed_unwritable(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
     let mut failovers = report.rounds_at(row.quorum).filter_map(|run| run.failover.as_ref());
     failovers.any(|failover| failover.promoted_after_ms.is_some() && failover.leaderless_ms.is_none())
 }
 
-fn guarantee_needs_several_acks(report: &Report) -> bool {
+fn guarantee_needs_several_acks(report: &ExperimentAnalysis) -> bool {
     let of_failovers = report.all_rounds().filter_map(|run| run.failover.as_ref()?.facts.none_lost_from);
     of_failovers.chain(report.none_lost_from).any(|minimum| minimum > 1)
 }
@@ -197,7 +196,7 @@ fn comparable_estimate(row: &SummaryRow) -> Option<Bounds<f64>> {
 }
 
 fn loss_cell(lost: &Sourced<LostWrites>) -> String {
-    if is_too_wide(lost) { NONE.to_owned() } else { lost.labelled() }
+    if is_too_wide(lost) { NONE.to_owned() } else { loss::with_source(lost) }
 }
 
 fn stale_reads(row: &SummaryRow) -> Option<String> {

@@ -2,9 +2,8 @@
 
 use labctl_core::config::Experiment;
 use labctl_core::data::{IntegrationTest, TestOutcome, TestResult};
+use labctl_metrics::ExperimentAnalysis;
 use serde::Serialize;
-
-use crate::model::Report;
 
 #[derive(Serialize)]
 pub(super) struct Tests {
@@ -30,8 +29,8 @@ struct Row {
 
 impl Tests {
     /// Returns `None` if the tests were not run.
-    pub(super) fn new(report: &Report) -> Option<Self> {
-        let results = &report.tests()?.0;
+    pub(super) fn new(report: &ExperimentAnalysis) -> Option<Self> {
+        let results = &report.tests()?.results;
         let config = &report.runs.first()?.manifest.config;
         if results.is_empty() {
             return None;

@@ -5,15 +5,16 @@ use std::collections::BTreeSet;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Pacing;
 use labctl_core::model::store::StoreModel;
-use labctl_metrics::{Direction, Exclusion, LatencyChange, LatencyTrend, PooledLatency};
+use labctl_metrics::{
+    Direction, Exclusion, ExperimentAnalysis, LatencyChange, LatencyTrend, PooledLatency, RunAnalysis, SummaryRow,
+    tail_narrows,
+};
 use serde::Serialize;
 
 use super::lists::{per_quorum, quorums, total_share};
 use super::theory::Theory;
 use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, per_second, percent};
-use crate::model::{Report, RunReport, tail_narrows};
 use crate::prose::several_runs::group_quorums;
-use crate::summary::SummaryRow;
 
 /// A shorter run without delays ends before its rate is steady.
 const MIN_WRITES_FOR_THROUGHPUT: u32 = 1_000;
@@ -98,7 +99,7 @@ struct LatencyAt {
 }
 
 impl Latency {
-    pub(super) fn new(report: &Report, rows: &[SummaryRow]) -> Option<Self> {
+    pub(super) fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<Self> {
         let all = &report.latencies;
         let run = report.runs.first()?;
         let trend = report.latency_trend.as_ref();
@@ -144,7 +145,7 @@ impl Latency {
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),
             interrupted_at: quorums(rows, |row| row.latency.value().is_some_and(|latency| latency.is_before_fault)),
             throughput: throughput(run, rows),
-            machine_was_busy: report.all_rounds().any(RunReport::was_machine_busy),
+            machine_was_busy: report.all_rounds().any(RunAnalysis::was_machine_busy),
             blocked: total_share(rows, |row| (row.blocked_writes, row.writes)),
             round_trips: store.map_or(1, |store| store.max_round_trips),
             has_predictions: run.has_delays() && all.iter().any(|latency| latency.predicted.is_some()),
@@ -193,7 +194,7 @@ fn uneven_steps(trend: &LatencyTrend) -> Vec<LatencyChange> {
     steps
 }
 
-fn throughput(run: &RunReport, rows: &[SummaryRow]) -> String {
+fn throughput(run: &RunAnalysis, rows: &[SummaryRow]) -> String {
     let workload = &run.manifest.config.workload;
     if run.has_delays() || workload.pacing == Pacing::Open || workload.writes.get() < MIN_WRITES_FOR_THROUGHPUT {
         return String::new();

@@ -1,12 +1,10 @@
 //! Template variables that explain why followers matched the leader.
 
-use labctl_metrics::{Mechanism, Spacing};
+use labctl_metrics::{ExperimentAnalysis, MatchCause, Mechanism, Outlook, RunAnalysis, Spacing, SummaryRow};
 use serde::Serialize;
 
 use crate::layout::number::{compact_ms, count, fixed, grouped, listed};
-use crate::model::{Outlook, Report, RunReport};
 use crate::prose::several_runs::group_quorums;
-use crate::summary::{MatchCause, SummaryRow};
 
 /// The quorums at which the followers matched for one reason.
 #[derive(Serialize)]
@@ -43,7 +41,7 @@ pub(super) struct Match {
 }
 
 /// Unless `separates_idle` is set, `has_idle_versions` is always false.
-pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool) -> Vec<Match> {
+pub(super) fn matches(report: &ExperimentAnalysis, rows: &[SummaryRow], separates_idle: bool) -> Vec<Match> {
     let reasons = rows.iter().filter_map(|row| {
         let is_partial = !row.consistency.absent.is_empty();
         let is_idle = separates_idle && row.has_idle_versions && row.match_cause == Some(MatchCause::Versions);
@@ -55,7 +53,8 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool
         let spacing = Spacing::total(own.clone().map(|row| row.spacing));
         let has_resent_writes = own.clone().any(|row| row.has_resent_writes);
         let replaced: u64 = own.map(|row| row.replaced_messages).sum();
-        let mut faults = quorums.iter().flat_map(|quorum| report.rounds_at(*quorum)).flat_map(RunReport::fault_periods);
+        let mut faults =
+            quorums.iter().flat_map(|quorum| report.rounds_at(*quorum)).flat_map(RunAnalysis::fault_periods);
         let bound = if faults.any(|fault| fault.kind.ends_the_node()) { "at least " } else { "" };
         let last = report.causes.last_writes(|quorum| quorums.contains(&quorum));
         let predicted: Option<f64> = quorums.iter().map(|quorum| report.predicted_values(*quorum)).sum();
@@ -83,7 +82,7 @@ pub(super) fn matches(report: &Report, rows: &[SummaryRow], separates_idle: bool
 }
 
 /// `None` if a mechanism explains the match, or a trace shows that it was luck.
-pub(super) fn outlook(report: &Report, row: &SummaryRow) -> Option<Outlook> {
+pub(super) fn outlook(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<Outlook> {
     match row.match_cause? {
         MatchCause::KeepsNewest | MatchCause::Untraced => report.outlook(row.quorum),
         // The simulated divergence would include the effect of timeouts.

@@ -24,13 +24,11 @@ mod wording;
 use std::collections::BTreeMap;
 
 use labctl_core::collections::CollectBTree as _;
-use labctl_metrics::ClientReads;
+use labctl_metrics::{ClientReads, ExperimentAnalysis, Outlook, SummaryRow};
 use serde::Serialize;
 
 use crate::exports::first_round::FirstRound;
-use crate::model::{Outlook, Report, RunDetails};
 use crate::prose::verdicts::limits_sentence;
-use crate::summary::SummaryRow;
 use crate::topics::TOPICS;
 
 #[derive(Serialize)]
@@ -58,12 +56,11 @@ pub(crate) struct Facts<'a> {
 impl<'a> Facts<'a> {
     /// Returns `None` if the report has no runs.
     pub(crate) fn new(
-        report: &Report,
-        rows: &'a [SummaryRow],
-        details: &[RunDetails],
+        report: &'a ExperimentAnalysis,
         reads: &[&ClientReads],
         first_round: &'a FirstRound,
     ) -> Option<Self> {
+        let rows = &report.rows;
         let setup = setup::Setup::new(report, report.runs.first()?);
         Some(Self {
             rows,
@@ -75,7 +72,7 @@ impl<'a> Facts<'a> {
             durability: durability::Durability::new(report, rows),
             reads: reads::Reads::new(report, reads),
             checks: checks::Checks::new(report),
-            deployment: deployment::Deployment::new(report, &report.runs.first()?.manifest, details.first()?),
+            deployment: deployment::Deployment::new(report, report.runs.first()?),
             tests: integration::Tests::new(report),
             recommendation: limits_sentence(&report.limits),
             details: TOPICS
@@ -88,7 +85,7 @@ impl<'a> Facts<'a> {
 }
 
 /// Tells the user how to declare the mechanism that prevents the race, if the runs show that there is one.
-pub(crate) fn declaration_hint(report: &Report, rows: &[SummaryRow]) -> Option<String> {
+pub(crate) fn declaration_hint(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<String> {
     rows.iter().find(|row| matches::outlook(report, row) == Some(Outlook::Prevented))?;
     Some(format!(
         "If your followers compare versions or timestamps, run again with `--order version`. If your leader replicates \

@@ -1,9 +1,9 @@
 //! Template variables that describe one divergent value.
 
+use labctl_metrics::{Race, RacingWrite};
 use serde::Serialize;
 
 use crate::layout::number::compact_ms;
-use crate::model::{Race, RacingWrite};
 
 /// Times are in milliseconds since the first of the two writes was sent, and `None` if they were not observed.
 #[derive(Clone, Serialize)]

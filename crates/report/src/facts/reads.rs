@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_history::Guarantee;
-use labctl_metrics::ClientReads;
+use labctl_metrics::{ClientReads, ExperimentAnalysis};
 use serde::Serialize;
 
 use crate::layout::number::{count, list_of_choices, listed};
-use crate::model::Report;
 
 #[derive(Serialize)]
 pub(super) struct Reads {
@@ -38,7 +37,7 @@ pub(super) struct Reads {
 }
 
 impl Reads {
-    pub(super) fn new(report: &Report, all: &[&ClientReads]) -> Option<Self> {
+    pub(super) fn new(report: &ExperimentAnalysis, all: &[&ClientReads]) -> Option<Self> {
         if all.is_empty() {
             return None;
         }

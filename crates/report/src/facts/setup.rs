@@ -5,12 +5,11 @@ use labctl_core::model::store::StoreModel;
 use labctl_core::model::{
     Capabilities, CatchUp, LinkOrder, QuorumControl, ReplicationOrder, SystemName, as_uniform_ms,
 };
-use labctl_metrics::Mechanism;
+use labctl_metrics::{ExperimentAnalysis, Mechanism, RunAnalysis};
 use serde::Serialize;
 
 use crate::labels;
 use crate::layout::number::{compact_ms, count, listed};
-use crate::model::{Report, RunReport};
 use crate::prose::method;
 
 #[derive(Serialize)]
@@ -79,13 +78,13 @@ pub(super) struct Setup {
 }
 
 impl Setup {
-    pub(super) fn new(report: &Report, run: &RunReport) -> Self {
+    pub(super) fn new(report: &ExperimentAnalysis, run: &RunAnalysis) -> Self {
         let manifest = &run.manifest;
         let config = &manifest.config;
         let version = manifest.system.as_ref().map_or("", |system| &system.version);
         let kind = config.system.kind.as_str();
         let kind = if kind == SystemName::LABNODE { manifest.system_name() } else { kind };
-        let periods: Vec<_> = report.all_rounds().flat_map(RunReport::fault_periods).collect();
+        let periods: Vec<_> = report.all_rounds().flat_map(RunAnalysis::fault_periods).collect();
         let capabilities = manifest.capabilities();
         let has_leader = StoreModel::named(kind).is_none_or(|store| store.has_leader);
         let jobs = report.all_rounds().filter_map(|run| run.manifest.jobs).max();
@@ -146,7 +145,7 @@ impl Setup {
     }
 }
 
-fn quorum_term(run: &RunReport) -> Option<String> {
+fn quorum_term(run: &RunAnalysis) -> Option<String> {
     let store = StoreModel::named(run.manifest.config.system.kind.as_str())?;
     let term = match run.manifest.capabilities().quorum {
         QuorumControl::Majority => format!("a majority of {} members", run.followers() + 1),
@@ -161,7 +160,7 @@ fn rotation(workload: &Workload) -> Option<String> {
     if repeats { Some(count(keys.into(), "write")) } else { None }
 }
 
-fn uniform_step_ms(run: &RunReport) -> Option<f64> {
+fn uniform_step_ms(run: &RunAnalysis) -> Option<f64> {
     let config = &run.manifest.config;
     let followers = run.followers();
     let (min, max) = as_uniform_ms(&config.network.delay)?;

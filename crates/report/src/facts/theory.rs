@@ -1,10 +1,11 @@
 //! Template variables that compare the measured latency with the theory.
 
-use labctl_metrics::{FitVerdict, LatencyCause, LatencyFit, LeaderDefect, PooledLatency, ThroughputLimit};
+use labctl_metrics::{
+    ExperimentAnalysis, FitVerdict, LatencyCause, LatencyFit, LeaderDefect, PooledLatency, RunAnalysis, ThroughputLimit,
+};
 use serde::Serialize;
 
 use crate::layout::number::{compact_ms, listed, per_second, range};
-use crate::model::{Report, RunReport};
 
 /// `wording.md` adds `cause_list` and `explanation`.
 #[derive(Serialize)]
@@ -41,7 +42,7 @@ struct Limit {
 }
 
 impl Limit {
-    fn new(report: &Report, limit: &ThroughputLimit) -> Self {
+    fn new(report: &ExperimentAnalysis, limit: &ThroughputLimit) -> Self {
         let runs = report.all_rounds().filter(|run| limit.quorums.contains(&run.quorum));
         let rate = runs.filter_map(|run| run.load).map(|load| load.rate_per_s).fold(0.0, f64::max);
         Self { quorums: listed(&limit.quorums), floor_ms: compact_ms(limit.floor_ms), rate: per_second(rate) }
@@ -49,7 +50,7 @@ impl Limit {
 }
 
 impl Theory {
-    pub(super) fn new(report: &Report, fit: &LatencyFit) -> Self {
+    pub(super) fn new(report: &ExperimentAnalysis, fit: &LatencyFit) -> Self {
         let mut defects = report.diagnoses.iter().map(|found| found.fault);
         let predicted_ms = report.latencies.iter().filter_map(|latency| Some(latency.predicted?.mean_ms));
         let noticeable_ms = predicted_ms.fold(0.0, f64::max) / 10.0;
@@ -66,7 +67,7 @@ impl Theory {
             has_one_mean: points.len() == 1,
             causes: fit.causes.clone(),
             defect: defects.find(|defect| *defect != LeaderDefect::CancelsAtQuorum),
-            was_disturbed: report.all_rounds().any(RunReport::was_disturbed),
+            was_disturbed: report.all_rounds().any(RunAnalysis::was_disturbed),
             limit: fit.limit.as_ref().map(|limit| Limit::new(report, limit)),
             ceiling_ms: fit.ceiling_ms.map(compact_ms),
             has_predicted_tail: fit.has_predicted_tail,

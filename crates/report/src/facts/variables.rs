@@ -2,12 +2,12 @@
 
 use labctl_core::config::{Experiment, labnode_environment, with_stars};
 use labctl_core::data::Manifest;
+use labctl_metrics::ExperimentAnalysis;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::user_text::code;
 use crate::layout::number::list_of_choices;
-use crate::model::Report;
 
 const ROLE: &str = "The node's role";
 const FOLLOWERS: &str = "The nodes to which the leader replicates";
@@ -75,7 +75,7 @@ impl Variable {
     }
 }
 
-pub(super) fn of_labnode(report: &Report, manifest: &Manifest) -> Vec<Variable> {
+pub(super) fn of_labnode(report: &ExperimentAnalysis, manifest: &Manifest) -> Vec<Variable> {
     let values = labnode_environment(&manifest.config, manifest.quorum);
     let defaults = labnode_environment(&Experiment::default(), manifest.quorum);
     let mut variables = vec![
@@ -93,7 +93,7 @@ pub(super) fn of_labnode(report: &Report, manifest: &Manifest) -> Vec<Variable> 
 }
 
 /// The variables in the `environment` table of a user's mapping.
-pub(super) fn of_mapping(report: &Report, manifest: &Manifest, settings: &Value) -> Vec<Variable> {
+pub(super) fn of_mapping(report: &ExperimentAnalysis, manifest: &Manifest, settings: &Value) -> Vec<Variable> {
     let mut variables = Vec::new();
     for (name, template) in settings["environment"].as_object().into_iter().flatten() {
         let Some(template) = template.as_str() else { continue };
@@ -118,7 +118,7 @@ pub(super) fn of_mapping(report: &Report, manifest: &Manifest, settings: &Value)
 }
 
 /// The value of the quorum variable in each run.
-fn quorums(report: &Report, manifest: &Manifest) -> String {
+fn quorums(report: &ExperimentAnalysis, manifest: &Manifest) -> String {
     let counts_leader = manifest.capabilities().counts_leader;
     let values = list_of_choices(report.runs.iter().map(|run| run.manifest.quorum.as_counted(counts_leader)));
     if counts_leader { format!("{values} (W + 1)") } else { values }

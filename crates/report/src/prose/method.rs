@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use crate::layout::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent, seconds};
-use crate::model::{Report, RunReport};
-use crate::prose::labels;
-use crate::prose::several_runs::quorums_where;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Pacing;
 use labctl_core::data::Manifest;
 use labctl_core::model::{
     Capabilities, CatchUp, LinkOrder, QuorumControl, RestartState, Settling, SystemName, TimeSpan,
 };
-use labctl_metrics::Need;
+use labctl_metrics::{ExperimentAnalysis, Need, RunAnalysis};
+
+use crate::layout::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent, seconds};
+use crate::prose::labels;
+use crate::prose::several_runs::quorums_where;
 
 /// All conditions, in one paragraph.
-pub(crate) fn conditions(report: &Report) -> String {
+pub(crate) fn conditions(report: &ExperimentAnalysis) -> String {
     let Some(run) = report.runs.first() else {
         return String::new();
     };
@@ -55,7 +55,7 @@ pub(crate) fn conditions(report: &Report) -> String {
 }
 
 /// Summarizes the conditions in one line.
-pub(crate) fn subtitle(report: &Report, project: Option<&str>) -> String {
+pub(crate) fn subtitle(report: &ExperimentAnalysis, project: Option<&str>) -> String {
     let Some(run) = report.runs.first() else { return String::new() };
     let manifest = &run.manifest;
     let config = &manifest.config;
@@ -80,8 +80,8 @@ fn run_on(manifest: &Manifest) -> Option<String> {
 }
 
 /// Describes the number of followers, which depends on W in a majority-based system.
-pub(crate) fn followers(runs: &[RunReport]) -> String {
-    let numbers: BTreeSet<u32> = runs.iter().map(RunReport::followers).collect_btree();
+pub(crate) fn followers(runs: &[RunAnalysis]) -> String {
+    let numbers: BTreeSet<u32> = runs.iter().map(RunAnalysis::followers).collect_btree();
     match (numbers.first(), numbers.last()) {
         (Some(fewest), Some(most)) if fewest < most => format!("{fewest} to {most} followers (twice W)"),
         (Some(number), _) => count(u64::from(*number), "follower"),
@@ -90,7 +90,7 @@ pub(crate) fn followers(runs: &[RunReport]) -> String {
 }
 
 /// Lists the configured faults, noting if none took effect.
-fn planned(runs: &[RunReport]) -> String {
+fn planned(runs: &[RunAnalysis]) -> String {
     let faults = runs.first().map(|run| run.manifest.config.faults.as_slice()).unwrap_or_default();
     if faults.is_empty() {
         return String::new();
@@ -104,7 +104,7 @@ fn planned(runs: &[RunReport]) -> String {
 }
 
 /// Describes the system and its capabilities. Returns `None` for older runs that did not record them.
-pub(crate) fn system(runs: &[RunReport]) -> Option<String> {
+pub(crate) fn system(runs: &[RunAnalysis]) -> Option<String> {
     let manifest = &runs.first()?.manifest;
     let facts = manifest.system.as_ref()?;
     let capabilities = &facts.capabilities;
@@ -190,12 +190,12 @@ fn unreported(capabilities: &Capabilities, is_polled: bool) -> Option<String> {
 }
 
 /// Describes the confidence intervals, the workload and the clocks in one paragraph.
-pub(crate) fn method(runs: &[RunReport]) -> String {
+pub(crate) fn method(runs: &[RunAnalysis]) -> String {
     let sentences = [Some(intervals(runs)), saturation(runs), load(runs), Some(clock(runs))];
     sentences.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
-fn intervals(runs: &[RunReport]) -> String {
+fn intervals(runs: &[RunAnalysis]) -> String {
     if runs.iter().all(|run| run.latency.dependence.is_dependent) {
         return "Latencies within a run are correlated, so a single run cannot provide confidence intervals."
             .to_owned();
@@ -239,12 +239,12 @@ fn intervals(runs: &[RunReport]) -> String {
     )
 }
 
-fn is_ordered(runs: &[RunReport]) -> bool {
+fn is_ordered(runs: &[RunAnalysis]) -> bool {
     runs.iter().all(|run| run.manifest.config.link_order() == LinkOrder::Ordered)
 }
 
 /// Names the runs in which queueing dominates latency.
-fn saturation(runs: &[RunReport]) -> Option<String> {
+fn saturation(runs: &[RunAnalysis]) -> Option<String> {
     let minimum = runs.iter().filter_map(overhead_share_if_saturated).reduce(f64::min)?;
     let most = if minimum < 0.995 { format!("at least {}", percent(minimum)) } else { "all".to_owned() };
     Some(format!(
@@ -254,11 +254,11 @@ fn saturation(runs: &[RunReport]) -> Option<String> {
     ))
 }
 
-fn overhead_share_if_saturated(run: &RunReport) -> Option<f64> {
+fn overhead_share_if_saturated(run: &RunAnalysis) -> Option<f64> {
     if run.load?.is_saturated? { run.overhead.figures.share_of_latency } else { None }
 }
 
-fn load(runs: &[RunReport]) -> Option<String> {
+fn load(runs: &[RunAnalysis]) -> Option<String> {
     let config = &runs.first()?.manifest.config;
     let workload = &config.workload;
     let writes = count(u64::from(workload.concurrency.get()), "write");
@@ -277,7 +277,7 @@ fn load(runs: &[RunReport]) -> Option<String> {
     Some(format!("{load}.{machine}"))
 }
 
-fn clock(runs: &[RunReport]) -> String {
+fn clock(runs: &[RunAnalysis]) -> String {
     if is_virtual(runs) {
         return "Times are virtual and exact to the microsecond.".to_owned();
     }
@@ -300,12 +300,12 @@ fn clock(runs: &[RunReport]) -> String {
     )
 }
 
-pub(super) fn is_virtual(runs: &[RunReport]) -> bool {
+pub(super) fn is_virtual(runs: &[RunAnalysis]) -> bool {
     runs.iter().all(|run| run.manifest.backend.is_virtual_time())
 }
 
 /// Describes the queueing in the run with the highest throughput.
-pub(crate) fn queueing(runs: &[RunReport]) -> Option<String> {
+pub(crate) fn queueing(runs: &[RunAnalysis]) -> Option<String> {
     // In an open loop, the rate is the offered load and not the cluster's capacity.
     let closed = runs.iter().filter(|run| run.manifest.config.workload.pacing != Pacing::Open);
     let measured = closed.filter_map(|run| Some((run.quorum, run.load.filter(|load| load.concurrency > 1)?)));

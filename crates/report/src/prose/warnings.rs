@@ -2,18 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::data::{FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable, config_sha256};
+use labctl_core::model::{NodeId, TimeSpan};
+use labctl_core::suggestion::Suggestion;
+use labctl_metrics::{
+    CLIENT_BOUND, Distortion, DriverCost, ExperimentAnalysis, LATE_MS, MACHINE_SATURATED, OpenLoop, RunAnalysis,
+};
+
 use crate::layout::number::{count, grouped, listed, ms, percent, range};
-use crate::model::{Report, RunReport};
 use crate::options::Presentation;
 use crate::prose::method::is_virtual;
 use crate::prose::node_warnings::node_warnings;
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable, config_sha256};
-use labctl_core::model::{NodeId, TimeSpan};
-use labctl_core::suggestion::Suggestion;
-use labctl_metrics::{CLIENT_BOUND, Distortion, DriverCost, LATE_MS, MACHINE_SATURATED, OpenLoop};
 
 /// Maximum number of contradictions listed per run.
 const MAX_CONTRADICTIONS: usize = 3;
@@ -21,8 +23,8 @@ const MAX_CONTRADICTIONS: usize = 3;
 /// Returns warnings about a busy machine, quorum violations, defects of the nodes, incomplete data and mixed conditions.
 /// They cover all rounds, and each kind of warning appears once.
 #[must_use]
-pub fn warnings(report: &Report) -> Vec<String> {
-    let runs: Vec<&RunReport> = report.all_rounds().collect();
+pub fn warnings(report: &ExperimentAnalysis) -> Vec<String> {
+    let runs: Vec<&RunAnalysis> = report.all_rounds().collect();
     let mut warnings = Vec::from_iter(distorted(&runs));
     warnings.extend(failures(report));
     warnings.extend(pauses(&runs, GapKind::Stalled, "labctl stalled"));
@@ -32,7 +34,7 @@ pub fn warnings(report: &Report) -> Vec<String> {
 }
 
 /// The warnings about changed code, defects of the nodes and incomplete data, which precede the report's summary.
-pub(crate) fn failures(report: &Report) -> Vec<String> {
+pub(crate) fn failures(report: &ExperimentAnalysis) -> Vec<String> {
     let breaches = report.all_rounds().filter_map(|run| run.durability()?.breach);
     let mut warnings = Vec::from_iter(changed_code(report));
     warnings.extend(breaches.map(|breach| format!("{breach}.")));
@@ -45,8 +47,8 @@ pub(crate) fn failures(report: &Report) -> Vec<String> {
 }
 
 /// The other warnings, as notes under the summary table. A reader cannot act on a remedy, so they contain none.
-pub(crate) fn table_notes(report: &Report) -> Vec<String> {
-    let disturbed: Vec<&RunReport> =
+pub(crate) fn table_notes(report: &ExperimentAnalysis) -> Vec<String> {
+    let disturbed: Vec<&RunAnalysis> =
         report.all_rounds().filter(|run| run.distortion.is_some() || !run.manifest.gaps.is_empty()).collect();
     let mut notes = caveats(report);
     if !disturbed.is_empty() {
@@ -58,8 +60,8 @@ pub(crate) fn table_notes(report: &Report) -> Vec<String> {
     notes
 }
 
-fn caveats(report: &Report) -> Vec<String> {
-    let runs: Vec<&RunReport> = report.all_rounds().collect();
+fn caveats(report: &ExperimentAnalysis) -> Vec<String> {
+    let runs: Vec<&RunAnalysis> = report.all_rounds().collect();
     let caveats = [late_writes(&runs), client_bound(&runs), mixed(&report.runs)];
     caveats.into_iter().flatten().collect()
 }
@@ -70,7 +72,7 @@ fn at_quorums(quorums: impl IntoIterator<Item = u32>) -> String {
 }
 
 /// Describes the runs in which every write failed unexpectedly.
-pub(crate) fn total_failures(report: &Report, presentation: &Presentation) -> impl Iterator<Item = String> {
+pub(crate) fn total_failures(report: &ExperimentAnalysis, presentation: &Presentation) -> impl Iterator<Item = String> {
     // The recipe defines the experiment, whichever file it came from.
     let (recipe, place) = match &presentation.report_dir {
         Some(folder) => (folder.join(RECIPE), ""),
@@ -93,7 +95,7 @@ pub(crate) fn total_failures(report: &Report, presentation: &Presentation) -> im
     })
 }
 
-fn run_warnings(run: &RunReport) -> Vec<String> {
+fn run_warnings(run: &RunAnalysis) -> Vec<String> {
     let manifest = &run.manifest;
     let mut warnings: Vec<String> = contradicted(run).into_iter().collect();
     if !manifest.settled && !manifest.absent_nodes.contains(&NodeId::Leader) {
@@ -130,7 +132,7 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
     warnings
 }
 
-fn unresponsive_nodes(run: &RunReport) -> Option<String> {
+fn unresponsive_nodes(run: &RunAnalysis) -> Option<String> {
     let mut names = Vec::new();
     for node in &run.consistency.settled.absent {
         // A node that an injected fault removed is expected to be absent.
@@ -149,7 +151,7 @@ fn unresponsive_nodes(run: &RunReport) -> Option<String> {
 }
 
 /// Warns that the files of a run contradict each other.
-fn contradicted(run: &RunReport) -> Option<String> {
+fn contradicted(run: &RunAnalysis) -> Option<String> {
     if run.contradictions.is_empty() {
         return None;
     }
@@ -164,7 +166,7 @@ fn contradicted(run: &RunReport) -> Option<String> {
 }
 
 /// Warns that labctl stalled or the machine was suspended.
-fn pauses(runs: &[&RunReport], kind: GapKind, event: &str) -> Option<String> {
+fn pauses(runs: &[&RunAnalysis], kind: GapKind, event: &str) -> Option<String> {
     let mut quorums = Vec::new();
     let mut total_us = TimeSpan::ZERO;
     let mut affected = 0;
@@ -192,8 +194,8 @@ fn pauses(runs: &[&RunReport], kind: GapKind, event: &str) -> Option<String> {
 }
 
 /// Warns that an open-loop workload fell behind its schedule.
-fn late_writes(runs: &[&RunReport]) -> Option<String> {
-    let late: Vec<(&RunReport, OpenLoop)> = runs.iter().filter_map(|run| Some((*run, run.late_writes()?))).collect();
+fn late_writes(runs: &[&RunAnalysis]) -> Option<String> {
+    let late: Vec<(&RunAnalysis, OpenLoop)> = runs.iter().filter_map(|run| Some((*run, run.late_writes()?))).collect();
     let (first, _) = late.first()?;
     let blocked = match late.iter().map(|(_, stats)| stats.held_up).sum() {
         0 => String::new(),
@@ -215,7 +217,7 @@ fn late_writes(runs: &[&RunReport]) -> Option<String> {
 }
 
 /// Warns that the load generator may have been the bottleneck.
-fn client_bound(runs: &[&RunReport]) -> Option<String> {
+fn client_bound(runs: &[&RunAnalysis]) -> Option<String> {
     let drivers = runs.iter().filter_map(|run| Some((run.quorum, run.load?.driver?)));
     let bound: Vec<(u32, DriverCost)> = drivers.filter(|(_, driver)| driver.is_bound).collect();
     let used = range(bound.iter().map(|(_, driver)| driver.of_a_processor), percent)?;
@@ -228,7 +230,7 @@ fn client_bound(runs: &[&RunReport]) -> Option<String> {
 }
 
 /// Warns that the machine was too busy. The advice never changes the workload, which an assignment fixes.
-fn distorted(runs: &[&RunReport]) -> Option<String> {
+fn distorted(runs: &[&RunAnalysis]) -> Option<String> {
     let mut busy = Vec::new();
     let mut overheads_ms = Vec::new();
     let mut utilizations = Vec::new();
@@ -261,7 +263,7 @@ fn distorted(runs: &[&RunReport]) -> Option<String> {
 }
 
 /// Warns about an election that no injected fault explains.
-fn unexpected_election(run: &RunReport) -> Option<String> {
+fn unexpected_election(run: &RunAnalysis) -> Option<String> {
     let is_expected = run.fault_periods().any(|fault| fault.node.is_leader() || fault.kind == FaultEvent::Partition);
     if is_expected || run.manifest.leader_changes.is_empty() {
         return None;
@@ -272,12 +274,12 @@ fn unexpected_election(run: &RunReport) -> Option<String> {
 }
 
 /// Warns about runs that measured an earlier version of the user's code.
-fn changed_code(report: &Report) -> Option<String> {
-    Some(OutdatedRuns::among_rounds(report.all_rounds().map(|run| (run.round, &run.manifest)))?.to_string())
+fn changed_code(report: &ExperimentAnalysis) -> Option<String> {
+    Some(OutdatedRuns::among(report.all_rounds().map(|run| (run.round, &run.manifest)))?.to_string())
 }
 
 /// Warns about conditions that differ between the runs.
-fn mixed(runs: &[RunReport]) -> Option<String> {
+fn mixed(runs: &[RunAnalysis]) -> Option<String> {
     let conditions = [
         ("configuration", configurations_differ(runs)),
         ("seed", differs(runs, |m| m.seed.to_string())),
@@ -299,7 +301,7 @@ fn mixed(runs: &[RunReport]) -> Option<String> {
 
 /// Prefers the saved hashes, because only they cover credentials. They cannot be compared if only some runs omit `link`,
 /// or if `quorums` was edited between the runs, although neither affects a result.
-fn configurations_differ(runs: &[RunReport]) -> bool {
+fn configurations_differ(runs: &[RunAnalysis]) -> bool {
     if differs(runs, |m| format!("{:?} {:?}", m.config.network.link, m.config.quorums)) {
         differs(runs, normalized_sha256)
     } else {
@@ -314,6 +316,20 @@ fn normalized_sha256(manifest: &Manifest) -> String {
     config_sha256(&config).unwrap_or_else(|_| manifest.shared_config_sha256())
 }
 
-fn differs(runs: &[RunReport], condition: fn(&Manifest) -> String) -> bool {
+fn differs(runs: &[RunAnalysis], condition: fn(&Manifest) -> String) -> bool {
     runs.iter().map(|run| condition(&run.manifest)).collect_btree::<BTreeSet<_>>().len() > 1
+}
+
+/// The sentences on runs that were excluded, or saved with an older schema.
+pub(crate) fn data_warnings(report: &ExperimentAnalysis) -> Vec<String> {
+    let mut warnings: Vec<String> = report.left_out.iter().map(|runs| format!("{runs}.")).collect();
+    let old = labctl_text::list(
+        report.runs.iter().filter(|run| run.manifest.schema < labctl_core::data::SCHEMA).map(|run| run.quorum),
+    );
+    if !old.is_empty() {
+        warnings.push(format!(
+            "W = {old}: saved by an older labctl (schema 1), which did not record the system's version."
+        ));
+    }
+    warnings
 }

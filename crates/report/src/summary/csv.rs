@@ -1,12 +1,9 @@
 //! Formats the summary as `answer.csv`.
 
-use labctl_metrics::JudgedQuorums;
+use labctl_metrics::metric::midpoint_if_narrow;
+use labctl_metrics::{JudgedQuorums, LatencySummary, LostWrites, Sourced, SummaryRow};
 
-use super::loss::LostWrites;
-use super::row::{LatencySummary, SummaryRow};
-use super::sourced::Sourced;
 use crate::layout::number::fixed;
-use crate::model::metrics::midpoint_if_narrow;
 use crate::prose::verdicts::verdict_at;
 
 const MS_DECIMALS: usize = 5;

@@ -1,13 +1,10 @@
 //! Formats the summary as the table that the terminal and both reports share.
 
 use labctl_core::model::NodeId;
-use labctl_metrics::Exclusion;
+use labctl_metrics::{Exclusion, ExperimentAnalysis, LossScope, RunAnalysis, SummaryRow};
 
-use super::loss::{LossScope, LostWrites};
-use super::row::SummaryRow;
-use super::sourced::Sourced;
-use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, listed, maybe, range, share};
-use crate::model::{Report, RunReport};
+use super::loss;
+use crate::layout::number::{bounds, compact_ms, grouped, listed, maybe, range, share};
 use crate::prose::several_runs::group_quorums;
 use crate::prose::verdicts::{limits_notes, verdict_at};
 
@@ -24,7 +21,7 @@ impl SummaryTable {
     pub(crate) const LATENCY_HEADING: &str = "Write latency (ms)";
     pub(crate) const STATISTICS: [&str; 4] = ["mean", "median", "p95", "p99"];
 
-    pub(crate) fn new(report: &Report, summary: &[SummaryRow]) -> Self {
+    pub(crate) fn new(report: &ExperimentAnalysis, summary: &[SummaryRow]) -> Self {
         let mut table =
             Self { headings: Vec::new(), rows: vec![Vec::new(); summary.len()], notes: latency_notes(report, summary) };
         table.column("W", summary, |row| row.quorum.to_string());
@@ -65,7 +62,7 @@ impl SummaryTable {
         }
     }
 
-    fn add_divergence(&mut self, report: &Report, summary: &[SummaryRow]) {
+    fn add_divergence(&mut self, report: &ExperimentAnalysis, summary: &[SummaryRow]) {
         self.column("Divergent\nvalues", summary, |row| {
             maybe(row.divergence.value(), |values| {
                 format!("{}/{}", grouped(values.divergent), grouped(values.compared))
@@ -84,7 +81,7 @@ impl SummaryTable {
     }
 
     fn add_loss(&mut self, summary: &[SummaryRow]) {
-        self.column("Lost\nwrites", summary, |row| maybe(row.lost_writes.measured(), LostWrites::fraction));
+        self.column("Lost\nwrites", summary, |row| maybe(row.lost_writes.measured(), loss::fraction));
         let scopes =
             group_quorums(summary.iter().filter_map(|row| Some((row.quorum, row.lost_writes.measured()?.scope))));
         for (scope, quorums) in &scopes {
@@ -114,9 +111,9 @@ impl SummaryTable {
 }
 
 /// Names the followers that a row's comparison lacks, as in `f3 was down`.
-fn absence(report: &Report, row: &SummaryRow) -> Option<String> {
+fn absence(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<String> {
     let absent = &row.consistency.absent;
-    let faults = report.rounds_at(row.quorum).flat_map(RunReport::fault_periods);
+    let faults = report.rounds_at(row.quorum).flat_map(RunAnalysis::fault_periods);
     let ended: Vec<NodeId> = faults.filter(|fault| fault.kind.ends_the_node()).map(|fault| fault.node).collect();
     let state = match absent.len() {
         0 => return None,
@@ -127,31 +124,7 @@ fn absence(report: &Report, row: &SummaryRow) -> Option<String> {
     Some(format!("{} {state}", listed(absent)))
 }
 
-impl LostWrites {
-    /// Formats a measured loss: `41`, `39 to 41`, or `14.4` for a mean over several followers.
-    pub(crate) fn count(&self) -> String {
-        bounds(self.writes, |writes| if writes.fract() == 0.0 { grouped(writes as u64) } else { fixed(writes, 1) })
-    }
-
-    fn fraction(&self) -> String {
-        format!("{}/{}", self.count(), grouped(self.acknowledged))
-    }
-}
-
-impl Sourced<LostWrites> {
-    /// Formats a loss with its source: `41 of 41 (measured)` or `14.5 (estimated)`.
-    pub(crate) fn labelled(&self) -> String {
-        let amount = match self {
-            Self::Measured(lost) => format!("{} of {}", lost.count(), grouped(lost.acknowledged)),
-            Self::Estimated(lost) => bounds(lost.writes, |mean| fixed(mean, 1)),
-            Self::Documented(lost) => lost.count(),
-            Self::Unavailable(_) => return NONE.to_owned(),
-        };
-        format!("{amount} ({})", self.source())
-    }
-}
-
-fn latency_notes(report: &Report, summary: &[SummaryRow]) -> Vec<String> {
+fn latency_notes(report: &ExperimentAnalysis, summary: &[SummaryRow]) -> Vec<String> {
     let mut notes = Vec::new();
     if summary.iter().any(|row| row.rounds > 1)
         && let Some(rounds) = range(summary.iter().map(|row| row.rounds as f64), integer)

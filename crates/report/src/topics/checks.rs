@@ -1,11 +1,14 @@
 //! The lab's hypotheses, the convergence mechanisms, and the check of the quorum guarantee.
 
+use labctl_metrics::{
+    Bounds, ClaimFinding, ClaimKind, ComparedExperiment, ComparedRun, Durability, Evidence, ExperimentAnalysis, Need,
+    RunAnalysis, tail_narrows,
+};
+
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, count, grouped, listed, maybe, ms};
-use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport, tail_narrows};
 use crate::prose::labels;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Bounds, Claim, ClaimFinding, Durability, Evidence, Need};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
 
@@ -20,13 +23,13 @@ pub(super) const GUARANTEE: Topic = Topic {
     ..Topic::new("guarantee", "Quorum guarantee", Chapter::Checks, |_, page| Ok(vec![Block::paragraph(page.finding())]))
 };
 
-fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
+fn claims(report: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
     let full_quorum = report.verdicts().full_quorum;
     let mut rows = Vec::new();
     for claim in &report.claims {
         let (hypothesis, verdict) = match claim.finding {
             // The claim is also confirmed if a mechanism gives the guarantee, which the table must not credit to W = N.
-            _ if claim.statement == Claim::CONSISTENT_AT_N => (
+            _ if claim.kind == ClaimKind::ConsistentAtN => (
                 "W = N by itself guarantees consistency",
                 labels::full_quorum(full_quorum, report.lacks_counterexample()),
             ),
@@ -114,11 +117,11 @@ fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
 }
 
 /// Reports whether acknowledged writes had reached W followers, and how many were later overwritten.
-fn guarantee(runs: &[RunReport]) -> String {
+fn guarantee(runs: &[RunAnalysis]) -> String {
     // W = 0 guarantees nothing, so its writes would only inflate the number of writes checked.
     let is_only_zero = runs.iter().all(|run| run.quorum == 0);
     let all: Vec<&Durability> =
-        runs.iter().filter(|run| run.quorum > 0 || is_only_zero).filter_map(RunReport::durability).collect();
+        runs.iter().filter(|run| run.quorum > 0 || is_only_zero).filter_map(RunAnalysis::durability).collect();
     let is_polled = runs.iter().any(|run| run.is_outside);
     let checked: u64 = all.iter().map(|durability| durability.checked).sum();
     let unchecked: u64 = all.iter().map(|durability| durability.unchecked).sum();

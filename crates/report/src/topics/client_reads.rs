@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use labctl_history::{Counterexample, Guarantee, Kind, Timeline};
-use labctl_metrics::ClientReads;
+use labctl_metrics::{ClientReads, ExperimentAnalysis};
 
 use crate::charts::heat_map::{Cell, HeatMap};
 use crate::charts::{Hue, intervals};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{grouped, maybe, ms, share};
-use crate::model::Report;
 use crate::summary::{GUARANTEE_HEADINGS, observation, read_table};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
@@ -31,7 +30,7 @@ fn table(caption: &str, (header, rows): (Vec<String>, Vec<Vec<String>>)) -> Vec<
     vec![Block::Table(Table::new(caption).numbers(&header).rows(rows))]
 }
 
-fn guarantees(_: &Report, page: &mut Page<'_>) -> Blocks {
+fn guarantees(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let headings = [&["Reads"][..], &GUARANTEE_HEADINGS].concat();
     Ok(table("Observed violations of each guarantee.", read_table(page.inputs.reads, &headings, guarantee_cells)))
 }
@@ -45,7 +44,7 @@ fn guarantee_cells(reads: &ClientReads) -> Vec<String> {
     cells
 }
 
-fn latency(_: &Report, page: &mut Page<'_>) -> Blocks {
+fn latency(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let headings = ["Mean (ms)", "Median (ms)", "p99 (ms)", "Failed reads", "Behind by version"];
     Ok(table("Latency of successful reads.", read_table(page.inputs.reads, &headings, latency_cells)))
 }
@@ -56,7 +55,7 @@ fn latency_cells(reads: &ClientReads) -> Vec<String> {
     latencies.into_iter().chain(counts).collect()
 }
 
-fn heat_map(_: &Report, page: &mut Page<'_>) -> Blocks {
+fn heat_map(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     const READING: &str = "Percentages are stale reads. Blue cells were not linearizable, but no stale read was found.";
     let all = page.inputs.reads;
     let (ws, rs): (BTreeSet<u32>, BTreeSet<u32>) = all.iter().map(|reads| (reads.quorum, reads.read_quorum)).unzip();
@@ -103,7 +102,7 @@ fn choose_example<'a>(all: &[&'a ClientReads]) -> Option<(&'a ClientReads, Guara
     })
 }
 
-fn counterexample(_: &Report, page: &mut Page<'_>) -> Blocks {
+fn counterexample(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     const READING: &str = "Each bar spans one request and its response. The violating read is orange.";
     let Some((reads, guarantee, example)) = choose_example(page.inputs.reads) else { return Ok(Vec::new()) };
     let bars = Timeline::new(example).bars.into_iter().map(|bar| {

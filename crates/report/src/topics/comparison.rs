@@ -3,17 +3,19 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::charts::against_quorum::{Chart, Line, Measured};
-use crate::layout::document::{Block, Noted, Table};
-use crate::layout::number::{capitalized, count, fixed, grouped, listed, maybe, ms};
-use crate::model::{ComparedExperiment, ComparedRun, Origin, Report};
-use crate::topics::side_by_side::{HUES, NamedSystems};
-use crate::topics::throughput_table::{rate, throughput};
-use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::ExperimentName;
 use labctl_core::model::ReplicationOrder;
-use labctl_metrics::{ComparedSystem, Concern, SystemRun, Throughput};
+use labctl_metrics::{
+    ComparedExperiment, ComparedRun, ComparedSystem, Concern, ExperimentAnalysis, Origin, SystemRun, Throughput,
+};
+
+use crate::charts::against_quorum::{Chart, Line, Measured};
+use crate::layout::document::{Block, Noted, Table};
+use crate::layout::number::{capitalized, count, fixed, grouped, listed, maybe, ms};
+use crate::topics::side_by_side::{HUES, NamedSystems};
+use crate::topics::throughput_table::{rate, throughput};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const SYSTEMS: Topic = Topic {
     file: Some("systems.png"),
@@ -37,7 +39,7 @@ pub(super) const EXPERIMENTS: Topic = Topic {
 const ROW_LOCKS: &str = "PostgreSQL holds a row lock until the quorum responds. If concurrent writes share a key, its \
     latency and overhead include the wait for that lock.";
 
-fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn systems(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let systems = &report.side_by_side.systems;
     let named = NamedSystems::by_version(&report.side_by_side).with_totals(&report.last_ack_totals);
     let is_predicted = systems.iter().flat_map(|system| &system.runs).any(|run| run.predicted.is_some());
@@ -69,7 +71,10 @@ fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Returns the origin of the plotted experiments and, if it is mixed, a sentence that names the simulations.
-fn origin_of<'a>(report: &Report, plotted: impl Iterator<Item = &'a ExperimentName> + Clone) -> (Origin, String) {
+fn origin_of<'a>(
+    report: &ExperimentAnalysis,
+    plotted: impl Iterator<Item = &'a ExperimentName> + Clone,
+) -> (Origin, String) {
     let origin = Origin::of(plotted.clone().map(|name| report.simulations.contains(name)));
     if origin != Origin::Mixed {
         return (origin, String::new());
@@ -127,7 +132,7 @@ fn common(systems: &[&ComparedSystem]) -> Vec<u32> {
 }
 
 /// Returns the throughput results if the report compares systems or this experiment has several rounds.
-fn throughputs(report: &Report) -> Option<&[Throughput]> {
+fn throughputs(report: &ExperimentAnalysis) -> Option<&[Throughput]> {
     let all = &report.side_by_side.throughput;
     let has_several_rounds =
         all.iter().any(|result| result.experiment == report.experiment && result.rounds_per_s.len() > 1);
@@ -144,7 +149,7 @@ fn throughput_finding(all: &[Throughput]) -> Option<String> {
     Some(format!("Writes/s without injected delay, at concurrency {} and W = {quorum}: {rates}", load.0))
 }
 
-fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn experiments(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let experiments = &report.experiments;
     let drawn = drawn(experiments);
     let omission = match experiments.len() - drawn.len() {

@@ -1,15 +1,18 @@
 //! Mismatches between the followers and the leader, and their causes.
 
+use labctl_core::data::RunFile;
+use labctl_metrics::{
+    Bounds, Cause, Cell, CellState, Counts, ExperimentAnalysis, FollowerConsistency, MomentReport, Need, RunAnalysis,
+    Verdict,
+};
+
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
 use crate::layout::document::{Block, Maps, Table};
 use crate::layout::number::{beside_total, bounds, count, fixed, grouped, listed, maybe, percent};
-use crate::model::{MomentReport, Report, RunReport};
 use crate::prose::labels;
 use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_core::data::RunFile;
-use labctl_metrics::{Bounds, Cause, Cell, CellState, Counts, FollowerConsistency, Need, Verdict};
 
 /// Maximum number of quorums with consistency maps.
 const MAX_QUORUMS: usize = 8;
@@ -25,11 +28,11 @@ pub(super) const TOPIC: Topic = Topic {
     ..Topic::new("consistency", "Divergent values and their causes", Chapter::Consistency, blocks)
 };
 
-fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let letters = used_letters(runs);
     let erased = if letters.iter().any(|(letter, _)| *letter == "E") { "E erased, " } else { "" };
-    let stale = labels::stale(runs.iter().any(RunReport::is_append_log));
+    let stale = labels::stale(runs.iter().any(RunAnalysis::is_append_log));
     let subtitle = format!(
         "A cell is a follower's value for a key. Filled: {stale}. Hollow: missing. \
          L lagging, O out of order, X lost, {erased}F foreign, ? unexplained."
@@ -52,7 +55,7 @@ const fn last_heading(is_drained: bool) -> &'static str {
     if is_drained { "After replication had finished" } else { "At the end" }
 }
 
-fn finding(runs: &[RunReport]) -> String {
+fn finding(runs: &[RunAnalysis]) -> String {
     let Some(outcome) = outcome(runs) else {
         return "It is unknown whether the followers converged".to_owned();
     };
@@ -60,8 +63,8 @@ fn finding(runs: &[RunReport]) -> String {
 }
 
 /// Gives the range of divergence over all conclusive runs.
-fn outcome(runs: &[RunReport]) -> Option<String> {
-    let conclusive: Vec<&RunReport> = conclusive(runs).collect();
+fn outcome(runs: &[RunAnalysis]) -> Option<String> {
+    let conclusive: Vec<&RunAnalysis> = conclusive(runs).collect();
     let totals = conclusive.iter().map(|run| run.consistency.settled.total);
     let min = totals.clone().map(Counts::differing).min()?;
     let max = totals.max_by_key(|total| total.differing())?;
@@ -75,17 +78,17 @@ fn outcome(runs: &[RunReport]) -> Option<String> {
 }
 
 /// Returns the runs that have a consistency verdict.
-fn conclusive(runs: &[RunReport]) -> impl Iterator<Item = &RunReport> {
+fn conclusive(runs: &[RunAnalysis]) -> impl Iterator<Item = &RunAnalysis> {
     runs.iter().filter(|run| run.consistency.verdict != Verdict::Unknown)
 }
 
 /// Returns whether replication had finished in every conclusive run.
-fn is_drained(runs: &[RunReport]) -> bool {
+fn is_drained(runs: &[RunAnalysis]) -> bool {
     conclusive(runs).count() > 0 && conclusive(runs).all(|run| run.manifest.is_nothing_in_flight())
 }
 
 /// Tabulates the measured and expected mismatches at both moments.
-fn totals(runs: &[RunReport]) -> Table {
+fn totals(runs: &[RunAnalysis]) -> Table {
     let trials = runs.iter().find_map(|run| run.expected.as_ref()).map(|expected| {
         format!(
             " Expected values are means over {} without overhead, with the central 95% in parentheses.",
@@ -103,7 +106,7 @@ fn totals(runs: &[RunReport]) -> Table {
     .rows(runs.iter().map(totals_row))
 }
 
-fn totals_row(run: &RunReport) -> Vec<String> {
+fn totals_row(run: &RunAnalysis) -> Vec<String> {
     let expected = run.expected.as_ref();
     let earlier_total = run.consistency.at_last_ack.total.pairs();
     let final_total = run.consistency.settled.total.pairs();
@@ -118,7 +121,7 @@ fn totals_row(run: &RunReport) -> Vec<String> {
     ]
 }
 
-fn reading(runs: &[RunReport], stale: &str) -> String {
+fn reading(runs: &[RunAnalysis], stale: &str) -> String {
     let text = format!(
         "Each cell is one follower's value for one key. Blank cells match the leader, filled cells are {stale}, and \
          outlined cells are missing. The letter gives the cause."
@@ -128,13 +131,13 @@ fn reading(runs: &[RunReport], stale: &str) -> String {
     if partial { format!("{text} The maps show only some of the keys on which a follower differs.") } else { text }
 }
 
-fn used_letters(runs: &[RunReport]) -> Vec<(&'static str, &'static str)> {
+fn used_letters(runs: &[RunAnalysis]) -> Vec<(&'static str, &'static str)> {
     let moments = runs.iter().flat_map(|run| [&run.consistency.at_last_ack, &run.consistency.settled]);
     let used: Vec<&str> = moments.flat_map(|moment| &moment.differing).map(labels::letter).collect();
     labels::LETTERS.into_iter().filter(|(letter, _)| used.contains(letter)).collect()
 }
 
-fn quorum_maps(run: &RunReport) -> QuorumMaps {
+fn quorum_maps(run: &RunAnalysis) -> QuorumMaps {
     let consistency = &run.consistency;
     QuorumMaps {
         quorum: run.quorum,
@@ -147,7 +150,7 @@ fn quorum_maps(run: &RunReport) -> QuorumMaps {
     }
 }
 
-fn map(run: &RunReport, moment_name: &str, moment: &MomentReport) -> Map {
+fn map(run: &RunAnalysis, moment_name: &str, moment: &MomentReport) -> Map {
     let differing = moment.total.differing();
     let pairs = moment.total.pairs();
     let note = match pairs {
@@ -162,7 +165,7 @@ fn map(run: &RunReport, moment_name: &str, moment: &MomentReport) -> Map {
     }
 }
 
-fn map_row(run: &RunReport, moment: &MomentReport, node: &FollowerConsistency) -> MapRow {
+fn map_row(run: &RunAnalysis, moment: &MomentReport, node: &FollowerConsistency) -> MapRow {
     // A dump is also absent if labctl cannot request it, or withholds it because it contradicts another file.
     let dumps = [RunFile::AtLastAck(node.follower), RunFile::Settled(node.follower)];
     let has_responded = !moment.absent.contains(&node.follower)
@@ -185,7 +188,7 @@ fn map_cell(difference: Option<&Cell>) -> MapCell {
 }
 
 /// Tabulates the divergent values and their causes.
-fn causes(runs: &[RunReport]) -> Table {
+fn causes(runs: &[RunAnalysis]) -> Table {
     let all: u64 = runs.iter().map(|run| run.consistency.settled.total.differing()).sum();
     let shown = runs.iter().map(|run| run.consistency.settled.differing.len()).sum::<usize>().min(MAX_CAUSES) as u64;
     let caption = if shown < all {
@@ -200,7 +203,7 @@ fn causes(runs: &[RunReport]) -> Table {
         .rows(rows.take(MAX_CAUSES))
 }
 
-fn cause_row(run: &RunReport, cell: &Cell) -> Vec<String> {
+fn cause_row(run: &RunAnalysis, cell: &Cell) -> Vec<String> {
     let cause = cell.cause.unwrap_or(Cause::Unknown);
     let state = match cell.state {
         CellState::Stale => labels::stale(run.is_append_log()),

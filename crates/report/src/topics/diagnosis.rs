@@ -1,10 +1,10 @@
 //! The leader defects that the measurements reveal.
 
+use labctl_metrics::{Diagnosis, ExperimentAnalysis, LeaderDefect};
+
 use crate::layout::document::{Block, Table};
 use crate::layout::number::fixed;
-use crate::model::Report;
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
-use labctl_metrics::{Diagnosis, LeaderDefect};
 
 pub(super) const TOPIC: Topic = Topic::new("diagnosis", "Leader behaviour", Chapter::Checks, blocks);
 
@@ -16,7 +16,7 @@ const RULES: [(LeaderDefect, &str); 4] = [
     (LeaderDefect::CancelsAtQuorum, "replication that is cancelled once W followers have acknowledged"),
 ];
 
-fn blocks(report: &Report, _: &mut Page<'_>) -> Blocks {
+fn blocks(report: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
     let mut blocks = Vec::new();
     for diagnosis in &report.diagnoses {
         blocks.push(Block::paragraph(diagnosis.sentence.clone()));
@@ -27,7 +27,7 @@ fn blocks(report: &Report, _: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-fn readings(diagnosis: &Diagnosis, report: &Report) -> Table {
+fn readings(diagnosis: &Diagnosis, report: &ExperimentAnalysis) -> Table {
     let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
     let (quantity, decimals) = match diagnosis.fault {
         LeaderDefect::CancelsAtQuorum if report.causes.divergence.is_some() => ("fraction of values that diverged", 2),

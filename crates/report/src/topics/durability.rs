@@ -1,17 +1,19 @@
 //! Estimates of the writes that a leader failure would lose.
 
+use labctl_core::model::Capabilities;
+use labctl_metrics::metric::{LOST, LOST_RANDOM, Metric};
+use labctl_metrics::{
+    Bounds, Durability, ExperimentAnalysis, Exposure, Interval, Loss, LossExpectation, Need, RunAnalysis,
+};
+
 use super::faults::has_leader_loss;
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, Whiskers};
 use crate::charts::rows::{self, StackedBar};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, bounds, count, fixed, grouped, interval, listed, maybe};
-use crate::model::metrics::{LOST, LOST_RANDOM, Metric, format_loss};
-use crate::model::{Report, RunReport};
 use crate::prose::several_runs::first_and_last;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_core::model::Capabilities;
-use labctl_metrics::{Bounds, Durability, Exposure, Interval, Loss, LossExpectation, Need};
 
 /// The label, colour and loss metric for each choice of new leader.
 const SUCCESSORS: [(&str, Hue, Metric); 2] =
@@ -39,7 +41,7 @@ pub(super) const DURABILITY: Topic = Topic {
 
 /// Gives the mean loss with the best successor, or with a random one if the best loses nothing. Returns `None` for
 /// experiments with faults, which have measured results.
-fn lost_on_average(runs: &[RunReport]) -> Option<String> {
+fn lost_on_average(runs: &[RunAnalysis]) -> Option<String> {
     if runs.iter().any(|run| run.faults.is_some()) {
         return None;
     }
@@ -54,7 +56,7 @@ fn lost_on_average(runs: &[RunReport]) -> Option<String> {
     Some(format!("Estimated mean number of lost writes{condition}: {}", items.join(", ")))
 }
 
-fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn losses(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let mut series = Vec::new();
     for (name, hue, metric) in SUCCESSORS {
         let measured: Vec<Measured> = report.runs.iter().filter_map(|run| measured(run, &metric)).collect();
@@ -76,20 +78,20 @@ fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene(title))?])
 }
 
-fn successor_row(run: &RunReport) -> Vec<String> {
+fn successor_row(run: &RunAnalysis) -> Vec<String> {
     let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(format_loss(run, metric), |writes| writes));
     std::iter::once(run.quorum.to_string()).chain(lost).collect()
 }
 
-fn measured(run: &RunReport, metric: &Metric) -> Option<Measured> {
+fn measured(run: &RunAnalysis, metric: &Metric) -> Option<Measured> {
     let loss = metric.measure(run);
     let Bounds { lower, upper } = loss.bounds()?;
     let interval = if loss.value.is_none() { Some(Whiskers { lower: Some(lower), upper: Some(upper) }) } else { None };
     Some(Measured { quorum: run.quorum, value: f64::midpoint(lower, upper), interval })
 }
 
-fn durability(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let all: Vec<(&RunReport, &Durability)> =
+fn durability(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let all: Vec<(&RunAnalysis, &Durability)> =
         report.runs.iter().filter_map(|run| Some((run, run.durability()?))).collect();
     let losses = Block::Table(loss_table(&all));
     let bars: Vec<StackedBar> =
@@ -124,7 +126,7 @@ fn bar(durability: &Durability) -> StackedBar {
 }
 
 /// Gives the peak number of acknowledged writes that were on no follower.
-fn unprotected(runs: &[RunReport]) -> String {
+fn unprotected(runs: &[RunAnalysis]) -> String {
     if runs.iter().all(|run| peak_unprotected(run).is_none()) {
         return "No acknowledged write has known arrival times at the followers".to_owned();
     }
@@ -136,16 +138,16 @@ fn unprotected(runs: &[RunReport]) -> String {
     }
 }
 
-fn writes_at_risk(run: &RunReport) -> Option<String> {
+fn writes_at_risk(run: &RunAnalysis) -> Option<String> {
     let peak = peak_unprotected(run).filter(|peak| peak.upper > 0 && !run.loses_nothing)?;
     Some(format!("{} at W = {}", bounds(peak, grouped), run.quorum))
 }
 
-fn peak_unprotected(run: &RunReport) -> Option<Bounds<u64>> {
+fn peak_unprotected(run: &RunAnalysis) -> Option<Bounds<u64>> {
     Some(run.durability().filter(|estimate| estimate.acknowledged > 0)?.exposure.first()?.max_writes)
 }
 
-fn main_results(runs: &[RunReport]) -> Option<String> {
+fn main_results(runs: &[RunAnalysis]) -> Option<String> {
     // If the leader did fail, the measured loss is reported instead.
     if runs.iter().any(|run| has_leader_loss(run) || run.failover.is_some()) {
         return None;
@@ -182,7 +184,7 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
 
 /// Returns the first run with the highest mean loss if a random follower is promoted. Writes of unknown order do not count,
 /// because their number says nothing about the loss.
-fn most_exposed(runs: &[RunReport]) -> Option<(&RunReport, &Durability)> {
+fn most_exposed(runs: &[RunAnalysis]) -> Option<(&RunAnalysis, &Durability)> {
     let mut worst = None;
     let mut highest = f64::NEG_INFINITY;
     for run in runs {
@@ -201,7 +203,7 @@ fn mean_loss(loss: Loss) -> String {
 }
 
 /// Tabulates the losses estimated from the trace and from the model.
-fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
+fn loss_table(all: &[(&RunAnalysis, &Durability)]) -> Table {
     // The tables of a system without a trace omit their empty columns.
     let model = if all.iter().any(|(run, durability)| durability.expected_loss.is_some() || run.withheld.is_empty()) {
         " The model columns summarize simulated runs: their mean loss, and the range in which 95% of their peaks fall."
@@ -221,7 +223,7 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
 }
 
 /// Explains why the upper bounds are high, if they include writes of unknown order.
-fn unknown_order_note(all: &[(&RunReport, &Durability)]) -> String {
+fn unknown_order_note(all: &[(&RunAnalysis, &Durability)]) -> String {
     let mut widened = all.to_vec();
     widened.retain(|(_, durability)| durability.without_version > 0);
     let Some((run, _)) = widened.first() else { return String::new() };
@@ -232,7 +234,7 @@ fn unknown_order_note(all: &[(&RunReport, &Durability)]) -> String {
     format!(" At W = {quorums}, the upper bounds count every write of unknown order as lost.{remedy}")
 }
 
-fn loss_row(run: &RunReport, durability: &Durability) -> Vec<String> {
+fn loss_row(run: &RunAnalysis, durability: &Durability) -> Vec<String> {
     let loss = &durability.loss;
     let expected = durability.expected_loss;
     vec![
@@ -257,7 +259,7 @@ fn model_cell(estimate: LossExpectation) -> String {
     format!("{} (peak {})", fixed(estimate.mean_writes.mean, 2), interval(range, |end| fixed(end, 0)))
 }
 
-fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
+fn copies_table(all: &[(&RunAnalysis, &Durability)]) -> Table {
     let copies = all.iter().map(|(_, d)| d.exposure.len()).max().unwrap_or(0).min(MAX_COPIES);
     // Polling cannot detect a write that a follower had but did not return.
     let is_polled = all.iter().any(|(run, _)| run.is_outside);
@@ -284,4 +286,13 @@ fn copies_row(d: &Durability, copies: usize, is_polled: bool) -> Vec<String> {
 
 fn exposure_cell(e: &Exposure) -> String {
     format!("{} ({})", bounds(e.mean_writes, |writes| fixed(writes, 2)), bounds(e.max_writes, grouped))
+}
+
+/// Formats a mean loss as `14.6`, or as `12.0 to 17.3`. The word `none` is reserved for a guarantee.
+fn format_loss(run: &RunAnalysis, metric: &Metric) -> Option<String> {
+    let result = metric.measure(run);
+    if run.loses_nothing && result.value == Some(0.0) {
+        return Some("none".to_owned());
+    }
+    Some(bounds(result.bounds()?, |writes| fixed(writes, 1)))
 }

@@ -1,16 +1,18 @@
 //! The injected faults and their effects.
 
+use labctl_core::data::Manifest;
+use labctl_core::model::{CatchUp, SystemName};
+use labctl_metrics::{
+    Bounds, ExperimentAnalysis, FaultPeriod, FaultReport, Need, RecoveredFollower, RunAnalysis, Spread,
+};
+
 use super::writes::{MAX_PANELS, panel, scatter};
 use crate::charts::rows::{ScatterPanel, Shade};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, bounds, capitalized, fixed, grouped, listed, maybe, ms};
-use crate::model::{FaultReport, Report, RunReport};
 use crate::prose::labels;
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_core::data::Manifest;
-use labctl_core::model::{CatchUp, SystemName};
-use labctl_metrics::{Bounds, FaultPeriod, Need, RecoveredFollower, Spread};
 
 /// Maximum number of lost writes listed.
 const MAX_WRITES: usize = 200;
@@ -22,7 +24,7 @@ pub(super) const TOPIC: Topic = Topic {
     ..Topic::new("faults", "Effects of the faults", Chapter::Faults, blocks)
 };
 
-fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let faults: Vec<&FaultReport> = report.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
     let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().copied().map(fault_panel).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
@@ -35,7 +37,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     page.set_caption("Writes before, during and after the faults");
     let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
     let mut blocks = vec![figure, Block::Table(missed(&all))];
-    let stale = labels::stale(report.runs.iter().any(RunReport::is_append_log));
+    let stale = labels::stale(report.runs.iter().any(RunAnalysis::is_append_log));
     blocks.extend(returned(&faults, stale).map(Block::Table));
     blocks.extend(losses(&faults));
     blocks.extend(unknown_loss(&report.runs));
@@ -55,7 +57,7 @@ fn shade(period: &FaultPeriod) -> Shade {
 }
 
 /// Counts the writes that failed during faults. Returns `None` if there were no faults.
-fn finding(runs: &[RunReport]) -> Option<String> {
+fn finding(runs: &[RunAnalysis]) -> Option<String> {
     let faults: Vec<&FaultReport> = runs.iter().filter_map(|run| run.faults.as_ref()).collect();
     if !faults.is_empty() && faults.iter().all(|faults| faults.figures.met == 0) {
         return Some("No write was in flight during a fault".to_owned());
@@ -67,13 +69,13 @@ fn finding(runs: &[RunReport]) -> Option<String> {
     Some(format!("Failed writes among those that overlapped a fault: {}", missed.join(", ")))
 }
 
-fn failed_writes(run: &RunReport) -> Option<String> {
+fn failed_writes(run: &RunAnalysis) -> Option<String> {
     let figures = &run.faults.as_ref()?.figures;
     Some(format!("{} of {} at W = {}", grouped(figures.missed), grouped(figures.met), run.quorum))
 }
 
 /// Summarizes failed writes, losses and recovery. Returns `None` if there were no faults.
-fn main_results(runs: &[RunReport]) -> Option<String> {
+fn main_results(runs: &[RunAnalysis]) -> Option<String> {
     let sentences = [finding(runs).map(|finding| format!("{finding}.")), leader_loss(runs), caught_up(runs)];
     let sentences: Vec<String> = sentences.into_iter().flatten().collect();
     if sentences.is_empty() {
@@ -82,7 +84,7 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
     Some(sentences.join(" "))
 }
 
-fn leader_loss(runs: &[RunReport]) -> Option<String> {
+fn leader_loss(runs: &[RunAnalysis]) -> Option<String> {
     let losses: Vec<String> = first_and_last(runs, describe_leader_loss).into_iter().map(|(_, loss)| loss).collect();
     if losses.is_empty() {
         return None;
@@ -90,7 +92,7 @@ fn leader_loss(runs: &[RunReport]) -> Option<String> {
     Some(format!("Acknowledged writes lost in the leader failure: {}.", losses.join("; ")))
 }
 
-fn describe_leader_loss(run: &RunReport) -> Option<String> {
+fn describe_leader_loss(run: &RunAnalysis) -> Option<String> {
     let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
     Some(format!(
         "at W = {}, {} of {} with the most up-to-date survivor promoted, {} on average with a random survivor, \
@@ -107,13 +109,13 @@ fn fractional_writes(range: Bounds<f64>) -> String {
     bounds(range, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned())
 }
 
-pub(super) fn has_leader_loss(run: &RunReport) -> bool {
+pub(super) fn has_leader_loss(run: &RunAnalysis) -> bool {
     run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some())
 }
 
 /// Reports whether recovered followers caught up. Reordering is ignored, because the follower did receive the newest write.
-fn caught_up(runs: &[RunReport]) -> Option<String> {
-    let recovered: Vec<&RunReport> = runs.iter().filter(|run| !recovered_followers(run).is_empty()).collect();
+fn caught_up(runs: &[RunAnalysis]) -> Option<String> {
+    let recovered: Vec<&RunAnalysis> = runs.iter().filter(|run| !recovered_followers(run).is_empty()).collect();
     let sentences = [
         (Some(true), recovery(&runs.first()?.manifest)),
         (Some(false), "a recovered follower did not catch up on the writes that it had missed"),
@@ -121,7 +123,8 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
     ];
     let mut parts = Vec::new();
     for (outcome, text) in sentences {
-        let mut runs: Vec<&RunReport> = recovered.iter().copied().filter(|run| all_caught_up(run) == outcome).collect();
+        let mut runs: Vec<&RunAnalysis> =
+            recovered.iter().copied().filter(|run| all_caught_up(run) == outcome).collect();
         if outcome == Some(true) {
             runs.retain(|run| !may_have_rolled_back(run));
         }
@@ -145,7 +148,7 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
 }
 
 /// After a rollback, a follower matches the leader although it never received the discarded writes.
-fn may_have_rolled_back(run: &RunReport) -> bool {
+fn may_have_rolled_back(run: &RunAnalysis) -> bool {
     run.lost_acknowledged_writes() || !run.manifest.leader_changes.is_empty()
 }
 
@@ -162,12 +165,12 @@ fn recovery(manifest: &Manifest) -> &'static str {
     }
 }
 
-fn recovered_followers(run: &RunReport) -> &[RecoveredFollower] {
+fn recovered_followers(run: &RunAnalysis) -> &[RecoveredFollower] {
     run.faults.as_ref().map_or(&[], |faults| &faults.figures.returned)
 }
 
 /// Returns `None` if no follower is known to be behind, but the state of some follower is unknown.
-fn all_caught_up(run: &RunReport) -> Option<bool> {
+fn all_caught_up(run: &RunAnalysis) -> Option<bool> {
     let followers = recovered_followers(run);
     if followers.iter().any(|follower| follower.caught_up == Some(false)) {
         Some(false)
@@ -296,7 +299,7 @@ fn recovered_row(quorum: u32, recovered: &RecoveredFollower) -> Vec<String> {
 }
 
 /// Explains why the loss at a leader failure is unknown.
-fn unknown_loss(runs: &[RunReport]) -> Option<Block> {
+fn unknown_loss(runs: &[RunAnalysis]) -> Option<Block> {
     let mut without_failover = runs.iter().filter(|run| run.leader_failed() && run.failover.is_none());
     let why = without_failover.find_map(|run| run.withheld(&[Need::Trace]))?;
     Some(Block::paragraph(format!(

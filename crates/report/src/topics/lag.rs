@@ -2,6 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::NodeId;
+use labctl_metrics::{
+    Bounds, EarlyFollower, ExperimentAnalysis, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults,
+    PredictedLagFigures, RunAnalysis,
+};
+
 use super::statistics::{
     BESIDE_PREDICTION, Estimate, Statistics, chart, estimates, intervals, method_sentence, reading, short_reading,
 };
@@ -10,14 +17,8 @@ use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, bounds, fixed, grouped, listed, maybe, ms, percent};
-use crate::model::{Report, RunReport};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::model::NodeId;
-use labctl_metrics::{
-    Bounds, EarlyFollower, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults, PredictedLagFigures,
-};
 
 /// Bounds wider than this are not plotted as a single value.
 const MAX_PLOTTED_RANGE_MS: f64 = 0.05;
@@ -38,14 +39,14 @@ pub(super) const POLLING: Topic = Topic {
     ..Topic::new("outside", "Follower polling", Chapter::Reads, polling_blocks)
 };
 
-fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn lag_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let lags: Vec<&Lag> = report.runs.iter().filter_map(|run| run.lag()).collect();
     let is_polled = report.runs.iter().any(|run| run.is_outside);
     let clock_error = report.runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max();
     let blur_ms = 2.0 * clock_error.unwrap_or_default().as_ms();
     let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_polled, blur_ms)).collect();
     // The follower of a log can hide a message that it has received.
-    let is_log = report.runs.iter().any(RunReport::is_append_log);
+    let is_log = report.runs.iter().any(RunAnalysis::is_append_log);
     let arrival = if is_log {
         "it is readable on the last follower. A write that never becomes readable on"
     } else {
@@ -73,10 +74,10 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_polled, is_log))])
 }
 
-fn lag_finding(runs: &[RunReport]) -> String {
+fn lag_finding(runs: &[RunAnalysis]) -> String {
     let never = listed(runs.iter().filter_map(never_received));
     if !never.is_empty() {
-        if runs.iter().any(RunReport::is_append_log) {
+        if runs.iter().any(RunAnalysis::is_append_log) {
             return format!("Acknowledged writes that never became readable on at least one follower: {never}");
         }
         return format!("Acknowledged writes that at least one follower never received: {never}");
@@ -93,12 +94,12 @@ fn lag_finding(runs: &[RunReport]) -> String {
 }
 
 /// The upper bound alone proves nothing, because a write can be replaced between two polls.
-fn never_received(run: &RunReport) -> Option<String> {
+fn never_received(run: &RunAnalysis) -> Option<String> {
     let lag = run.lag().filter(|lag| lag.never_everywhere.lower > 0)?;
     Some(format!("{} of {} at W = {}", bounds(lag.never_everywhere, grouped), grouped(lag.n), run.quorum))
 }
 
-fn finite_mean(run: &RunReport) -> Option<String> {
+fn finite_mean(run: &RunAnalysis) -> Option<String> {
     let (lower, upper) = run.lag()?.ends(|figures| figures.mean.map(|mean| mean.value_ms));
     Some(bounds(Bounds { lower: lower?, upper: upper? }, ms))
 }
@@ -186,8 +187,8 @@ fn time(lag: &Lag, never: &str, figure: fn(&LagFigures) -> Option<f64>) -> Strin
     }
 }
 
-fn polling_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let runs: Vec<(&RunReport, &PollingResults)> =
+fn polling_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let runs: Vec<(&RunAnalysis, &PollingResults)> =
         report.runs.iter().filter_map(|run| Some((run, run.outside.as_ref()?))).collect();
     let is_traced = runs.iter().any(|(run, _)| !run.is_outside);
     let dashed = if is_traced { " Dashed: from the system's trace." } else { "" };
@@ -196,7 +197,7 @@ fn polling_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         y_title: "Acknowledged writes on every follower (%)",
         curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, polling)| curve(run.quorum, polling)).collect(),
     };
-    let polled = if report.runs.iter().any(RunReport::is_append_log) { "the log" } else { "the key" };
+    let polled = if report.runs.iter().any(RunAnalysis::is_append_log) { "the log" } else { "the key" };
     let reading = format!(
         "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. After \
          each write, labctl polled {polled} on each follower until the follower returned the new value. Polling \
@@ -208,7 +209,7 @@ fn polling_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok([figure, Block::Table(polling_table(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
 }
 
-fn polling_finding(runs: &[RunReport]) -> Option<String> {
+fn polling_finding(runs: &[RunAnalysis]) -> Option<String> {
     let early = runs.iter().filter_map(|run| run.outside.as_ref()).flat_map(|polls| &polls.early);
     let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect_btree();
     if !early.is_empty() {
@@ -222,7 +223,7 @@ fn polling_finding(runs: &[RunReport]) -> Option<String> {
     }
 }
 
-fn observed_arrivals(run: &RunReport) -> Option<String> {
+fn observed_arrivals(run: &RunAnalysis) -> Option<String> {
     let polls = run.outside.as_ref().filter(|polls| polls.copies > 0)?;
     let share = percent(polls.resolved as f64 / polls.copies as f64);
     let width = polls.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
@@ -244,7 +245,7 @@ fn line(polling: &PollingResults, share: fn(&LagPoint) -> Option<f64>) -> Vec<(f
 }
 
 /// Tabulates the polling statistics.
-fn polling_table(runs: &[(&RunReport, &PollingResults)]) -> Table {
+fn polling_table(runs: &[(&RunAnalysis, &PollingResults)]) -> Table {
     let planned = runs.first().map_or(0.0, |(_, polls)| polls.probe_ms);
     let is_slower = runs.iter().filter_map(|(_, polls)| polls.asked_every_ms).any(|ms| ms > planned * SLOWER);
     let slower = if is_slower {
@@ -278,7 +279,7 @@ fn polling_table(runs: &[(&RunReport, &PollingResults)]) -> Table {
     .rows(runs.iter().map(|(run, polls)| polling_row(run, polls)))
 }
 
-fn polling_row(run: &RunReport, polls: &PollingResults) -> Vec<String> {
+fn polling_row(run: &RunAnalysis, polls: &PollingResults) -> Vec<String> {
     vec![
         run.quorum.to_string(),
         maybe(polls.asked_every_ms, |ms| fixed(ms, 1)),
@@ -293,7 +294,7 @@ fn polling_row(run: &RunReport, polls: &PollingResults) -> Vec<String> {
 }
 
 /// Tabulates the followers that returned writes implausibly early, if any.
-fn early(runs: &[(&RunReport, &PollingResults)]) -> Option<Table> {
+fn early(runs: &[(&RunAnalysis, &PollingResults)]) -> Option<Table> {
     let table = Table::new(
         "Followers that returned new values sooner than their link delay allows. Such a follower may forward reads to the \
          leader, or its replication may bypass the injected delay, so reads from it are excluded from the results. \
@@ -324,7 +325,7 @@ fn early_row(quorum: u32, suspect: &EarlyFollower) -> Vec<String> {
 }
 
 /// Tabulates the lag percentiles measured by polling.
-fn polled_lags(runs: &[(&RunReport, &PollingResults)]) -> Table {
+fn polled_lags(runs: &[(&RunAnalysis, &PollingResults)]) -> Table {
     Table::new(
         "Time in ms from the acknowledgement until 50%, 95% and 99% of the writes were on every follower, based on \
          polling.",
@@ -333,7 +334,7 @@ fn polled_lags(runs: &[(&RunReport, &PollingResults)]) -> Table {
     .rows(runs.iter().map(|(run, polls)| polled_lag_row(run, polls)))
 }
 
-fn polled_lag_row(run: &RunReport, polls: &PollingResults) -> Vec<String> {
+fn polled_lag_row(run: &RunAnalysis, polls: &PollingResults) -> Vec<String> {
     let lags = (0..3).map(|index| maybe(polls.lag_estimates.get(index), polled_lag));
     std::iter::once(run.quorum.to_string()).chain(lags).collect()
 }

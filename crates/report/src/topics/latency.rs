@@ -1,5 +1,9 @@
 //! Write latency by quorum, and paired comparisons between quorums.
 
+use labctl_core::model::store::StoreModel;
+use labctl_metrics::metric::MEAN;
+use labctl_metrics::{CostPerAck, ExperimentAnalysis, Need, NotPredicted, Paired, PooledLatency, RunAnalysis};
+
 use super::statistics::{
     BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method, method_sentence, omitted_writes,
     summary_chart,
@@ -9,12 +13,8 @@ use crate::charts::against_quorum::PHONE;
 use crate::layout::document::{Block, Table};
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::{capitalized, count, grouped, interval, listed, maybe, ms};
-use crate::model::metrics::MEAN;
-use crate::model::{Report, RunReport};
 use crate::prose::several_runs::{first_and_last, quorums_where};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_core::model::store::StoreModel;
-use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired, PooledLatency};
 
 const CAPTION: &str = "Write latency by quorum";
 
@@ -25,7 +25,7 @@ pub(super) const TOPIC: Topic = Topic {
     ..Topic::new("latency", "Latency by quorum", Chapter::Latency, blocks)
 };
 
-fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
     let mut blocks = vec![figure(report, &statistics, page)?];
@@ -43,7 +43,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
+fn figure(report: &ExperimentAnalysis, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
     let chart = summary_chart(report);
     let solid = report.origin().solid();
     let mut subtitle = format!("Solid lines are {solid}.");
@@ -69,7 +69,7 @@ fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Re
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
 }
 
-fn finding(runs: &[RunReport]) -> String {
+fn finding(runs: &[RunAnalysis]) -> String {
     match first_and_last(runs, |run| Some(ms(MEAN.measure(run).value?))).as_slice() {
         [] if runs.iter().any(|run| run.latency.cut_off > 0) => {
             "A fault interrupted writes in flight, so latency over the whole run is unknown".to_owned()
@@ -82,7 +82,7 @@ fn finding(runs: &[RunReport]) -> String {
     }
 }
 
-fn main_results(report: &Report) -> Option<String> {
+fn main_results(report: &ExperimentAnalysis) -> Option<String> {
     let runs = &report.runs;
     let has_slope = report.latency_trend.as_ref().is_some_and(|trend| trend.slope_ms().is_some());
     let is_quotable = has_slope && !report.latencies.iter().any(PooledLatency::is_distorted_by_load);
@@ -95,7 +95,7 @@ fn main_results(report: &Report) -> Option<String> {
     Some(sentences.join(" "))
 }
 
-fn biased_quorums(runs: &[RunReport]) -> Option<String> {
+fn biased_quorums(runs: &[RunAnalysis]) -> Option<String> {
     let quorums = quorums_where(runs, is_biased);
     if quorums.is_empty() {
         return None;
@@ -103,7 +103,7 @@ fn biased_quorums(runs: &[RunReport]) -> Option<String> {
     Some(format!("At {quorums} the latency covers only the writes that succeeded despite the faults."))
 }
 
-fn means(runs: &[RunReport]) -> Option<String> {
+fn means(runs: &[RunAnalysis]) -> Option<String> {
     match first_and_last(runs, |run| Some((waiting(run), ms(MEAN.measure(run).value?), predicted_mean(run)))).as_slice()
     {
         [] if runs.iter().any(|run| run.latency.n > 0) => None,
@@ -126,13 +126,13 @@ fn means(runs: &[RunReport]) -> Option<String> {
     }
 }
 
-fn predicted_mean(run: &RunReport) -> Option<String> {
+fn predicted_mean(run: &RunAnalysis) -> Option<String> {
     // Without injected delays there is nothing to predict.
     if run.has_delays() { MEAN.measure(run).predicted.map(ms) } else { None }
 }
 
 /// `waiting for 1 of 5 followers (W = 1)`.
-fn waiting(run: &RunReport) -> String {
+fn waiting(run: &RunAnalysis) -> String {
     let followers = run.followers();
     match run.quorum {
         w if w == 0 || run.manifest.capabilities().ignores_quorum => format!("waiting for no follower (W = {w})"),
@@ -143,7 +143,7 @@ fn waiting(run: &RunReport) -> String {
 }
 
 /// Returns `100 acknowledged writes`, or a range if the count differs between quorums.
-fn writes_per_quorum(runs: &[RunReport]) -> String {
+fn writes_per_quorum(runs: &[RunAnalysis]) -> String {
     let counts = runs.iter().map(|run| run.latency.n).filter(|n| *n > 0);
     let low = counts.clone().min().unwrap_or(0);
     let high = counts.max().unwrap_or(0);
@@ -168,7 +168,7 @@ fn per_acknowledgement(cost: &CostPerAck) -> String {
 }
 
 /// Names the runs in which a fault interrupted writes, with a lower bound on their mean latency.
-fn cut_off(runs: &[RunReport]) -> Option<String> {
+fn cut_off(runs: &[RunAnalysis]) -> Option<String> {
     let cut = listed(runs.iter().filter(|run| run.latency.cut_off > 0).map(interrupted_writes));
     if cut.is_empty() {
         return None;
@@ -176,7 +176,7 @@ fn cut_off(runs: &[RunReport]) -> Option<String> {
     Some(format!("Latency over the whole run is unknown where a fault interrupted writes in flight: {cut}."))
 }
 
-fn interrupted_writes(run: &RunReport) -> String {
+fn interrupted_writes(run: &RunAnalysis) -> String {
     let mut text = format!("{} at W = {}", count(run.latency.cut_off, "write"), run.quorum);
     if let Some(mean_ms) = run.latency.mean_at_least_ms {
         text += &format!(" (including them, the mean would be at least {} ms)", ms(mean_ms));
@@ -184,7 +184,7 @@ fn interrupted_writes(run: &RunReport) -> String {
     text
 }
 
-fn failures(runs: &[RunReport]) -> Option<String> {
+fn failures(runs: &[RunAnalysis]) -> Option<String> {
     let (failed, unknown) = runs.iter().fold((0, 0), |(f, u), run| (f + run.latency.failed, u + run.latency.unknown));
     let all = failed + unknown + runs.iter().map(|run| run.latency.n).sum::<u64>();
     let rejected = if failed == 1 { "was rejected" } else { "were rejected" };
@@ -203,7 +203,7 @@ fn failures(runs: &[RunReport]) -> Option<String> {
 }
 
 /// States the prediction as a range if the store can need several round trips per write.
-fn predicted_range(runs: &[RunReport]) -> Option<String> {
+fn predicted_range(runs: &[RunAnalysis]) -> Option<String> {
     let store = StoreModel::named(runs.first()?.manifest.config.system.kind.as_str())?;
     let trips = Some(store.max_round_trips).filter(|trips| *trips > 1)?;
     let mut ranges = Vec::new();
@@ -222,7 +222,7 @@ fn predicted_range(runs: &[RunReport]) -> Option<String> {
 }
 
 /// Explains why some runs have no prediction.
-fn unpredicted(runs: &[RunReport]) -> String {
+fn unpredicted(runs: &[RunAnalysis]) -> String {
     let mut text = String::new();
     for reason in [NotPredicted::Faults, NotPredicted::AnotherLeader, NotPredicted::HeldUp, NotPredicted::HangsTogether]
     {
@@ -238,12 +238,12 @@ fn unpredicted(runs: &[RunReport]) -> String {
 }
 
 /// Returns whether the run's latency excludes writes that failed during a fault.
-const fn is_biased(run: &RunReport) -> bool {
+const fn is_biased(run: &RunAnalysis) -> bool {
     run.latency.missed_in_fault > 0 && run.latency.mean.is_some()
 }
 
 /// Warns that the writes which succeeded during a fault are a biased sample.
-fn bias_note(runs: &[RunReport]) -> String {
+fn bias_note(runs: &[RunAnalysis]) -> String {
     let bias_note = runs.iter().filter(|run| is_biased(run));
     let missed = listed(bias_note.map(|run| format!("{} at W = {}", grouped(run.latency.missed_in_fault), run.quorum)));
     if missed.is_empty() {
@@ -253,7 +253,7 @@ fn bias_note(runs: &[RunReport]) -> String {
 }
 
 /// Tabulates the measured and predicted statistics.
-fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
+fn table(runs: &[RunAnalysis], statistics: &[Statistics]) -> Table {
     Table::new(format!(
         "Write latency in ms over the whole run; n is the number of acknowledged writes. Latency is omitted if a \
          fault interrupted writes in flight.{}{}",
@@ -265,14 +265,14 @@ fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
     .rows(runs.iter().zip(statistics).map(|(run, statistics)| latency_row(run, statistics)))
 }
 
-fn latency_row(run: &RunReport, statistics: &Statistics) -> Vec<String> {
+fn latency_row(run: &RunAnalysis, statistics: &Statistics) -> Vec<String> {
     let l = &run.latency;
     let counts = [l.n, l.failed, l.unknown, l.cut_off].map(grouped);
     std::iter::once(l.quorum.to_string()).chain(counts).chain(beside_prediction(statistics)).collect()
 }
 
 /// Tabulates the latency that one more acknowledgement added to the same writes.
-fn pairs(report: &Report) -> Table {
+fn pairs(report: &ExperimentAnalysis) -> Table {
     let paired = &report.paired;
     let is_simulated = report.runs.iter().all(|run| run.manifest.backend.is_virtual_time());
     let is_paired = paired.iter().all(Paired::is_paired);

@@ -1,18 +1,19 @@
 //! One write on a timeline, which shows why latency depends on W.
 
+use labctl_metrics::{ExperimentAnalysis, TracedWrite};
+
 use crate::charts::against_quorum::{PHONE, WIDE};
 use crate::charts::quorum_timeline::{Lane, QuorumTimeline};
 use crate::layout::document::Table;
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::compact_ms;
-use crate::model::{Report, RunDetails, TracedWrite};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 pub(super) const TOPIC: Topic =
     Topic { file: Some("one_write.png"), ..Topic::new("one-write", "One write at each W", Chapter::Latency, blocks) };
 
-fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let Some((quorum, write)) = choose(report, page.inputs.details) else { return Ok(Vec::new()) };
+fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let Some((quorum, write)) = choose(report) else { return Ok(Vec::new()) };
     let reading = format!(
         "The acknowledgements were {} at W = {quorum}. The lower lines show when they allow a response at each W.",
         report.origin().solid()
@@ -27,17 +28,17 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Chooses the most typical write of the highest W that has a completely acknowledged one.
-fn choose<'a>(report: &Report, details: &'a [RunDetails]) -> Option<(u32, &'a TracedWrite)> {
+fn choose(report: &ExperimentAnalysis) -> Option<(u32, &TracedWrite)> {
     if !report.runs.first()?.has_delays() {
         return None;
     }
-    let (run, traced) = report.runs.iter().zip(details).rfind(|(_, traced)| !traced.first_writes.is_empty())?;
-    let typical = traced.first_writes.iter().min_by(|a, b| deviation(report, a).total_cmp(&deviation(report, b)))?;
+    let run = report.runs.iter().rfind(|run| !run.first_writes.is_empty())?;
+    let typical = run.first_writes.iter().min_by(|a, b| deviation(report, a).total_cmp(&deviation(report, b)))?;
     Some((run.quorum, typical))
 }
 
 /// The sum of the squared differences between a write's responses and the median latencies.
-fn deviation(report: &Report, write: &TracedWrite) -> f64 {
+fn deviation(report: &ExperimentAnalysis, write: &TracedWrite) -> f64 {
     let mut sum = 0.0;
     for response in responses(report, write) {
         if let Some(latency) = report.latency_at(response.quorum) {
@@ -48,7 +49,7 @@ fn deviation(report: &Report, write: &TracedWrite) -> f64 {
 }
 
 /// The time of the W-th acknowledgement, for each W of the experiment.
-fn responses(report: &Report, write: &TracedWrite) -> Vec<Lane> {
+fn responses(report: &ExperimentAnalysis, write: &TracedWrite) -> Vec<Lane> {
     let mut sorted_ms = vec![0.0];
     sorted_ms.extend(&write.acknowledgements_ms);
     sorted_ms[1..].sort_by(f64::total_cmp);

@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
+use labctl_core::suggestion::Suggestion;
+use labctl_metrics::{ExperimentAnalysis, LatencyVerdict};
+
 use crate::layout::document::Block;
-use crate::model::Report;
 use crate::recipe::RECIPE;
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
-use labctl_core::suggestion::Suggestion;
-use labctl_metrics::LatencyVerdict;
 
 pub(super) const TOPIC: Topic = Topic::new("one-writer", "Further measurements", Chapter::Checks, blocks);
 
-fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let Some(run) = report.runs.first().filter(|_| page.inputs.recipe.is_some()) else { return Ok(Vec::new()) };
     let departs = report.verdicts().latency == LatencyVerdict::Departs;
     let may_race =

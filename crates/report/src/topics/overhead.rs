@@ -1,16 +1,16 @@
 //! Overhead per write, and the schedule adherence and CPU cost of the load generator.
 
+use labctl_metrics::metric::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
+use labctl_metrics::{DriverCost, ExperimentAnalysis, LATE_MS, Need, OpenLoop, RunAnalysis};
+
 use super::statistics::format_estimate;
 use super::throughput_table::rate;
 use crate::charts::Hue;
 use crate::charts::rows::{self, Strip};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{capitalized, count, fixed, grouped, listed, maybe, percent, range, short_ms};
-use crate::model::metrics::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
-use crate::model::{Report, RunReport};
 use crate::prose::method::queueing;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{DriverCost, LATE_MS, Need, OpenLoop};
 
 /// Half of the smallest displayed unit. A smaller overhead is displayed as zero.
 const ROUNDING_MS: f64 = 0.005;
@@ -28,7 +28,7 @@ pub(super) const LOAD: Topic = Topic {
     ..Topic::new("load", "Load generation", Chapter::Latency, load)
 };
 
-fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn overhead(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     if is_zero(runs) {
         return Ok(vec![Block::paragraph(format!("{}.", page.finding()))]);
@@ -46,14 +46,14 @@ fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Returns whether every run was simulated and has no measurable overhead, which leaves nothing to plot.
-fn is_zero(runs: &[RunReport]) -> bool {
+fn is_zero(runs: &[RunAnalysis]) -> bool {
     runs.iter().all(|run| {
         run.manifest.backend.is_virtual_time() && run.overhead.figures.max_ms.is_some_and(|ms| ms.abs() < ROUNDING_MS)
     })
 }
 
 /// Every write's overhead at one W.
-fn strip(run: &RunReport) -> Strip<'_> {
+fn strip(run: &RunAnalysis) -> Strip<'_> {
     Strip {
         name: format!("W = {}", run.quorum),
         hue: Hue::of_quorum(run.quorum),
@@ -64,16 +64,16 @@ fn strip(run: &RunReport) -> Strip<'_> {
 }
 
 /// Qualifies the overhead if writes that overlapped a fault were excluded.
-fn fault_qualifier(runs: &[RunReport]) -> &'static str {
+fn fault_qualifier(runs: &[RunAnalysis]) -> &'static str {
     if runs.iter().any(|run| run.faults.is_some()) { " outside fault periods" } else { "" }
 }
 
 /// A quantile of the overhead at each W that has one.
-fn quantiles(runs: &[RunReport], metric: Metric) -> impl Iterator<Item = f64> + Clone {
+fn quantiles(runs: &[RunAnalysis], metric: Metric) -> impl Iterator<Item = f64> + Clone {
     runs.iter().filter_map(move |run| metric.measure(run).value)
 }
 
-fn overhead_finding(runs: &[RunReport]) -> String {
+fn overhead_finding(runs: &[RunAnalysis]) -> String {
     if is_zero(runs) {
         return "The simulation has no overhead, because it treats processing as instantaneous".to_owned();
     }
@@ -91,8 +91,8 @@ fn overhead_finding(runs: &[RunReport]) -> String {
     }
 }
 
-fn main_results(runs: &[RunReport]) -> Option<String> {
-    if !runs.iter().any(RunReport::has_delays) {
+fn main_results(runs: &[RunAnalysis]) -> Option<String> {
+    if !runs.iter().any(RunAnalysis::has_delays) {
         let no_delay = "No delay was injected, so all of the latency is overhead.";
         return Some(queueing(runs).unwrap_or_else(|| no_delay.to_owned()));
     }
@@ -114,7 +114,7 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
 }
 
 /// Compares the overhead of the first writes with that of the rest.
-fn warm_up(runs: &[RunReport]) -> String {
+fn warm_up(runs: &[RunAnalysis]) -> String {
     let mut differences = Vec::new();
     let mut writes = 0;
     for run in runs {
@@ -136,7 +136,7 @@ fn warm_up(runs: &[RunReport]) -> String {
     )
 }
 
-fn overhead_table(runs: &[RunReport]) -> Table {
+fn overhead_table(runs: &[RunAnalysis]) -> Table {
     let dependent = if runs.iter().any(|run| run.overhead.figures.dependence.is_dependent) {
         " Where latencies are correlated, a confidence interval requires several runs (`--rounds`)."
     } else {
@@ -152,7 +152,7 @@ fn overhead_table(runs: &[RunReport]) -> Table {
     .rows(runs.iter().map(overhead_row))
 }
 
-fn overhead_row(run: &RunReport) -> Vec<String> {
+fn overhead_row(run: &RunAnalysis) -> Vec<String> {
     let o = &run.overhead.figures;
     let mut row = vec![o.quorum.to_string(), grouped(o.n)];
     for metric in [OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99] {
@@ -162,16 +162,16 @@ fn overhead_row(run: &RunReport) -> Vec<String> {
     row
 }
 
-fn drivers(runs: &[RunReport]) -> impl Iterator<Item = DriverCost> + Clone {
+fn drivers(runs: &[RunAnalysis]) -> impl Iterator<Item = DriverCost> + Clone {
     runs.iter().filter_map(|run| run.load?.driver)
 }
 
-fn open_loops(runs: &[RunReport]) -> impl Iterator<Item = OpenLoop> + Clone {
+fn open_loops(runs: &[RunAnalysis]) -> impl Iterator<Item = OpenLoop> + Clone {
     runs.iter().filter_map(|run| run.load?.open_loop)
 }
 
 /// Summarizes the load generator's schedule adherence and CPU time, if either was recorded.
-fn load_finding(runs: &[RunReport]) -> Option<String> {
+fn load_finding(runs: &[RunAnalysis]) -> Option<String> {
     let late = range(open_loops(runs).map(|schedule| schedule.late_p99_ms), short_ms)
         .map(|range| format!("99% of the writes were sent within {range} ms of their scheduled time"));
     let cost = range(drivers(runs).map(|driver| driver.cpu_us_per_write), |us| fixed(us, 0))
@@ -183,7 +183,7 @@ fn load_finding(runs: &[RunReport]) -> Option<String> {
     Some(capitalized(&sentence))
 }
 
-fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
+fn load(report: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let rates = Table::new("Throughput, writes in flight and CPU usage.")
         .numbers(&["W", "acknowledged writes/s", "in flight, mean", "in flight, maximum"])
@@ -191,7 +191,7 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
         .rows(runs.iter().map(load_row));
     let mut blocks = vec![Block::Table(rates)];
     if open_loops(runs).next().is_some() {
-        let has_kill = runs.iter().any(RunReport::was_killed_behind_proxies);
+        let has_kill = runs.iter().any(RunAnalysis::was_killed_behind_proxies);
         let beyond = if has_kill { ", beyond the duration of any earlier kill of the leader" } else { "" };
         let caption = format!(
             "Time in ms by which writes were sent behind schedule. Late: by more than {LATE_MS} ms{beyond}. Blocked: \
@@ -212,7 +212,7 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-fn load_row(run: &RunReport) -> Vec<String> {
+fn load_row(run: &RunAnalysis) -> Vec<String> {
     let load = run.load;
     let driver = load.and_then(|load| load.driver);
     vec![
@@ -226,7 +226,7 @@ fn load_row(run: &RunReport) -> Vec<String> {
     ]
 }
 
-fn punctuality(run: &RunReport) -> Option<Vec<String>> {
+fn punctuality(run: &RunAnalysis) -> Option<Vec<String>> {
     let schedule = run.load?.open_loop?;
     let times = [schedule.late_p50_ms, schedule.late_p99_ms, schedule.late_max_ms].map(short_ms);
     let counts = [schedule.late, schedule.held_up].map(grouped);

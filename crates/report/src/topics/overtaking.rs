@@ -1,14 +1,14 @@
 //! An example of two writes that arrived out of order, and the plot of divergence against W.
 
+use labctl_metrics::{ConvergenceState, ExperimentAnalysis, Origin, Race, RacingWrite};
+
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, PHONE, WIDE};
 use crate::charts::crossing::{Crossing, CrossingWrite};
 use crate::layout::document::Table;
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::{fixed, maybe};
-use crate::model::{Origin, Race, RacingWrite, Report};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::ConvergenceState;
 
 pub(super) const REORDERING: Topic = Topic {
     file: Some("overtaking.png"),
@@ -31,7 +31,7 @@ fn race_caption(race: &Race) -> String {
     }
 }
 
-fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn overtaking(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let Some(race) = &report.race else { return Ok(Vec::new()) };
     let crossing = Crossing {
         follower: race.follower.to_string(),
@@ -63,7 +63,7 @@ fn crossing_write(write: RacingWrite, hue: Hue) -> CrossingWrite {
 }
 
 /// Returns `None` unless followers diverged and there are at least two points to plot.
-fn divergence_caption(report: &Report) -> Option<String> {
+fn divergence_caption(report: &ExperimentAnalysis) -> Option<String> {
     let has_diverged = report.convergence.iter().any(|finding| finding.state == ConvergenceState::Diverged);
     if !has_diverged || measured(report).len() < 2 {
         return None;
@@ -72,7 +72,7 @@ fn divergence_caption(report: &Report) -> Option<String> {
 }
 
 /// The mean number of divergent values per run, at each W that could be compared.
-fn measured(report: &Report) -> Vec<Measured> {
+fn measured(report: &ExperimentAnalysis) -> Vec<Measured> {
     let mut points = Vec::new();
     for finding in report.convergence.iter().filter(|finding| finding.missing.is_none()) {
         let rounds = report.all_rounds().filter(|run| run.quorum == finding.quorum && run.summary.diverged.is_some());
@@ -86,7 +86,7 @@ fn simulated(name: &str, hue: Hue, predicted: Vec<(u32, f64)>) -> Line {
     Line { name: name.to_owned(), hue: Some(hue), measured: Vec::new(), predicted }
 }
 
-fn divergence(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn divergence(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let origin = report.origin();
     let mut reading = format!("The solid line is {}.", origin.solid());
     let mut series = vec![Line {

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use labctl_core::model::NodeId;
 use labctl_core::model::store::StoreModel;
+use labctl_metrics::{ExperimentAnalysis, FinalValues, RunAnalysis};
 
 use super::statistics::{omitted_writes, summary_chart};
 use crate::charts::against_quorum::NARROW;
@@ -11,7 +12,6 @@ use crate::charts::topology;
 use crate::layout::document::{Block, ColumnGroup, Link, Table, ValueCell, ValueRow, ValueTable};
 use crate::layout::escape;
 use crate::layout::number::{grouped, listed};
-use crate::model::{FinalValues, Report, RunReport};
 use crate::prose::several_runs::evenly;
 use crate::prose::warnings::table_notes;
 use crate::summary::SummaryTable;
@@ -26,12 +26,12 @@ pub(super) const SUMMARY: Topic =
 pub(super) const TOPOLOGY: Topic =
     Topic { file: Some("topology.png"), ..Topic::new("topology", "Topology", Chapter::Overview, topology) };
 
-pub(super) const COMPOSE: Topic = Topic::new("compose", "Compose file", Chapter::Overview, |_, page| {
-    Ok(listing("yaml", page.inputs.details.first().and_then(|run| run.listings.compose.clone())))
+pub(super) const COMPOSE: Topic = Topic::new("compose", "Compose file", Chapter::Overview, |report, _| {
+    Ok(listing("yaml", report.runs.first().and_then(|run| run.listings.compose.clone())))
 });
 
-pub(super) const REQUEST: Topic = Topic::new("request", "Example request", Chapter::Overview, |_, page| {
-    Ok(listing("text", page.inputs.details.first().and_then(|run| run.listings.request.clone())))
+pub(super) const REQUEST: Topic = Topic::new("request", "Example request", Chapter::Overview, |report, _| {
+    Ok(listing("text", report.runs.first().and_then(|run| run.listings.request.clone())))
 });
 
 pub(super) const VALUES: Topic = Topic::new("values", "Final values", Chapter::Overview, values);
@@ -40,7 +40,7 @@ fn listing(language: &'static str, text: Option<String>) -> Vec<Block> {
     text.into_iter().map(|text| Block::Code { language, text }).collect()
 }
 
-fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn summary(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     // answer.png is a compact version of the latency plot, for slides and READMEs.
     let chart = summary_chart(report);
     page.set_caption("Write latency by quorum");
@@ -57,7 +57,7 @@ fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![Block::Table(Table { group: Some(group), notes, ..Table::new("").numbers(&headings).rows(rows) })])
 }
 
-fn topology(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn topology(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let Some(run) = report.runs.last() else { return Ok(Vec::new()) };
     let mut followers: Vec<String> = (1..=run.followers()).map(|number| format!("f{number}")).collect();
     if followers.len() > MAX_DRAWN_FOLLOWERS {
@@ -71,14 +71,14 @@ fn topology(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![page.figure("", "", Table::default(), |_| topology::scene(leader, &followers))?])
 }
 
-fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn values(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let mut runs = Vec::new();
     let mut ordinary = None;
     for row in page.inputs.summary {
-        let rounds = report.all_rounds().zip(page.inputs.details).filter(|(run, _)| run.quorum == row.quorum);
-        let with_values = rounds.filter(|(_, details)| !details.values.rows.is_empty());
+        let rounds = report.rounds_at(row.quorum);
+        let with_values = rounds.filter(|run| !run.values.rows.is_empty());
         // A table without a divergent value must not represent a W at which some round diverged.
-        let chosen = with_values.min_by_key(|(run, _)| (run.summary.diverged.unwrap_or(0) == 0, run.round));
+        let chosen = with_values.min_by_key(|run| (run.summary.diverged.unwrap_or(0) == 0, run.round));
         if row.consistency.divergent > 0 || row.has_measured_loss() {
             runs.extend(chosen);
         } else {
@@ -87,10 +87,10 @@ fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
     }
     // One table represents the quorums at which nothing differs or was lost.
     runs.extend(ordinary);
-    runs.sort_by_key(|(run, _)| run.quorum);
+    runs.sort_by_key(|run| run.quorum);
     let data_dir = page.inputs.presentation.data_dir.as_deref();
     let shown = evenly(&runs, MAX_VALUE_TABLES).into_iter();
-    let tables: Vec<_> = shown.map(|(run, details)| value_table(run, &details.values, data_dir)).collect();
+    let tables: Vec<_> = shown.map(|run| value_table(run, &run.values, data_dir)).collect();
     let table_count = tables.len();
     let mut blocks = Vec::new();
     if table_count > 0 {
@@ -102,7 +102,7 @@ fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-fn value_table(run: &RunReport, values: &FinalValues, data_dir: Option<&Path>) -> ValueTable {
+fn value_table(run: &RunAnalysis, values: &FinalValues, data_dir: Option<&Path>) -> ValueTable {
     // Later rounds are saved in another directory.
     let data_dir = if run.round == 1 { data_dir } else { None };
     let rows = values.rows.iter().map(|(key, values)| {
@@ -123,7 +123,7 @@ fn dump_link(node: NodeId, quorum: u32, data_dir: Option<&Path>) -> Link {
     Link { text: node.to_string(), href: data_dir.map(|dir| escape::url(&dir.join(format!("W{quorum}/{node}.json")))) }
 }
 
-fn value_caption(run: &RunReport, values: &FinalValues) -> String {
+fn value_caption(run: &RunAnalysis, values: &FinalValues) -> String {
     let settled = &run.consistency.settled;
     let round = if run.round == 1 { String::new() } else { format!(", round {}", run.round) };
     let mut caption = format!("W = {}{round}: ", run.quorum);

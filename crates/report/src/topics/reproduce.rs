@@ -2,22 +2,22 @@
 
 use std::path::Path;
 
-use crate::layout::document::{Block, Table};
-use crate::layout::number::{count, fixed, grouped, listed, maybe};
-use crate::model::{Report, RunReport};
-use crate::prose::labels;
-use crate::recipe::{RECIPE, Recipe};
-use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 use labctl_core::config::BackendChoice;
 use labctl_core::data::{HostFacts, Manifest};
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
-use labctl_metrics::Need;
+use labctl_metrics::{ExperimentAnalysis, Need, RunAnalysis};
+
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{count, fixed, grouped, listed, maybe};
+use crate::prose::labels;
+use crate::recipe::{RECIPE, Recipe};
+use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 pub(super) const TOPIC: Topic = Topic::new("reproduce", "Reproduction", Chapter::Reproduction, blocks);
 
-fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let Some(RunReport { manifest, .. }) = report.runs.first() else { return Ok(Vec::new()) };
+fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let Some(RunAnalysis { manifest, .. }) = report.runs.first() else { return Ok(Vec::new()) };
     let mut blocks = Vec::new();
     // If TOML cannot represent the configuration, the SHA-256 in the table of conditions still identifies it.
     if let Some(recipe) = page.inputs.recipe {
@@ -38,7 +38,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-fn command(report: &Report, manifest: &Manifest, report_dir: &Path) -> String {
+fn command(report: &ExperimentAnalysis, manifest: &Manifest, report_dir: &Path) -> String {
     let run: Vec<u32> = report.runs.iter().map(|run| run.quorum).collect();
     let mut planned: Vec<u32> = manifest.config.quorums.iter().map(|quorum| quorum.get()).collect();
     planned.sort_unstable();
@@ -73,7 +73,7 @@ fn masked_values(recipe: &Recipe) -> String {
 }
 
 /// States which results are reproducible and which are not.
-fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
+fn reproduces(report: &ExperimentAnalysis, manifest: &Manifest) -> Vec<String> {
     let delays = if report.runs.iter().all(|run| run.withheld(&[Need::Delays]).is_none()) {
         format!("the seed determines the keys, the values and every injected delay.{}", same_delays(report))
     } else if manifest.capabilities().own_delays {
@@ -108,7 +108,7 @@ fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
     items
 }
 
-fn median_overhead(run: &RunReport) -> Option<String> {
+fn median_overhead(run: &RunAnalysis) -> Option<String> {
     if run.withheld(&[Need::Delays]).is_some() {
         return None;
     }
@@ -117,7 +117,7 @@ fn median_overhead(run: &RunReport) -> Option<String> {
 }
 
 /// Whether all runs drew the same delays.
-fn same_delays(report: &Report) -> String {
+fn same_delays(report: &ExperimentAnalysis) -> String {
     let compared: u64 = report.paired.iter().map(|pair| pair.same_delays + pair.other_delays).sum();
     let same: u64 = report.paired.iter().map(|pair| pair.same_delays).sum();
     if compared == 0 {
@@ -181,7 +181,7 @@ fn host(host: &HostFacts) -> String {
     format!("{}{kernel}, {}, {memory}", host.os, count(u64::from(host.cpus), "CPU"))
 }
 
-fn runs(runs: &[RunReport]) -> Table {
+fn runs(runs: &[RunAnalysis]) -> Table {
     Table::new(
         "Duration of each run in seconds: the workload, the wait for replication to finish, and the total including \
          cluster startup.",
@@ -192,7 +192,7 @@ fn runs(runs: &[RunReport]) -> Table {
     .rows(runs.iter().map(duration_row))
 }
 
-fn duration_row(run: &RunReport) -> Vec<String> {
+fn duration_row(run: &RunAnalysis) -> Vec<String> {
     let manifest = &run.manifest;
     vec![
         run.quorum.to_string(),

@@ -1,5 +1,7 @@
 //! The staleness of reads from followers.
 
+use labctl_metrics::{Basis, CurvePoint, ExperimentAnalysis, FollowerOrder, Need, RunAnalysis, can_be_replaced};
+
 use super::staleness_tables::{all_reads, describe_read, kinds, known, latencies, named_times, numbers, replicas};
 use super::writes::MAX_CURVES;
 use crate::ReportError;
@@ -7,10 +9,8 @@ use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::Block;
 use crate::layout::number::{bounds, count, maybe, share};
-use crate::model::{FollowerOrder, Report, RunReport};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Basis, CurvePoint, Need, can_be_replaced};
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("staleness.png"),
@@ -20,7 +20,7 @@ pub(super) const TOPIC: Topic = Topic {
     ..Topic::new("staleness", "Stale reads", Chapter::Reads, blocks)
 };
 
-fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let mut blocks = vec![figure(runs, page)?, Block::Table(kinds(runs))];
     blocks.extend(named_times(runs).map(Block::Table));
@@ -39,12 +39,12 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Formats the probabilities that a read from one follower misses a just-acknowledged write, and that it is stale.
-fn at_ack(run: &RunReport) -> Option<(String, Option<String>)> {
+fn at_ack(run: &RunAnalysis) -> Option<(String, Option<String>)> {
     let at_ack = run.staleness()?.at_ack.first()?;
     Some((bounds(at_ack.misses_write?, share), at_ack.returns_older.map(|older| bounds(older, share))))
 }
 
-fn finding(runs: &[RunReport]) -> String {
+fn finding(runs: &[RunAnalysis]) -> String {
     let read = "Estimated share of reads of a follower's local state at acknowledgement that";
     match first_and_last(runs, at_ack).as_slice() {
         [] => "No acknowledged write has known arrival times at the followers, so staleness is unknown".to_owned(),
@@ -58,7 +58,7 @@ fn finding(runs: &[RunReport]) -> String {
     }
 }
 
-fn main_results(runs: &[RunReport]) -> Option<String> {
+fn main_results(runs: &[RunAnalysis]) -> Option<String> {
     let mut outcomes = Vec::new();
     for (quorum, (missed, older)) in first_and_last(runs, at_ack) {
         let older = older.map(|older| format!(" and been stale in {older}")).unwrap_or_default();
@@ -73,7 +73,7 @@ fn main_results(runs: &[RunReport]) -> Option<String> {
     ))
 }
 
-fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError> {
+fn figure(runs: &[RunAnalysis], page: &mut Page<'_>) -> Result<Block, ReportError> {
     let chart = ShareChart {
         x_title: "Time from the acknowledgement to the read (ms)",
         y_title: "Reads that would return the write (%)",
@@ -103,7 +103,7 @@ fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError>
 }
 
 /// Plots the probability that a read returns a write, at one W.
-fn curve(run: &RunReport) -> Option<ShareCurve> {
+fn curve(run: &RunAnalysis) -> Option<ShareCurve> {
     let curve = &run.staleness()?.curve;
     Some(ShareCurve {
         name: format!("W = {}", run.quorum),
@@ -118,7 +118,7 @@ fn points(points: &[CurvePoint]) -> Vec<(f64, f64)> {
 }
 
 /// Describes the method of prediction.
-fn basis(runs: &[RunReport]) -> String {
+fn basis(runs: &[RunAnalysis]) -> String {
     let bases: Vec<Basis> = known(runs).filter_map(|result| result.basis).collect();
     let trials = bases.iter().filter_map(|basis| match basis {
         Basis::ClosedForm => None,
@@ -127,7 +127,7 @@ fn basis(runs: &[RunReport]) -> String {
     match (bases.first(), trials.min()) {
         (None, _) => String::new(),
         // The prediction ignores that a gap can hide a message.
-        (Some(_), None) if runs.iter().any(RunReport::is_append_log) => String::new(),
+        (Some(_), None) if runs.iter().any(RunAnalysis::is_append_log) => String::new(),
         (Some(_), None) => " The prediction is exact for these delays, assuming no overhead.".to_owned(),
         (Some(_), Some(trials)) => format!(
             " The prediction simulates that paper's model of write, acknowledgement, read and response delays (WARS) \

@@ -1,29 +1,29 @@
 //! Tables of the staleness of reads from followers.
 
+use labctl_metrics::{
+    Bounds, ModelLatency, Probability, ReadStaleness, Reader, RunAnalysis, SeenAt, Staleness, Visibility, VisibleAfter,
+};
+
 use super::lag;
 use crate::layout::document::Table;
 use crate::layout::number::{bounds, fixed, grouped, interval, maybe, share};
-use crate::model::RunReport;
-use labctl_metrics::{
-    Bounds, ModelLatency, Probability, ReadStaleness, Reader, SeenAt, Staleness, Visibility, VisibleAfter,
-};
 
 /// Selects one percentile of the time until a write is visible.
 type Percentile = fn(&Visibility) -> Option<VisibleAfter>;
 
 /// Returns the staleness of each run for which it is known.
-pub(super) fn known(runs: &[RunReport]) -> impl Iterator<Item = &Staleness> {
+pub(super) fn known(runs: &[RunAnalysis]) -> impl Iterator<Item = &Staleness> {
     runs.iter().filter_map(|run| run.staleness())
 }
 
 /// Returns each run paired with each kind of read that was analysed for it.
-pub(super) fn all_reads(runs: &[RunReport]) -> impl Iterator<Item = (&Staleness, &ReadStaleness)> {
+pub(super) fn all_reads(runs: &[RunAnalysis]) -> impl Iterator<Item = (&Staleness, &ReadStaleness)> {
     known(runs).flat_map(|staleness| staleness.reads.iter().map(move |read| (staleness, read)))
 }
 
 /// Describes the followers that a read queries, as in `one random follower`.
-pub(super) fn describe_read(read: &ReadStaleness, runs: &[RunReport]) -> String {
-    let followers = runs.first().map_or(0, RunReport::followers);
+pub(super) fn describe_read(read: &ReadStaleness, runs: &[RunAnalysis]) -> String {
+    let followers = runs.first().map_or(0, RunAnalysis::followers);
     match (read.reader, read.replicas) {
         (Reader::Random, 1) => "one random follower".to_owned(),
         (Reader::Random, replicas) => format!("{replicas} random followers"),
@@ -39,7 +39,7 @@ struct KindColumns {
 }
 
 impl KindColumns {
-    fn new(runs: &[RunReport]) -> Self {
+    fn new(runs: &[RunAnalysis]) -> Self {
         let has_replicas = all_reads(runs).any(|(_, read)| read.replicas > 1);
         let has_first = all_reads(runs).any(|(_, read)| read.reader == Reader::First);
         let has_random = all_reads(runs).any(|(_, read)| read.reader == Reader::Random);
@@ -74,7 +74,7 @@ impl KindColumns {
 }
 
 /// Tabulates measured and predicted staleness for each kind of read.
-pub(super) fn kinds(runs: &[RunReport]) -> Table {
+pub(super) fn kinds(runs: &[RunAnalysis]) -> Table {
     let columns = KindColumns::new(runs);
     let readers = if columns.has_readers {
         " Queried: either R random followers, or all N with the first R responses used, as in Dynamo."
@@ -90,7 +90,7 @@ pub(super) fn kinds(runs: &[RunReport]) -> Table {
          ms until the last follower has the write.{readers}",
         if has_intervals {
             ", with a 95% confidence interval"
-        } else if runs.iter().any(RunReport::is_append_log) {
+        } else if runs.iter().any(RunAnalysis::is_append_log) {
             ""
         } else {
             " (determined by W, so there is no confidence interval)"
@@ -103,7 +103,7 @@ pub(super) fn kinds(runs: &[RunReport]) -> Table {
     .rows(all_reads(runs).map(|(staleness, read)| kind_row(runs, &columns, staleness, read)))
 }
 
-fn kind_row(runs: &[RunReport], columns: &KindColumns, staleness: &Staleness, read: &ReadStaleness) -> Vec<String> {
+fn kind_row(runs: &[RunAnalysis], columns: &KindColumns, staleness: &Staleness, read: &ReadStaleness) -> Vec<String> {
     let predicted = read.predicted.as_ref();
     let mut row = columns.cells(staleness, read);
     row.push(grouped(staleness.n));
@@ -114,7 +114,7 @@ fn kind_row(runs: &[RunReport], columns: &KindColumns, staleness: &Staleness, re
         row.push(visible_after(read.from_trace.as_ref(), read.at_latest.as_ref(), percentile));
         row.push(predicted_after(predicted, percentile));
     }
-    let lag = runs.iter().find(|run| run.quorum == staleness.quorum).and_then(RunReport::lag);
+    let lag = runs.iter().find(|run| run.quorum == staleness.quorum).and_then(RunAnalysis::lag);
     row.extend([maybe(lag, lag::mean), maybe(lag, lag::predicted_mean)]);
     row
 }
@@ -177,7 +177,7 @@ fn with_interval(chance: Probability) -> String {
     format!("{} ({})", share(chance.value), interval(chance.interval, share))
 }
 
-pub(super) fn numbers(runs: &[RunReport]) -> Table {
+pub(super) fn numbers(runs: &[RunAnalysis]) -> Table {
     let bounded = if runs.iter().any(|run| run.is_outside) {
         "as ranges based on polling"
     } else {
@@ -215,7 +215,7 @@ fn time_with_interval(after: VisibleAfter) -> String {
 }
 
 /// Tabulates visibility at the times configured in the experiment.
-pub(super) fn named_times(runs: &[RunReport]) -> Option<Table> {
+pub(super) fn named_times(runs: &[RunAnalysis]) -> Option<Table> {
     let times: Vec<String> = known(runs).next()?.reads.first()?.at.iter().map(time_heading).collect();
     if times.is_empty() {
         return None;
@@ -254,7 +254,7 @@ fn with_prediction(from_trace: Option<Bounds<f64>>, predicted: Option<Probabilit
 }
 
 /// Stale reads at the acknowledgement, by R.
-pub(super) fn replicas(runs: &[RunReport]) -> Table {
+pub(super) fn replicas(runs: &[RunAnalysis]) -> Table {
     let is_replayed = known(runs).any(|result| result.at_ack.iter().any(|at| at.returns_older.is_some()));
     // Some runs may have fewer followers than others.
     let widest =
@@ -278,7 +278,7 @@ pub(super) fn replicas(runs: &[RunReport]) -> Table {
         }
         rows.push(row);
     }
-    let stale = if runs.iter().any(RunReport::is_append_log) {
+    let stale = if runs.iter().any(RunAnalysis::is_append_log) {
         ""
     } else {
         " A read is stale if every follower queried returns an older version or no value. Missed and stale reads differ \
@@ -295,7 +295,7 @@ pub(super) fn replicas(runs: &[RunReport]) -> Table {
 }
 
 /// Tabulates the modelled latency of reads and writes, if reads have a delay.
-pub(super) fn latencies(runs: &[RunReport]) -> Option<Table> {
+pub(super) fn latencies(runs: &[RunAnalysis]) -> Option<Table> {
     let first = known(runs).next()?;
     first.reads.first()?.latency?;
     let mut rows = Vec::new();

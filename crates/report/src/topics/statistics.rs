@@ -1,14 +1,16 @@
 //! Plots and tables of the mean, median, p95 and p99, shared by latency and lag.
 
+use labctl_metrics::metric::{MEAN, MEDIAN, P95, P99};
+use labctl_metrics::{
+    ExperimentAnalysis, Interval, Mean, MonteCarlo, Origin, PooledLatency, PredictedFigures, Quantile, RunAnalysis,
+    RunSpread, SummaryRow,
+};
+
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::Table;
 use crate::layout::figures::whiskers;
 use crate::layout::number::{capitalized, count, fixed, grouped, interval, listed, maybe, ms};
-use crate::model::metrics::{MEAN, MEDIAN, P95, P99};
-use crate::model::{Origin, Report, RunReport};
-use crate::summary::SummaryRow;
-use labctl_metrics::{Interval, Mean, MonteCarlo, PooledLatency, PredictedFigures, Quantile, RunSpread};
 
 /// The basis of the predictions. A timeout can cap them, but a user's node may have none.
 pub(super) const BASIS: &str = "the injected delays and any timeouts";
@@ -59,7 +61,7 @@ impl Statistics {
         Self::new(quorum, mean.n, estimates(Some(mean), [median, p95, p99].map(Some)), predicted, false)
     }
 
-    pub(super) fn from_latency(run: &RunReport) -> Self {
+    pub(super) fn from_latency(run: &RunAnalysis) -> Self {
         let latency = &run.latency;
         let measured = [MEAN, MEDIAN, P95, P99].map(|metric| metric.measure(run).estimate());
         Self::new(latency.quorum, latency.n, measured, latency.predicted, latency.dependence.is_dependent)
@@ -173,7 +175,7 @@ pub(super) fn method_sentence(all: &[Statistics]) -> String {
 
 /// Plots the latencies of the summary table, with the limits as horizontal lines. To keep the plot readable, only the
 /// mean has a confidence interval and a prediction.
-pub(super) fn summary_chart(report: &Report) -> Chart {
+pub(super) fn summary_chart(report: &ExperimentAnalysis) -> Chart {
     let all: Vec<Statistics> = report.latencies.iter().map(Statistics::from_pooled).collect();
     let mut chart = chart(&all, "Write latency (ms)");
     for percentile in chart.series.iter_mut().skip(1) {

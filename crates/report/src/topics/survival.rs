@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::{FailoverKind, NodeId, WriteId};
+use labctl_metrics::{Bounds, ExperimentAnalysis, FailoverFigures, Need, RunAnalysis, Survival};
+
 use super::faults::has_leader_loss;
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, ms};
-use crate::model::{Report, RunReport};
 use crate::prose::several_runs::quorums_where;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::model::{FailoverKind, NodeId, WriteId};
-use labctl_metrics::{Bounds, FailoverFigures, Need, Survival};
 
 /// Maximum number of write numbers in a cell of the failover table.
 const MAX_NUMBERS: usize = 8;
@@ -36,11 +36,11 @@ pub(super) const SURVIVAL: Topic = Topic {
     ..Topic::new("survival", "Acknowledged writes that were lost", Chapter::Durability, survival_blocks)
 };
 
-fn failovers(runs: &[RunReport]) -> Vec<&FailoverFigures> {
+fn failovers(runs: &[RunAnalysis]) -> Vec<&FailoverFigures> {
     runs.iter().filter_map(|run| run.failover.as_ref()).collect()
 }
 
-fn failover_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn failover_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let all = failovers(&report.runs);
     let mut blocks = vec![Block::paragraph(format!("{}.", page.finding()))];
     blocks.extend(all.first().map(|failover| Block::paragraph(documented(failover))));
@@ -206,7 +206,7 @@ fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
 }
 
 /// Returns whether the topic adds information: writes were lost, or the dumps are the only evidence.
-fn is_relevant(runs: &[RunReport]) -> bool {
+fn is_relevant(runs: &[RunAnalysis]) -> bool {
     runs.iter().any(|run| has_loss(&run.survival) || run.withheld(&[Need::Trace]).is_some())
 }
 
@@ -214,7 +214,7 @@ fn has_loss(survival: &Survival) -> bool {
     survival.lost.is_some_and(|lost| lost.upper > 0)
 }
 
-fn survival_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn survival_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let lost = runs.iter().flat_map(|run| run.survival.lost_writes.iter().map(|lost| (run.quorum, lost)));
     let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
@@ -223,13 +223,13 @@ fn survival_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok([found, Block::Table(survival_table(runs))].into_iter().chain(Block::details("Each lost write", lost)).collect())
 }
 
-fn survival_finding(runs: &[RunReport]) -> String {
+fn survival_finding(runs: &[RunAnalysis]) -> String {
     let gone = listed(runs.iter().filter(|run| has_loss(&run.survival)).map(lost_at_end));
     if !gone.is_empty() {
         return format!("Acknowledged writes that no node held at the end: {gone}");
     }
     let unknown = runs.iter().filter(|run| run.survival.lost.is_none()).count();
-    let is_log = runs.iter().any(RunReport::is_append_log);
+    let is_log = runs.iter().any(RunAnalysis::is_append_log);
     if unknown == runs.len() {
         "No node could be read at the end, so it is unknown whether acknowledged writes were lost".to_owned()
     } else if unknown > 0 {
@@ -243,13 +243,13 @@ fn survival_finding(runs: &[RunReport]) -> String {
 }
 
 /// Formats a loss, as in `37 of 100 at W = 1`.
-fn lost_at_end(run: &RunReport) -> String {
+fn lost_at_end(run: &RunAnalysis) -> String {
     let lost = format_count(run.survival.lost);
     format!("{lost} of {} at W = {}", grouped(run.survival.acknowledged), run.quorum)
 }
 
 /// Reports the losses, unless the topic on faults already does.
-fn survival_results(runs: &[RunReport]) -> Option<String> {
+fn survival_results(runs: &[RunAnalysis]) -> Option<String> {
     if !runs.iter().any(|run| has_loss(&run.survival)) || runs.iter().any(has_leader_loss) {
         return None;
     }
@@ -257,7 +257,7 @@ fn survival_results(runs: &[RunReport]) -> Option<String> {
 }
 
 /// Attributes the loss to an empty restart of the leader, where the data show that.
-fn emptied(runs: &[RunReport]) -> String {
+fn emptied(runs: &[RunAnalysis]) -> String {
     let emptied = quorums_where(runs, |run| run.survival.was_leader_emptied && has_loss(&run.survival));
     if emptied.is_empty() {
         return String::new();
@@ -265,11 +265,11 @@ fn emptied(runs: &[RunReport]) -> String {
     format!(" At {emptied} the leader restarted empty, and its followers copied the empty state.")
 }
 
-fn survival_table(runs: &[RunReport]) -> Table {
+fn survival_table(runs: &[RunAnalysis]) -> Table {
     let nodes: BTreeSet<NodeId> =
         runs.iter().flat_map(|run| run.survival.nodes.iter().map(|entry| entry.node)).collect_btree();
     let nodes: Vec<NodeId> = nodes.into_iter().take(MAX_NODES).collect();
-    let superseded = if runs.iter().any(RunReport::is_append_log) {
+    let superseded = if runs.iter().any(RunAnalysis::is_append_log) {
         ""
     } else if runs.iter().all(|run| run.manifest.capabilities().versions) {
         " and had not been superseded by a newer write"

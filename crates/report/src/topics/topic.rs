@@ -3,17 +3,15 @@
 //! To add a topic, define a [`Topic`] in a new file under `topics/` and list it in `topics/mod.rs`. It then appears as a
 //! subsection wherever the templates place the rest of its [`Chapter`].
 
-use labctl_metrics::{ClientReads, Need};
+use labctl_metrics::{ClientReads, ExperimentAnalysis, Need, RunAnalysis, SummaryRow};
 
 use crate::ReportError;
 use crate::charts::Scene;
 use crate::layout::document::{Block, Table};
 use crate::layout::figures::{Figures, Legend};
-use crate::model::{Report, RunDetails, RunReport};
 use crate::options::Presentation;
 use crate::prose::several_runs::quorums_where;
 use crate::recipe::Recipe;
-use crate::summary::SummaryRow;
 
 const POLLING_NOTE: &str = "This system has no replication trace (a record of when each write reached each follower), \
     so labctl polled the followers by reading from them repeatedly during the run. Each write became readable \
@@ -31,8 +29,8 @@ pub(crate) struct Topic {
     pub(crate) needs: &'static [Need],
     pub(crate) finding: Finding,
     /// The topic's main results in prose. They form part of the `answer` field of `summary.json`.
-    pub(crate) main_results: fn(&Report) -> Option<String>,
-    pub(crate) blocks: fn(&Report, &mut Page<'_>) -> Blocks,
+    pub(crate) main_results: fn(&ExperimentAnalysis) -> Option<String>,
+    pub(crate) blocks: fn(&ExperimentAnalysis, &mut Page<'_>) -> Blocks,
 }
 
 pub(crate) type Blocks = Result<Vec<Block>, ReportError>;
@@ -41,9 +39,9 @@ pub(crate) type Blocks = Result<Vec<Block>, ReportError>;
 #[derive(Clone, Copy)]
 pub(crate) enum Finding {
     None,
-    Always(fn(&Report) -> String),
+    Always(fn(&ExperimentAnalysis) -> String),
     /// The topic is omitted if the function returns `None`.
-    IfAny(fn(&Report) -> Option<String>),
+    IfAny(fn(&ExperimentAnalysis) -> Option<String>),
 }
 
 /// A group of related topics.
@@ -75,12 +73,10 @@ impl Chapter {
     ];
 }
 
-/// The data available to a topic in addition to the [`Report`].
+/// The data available to a topic in addition to the [`ExperimentAnalysis`].
 #[derive(Clone, Copy)]
 pub(crate) struct Inputs<'a> {
     pub(crate) summary: &'a [SummaryRow],
-    /// One entry per run, in the order of [`Report::all_rounds`].
-    pub(crate) details: &'a [RunDetails],
     /// One entry per run and read quorum. Empty if the workload has no reads.
     pub(crate) reads: &'a [&'a ClientReads],
     pub(crate) presentation: &'a Presentation,
@@ -94,13 +90,13 @@ impl Topic {
         id: &'static str,
         heading: &'static str,
         chapter: Chapter,
-        blocks: fn(&Report, &mut Page<'_>) -> Blocks,
+        blocks: fn(&ExperimentAnalysis, &mut Page<'_>) -> Blocks,
     ) -> Self {
         Self { id, heading, chapter, file: None, needs: &[], finding: Finding::None, main_results: |_| None, blocks }
     }
 
     /// Returns the finding, or the reason why it is unavailable.
-    pub(crate) fn finding(&self, report: &Report) -> Option<String> {
+    pub(crate) fn finding(&self, report: &ExperimentAnalysis) -> Option<String> {
         let finding = match (self.finding, self.unavailable(report)) {
             (Finding::None, _) => return None,
             (_, Some(reason)) => return Some(reason),
@@ -110,7 +106,7 @@ impl Topic {
         Some(self.with_source(report, finding))
     }
 
-    pub(crate) fn main_results(&self, report: &Report) -> Option<String> {
+    pub(crate) fn main_results(&self, report: &ExperimentAnalysis) -> Option<String> {
         if self.unavailable(report).is_some() {
             return None;
         }
@@ -118,7 +114,7 @@ impl Topic {
     }
 
     /// Marks a sentence that is based on polling.
-    fn with_source(&self, report: &Report, sentence: String) -> String {
+    fn with_source(&self, report: &ExperimentAnalysis, sentence: String) -> String {
         if !self.uses_polling(report) {
             return sentence;
         }
@@ -128,18 +124,18 @@ impl Topic {
         format!("Based on polling: {}", first.chain(letters).collect::<String>())
     }
 
-    fn uses_polling(&self, report: &Report) -> bool {
+    fn uses_polling(&self, report: &ExperimentAnalysis) -> bool {
         self.needs.contains(&Need::Arrivals) && report.runs.iter().any(|run| run.is_outside)
     }
 
     /// Explains, without a full stop, which required evidence the system cannot provide.
-    fn unavailable(&self, report: &Report) -> Option<String> {
+    fn unavailable(&self, report: &ExperimentAnalysis) -> Option<String> {
         let reason = report.runs.iter().find_map(|run| run.withheld(self.needs))?;
         Some(format!("Not available: {reason}"))
     }
 
     /// Builds the topic's blocks. The result is empty if the topic does not apply to the experiment.
-    pub(crate) fn render(&self, report: &Report, inputs: Inputs<'_>, figures: &mut Figures) -> Blocks {
+    pub(crate) fn render(&self, report: &ExperimentAnalysis, inputs: Inputs<'_>, figures: &mut Figures) -> Blocks {
         if let Some(reason) = self.unavailable(report) {
             return Ok(vec![Block::paragraph(format!("{reason}."))]);
         }
@@ -163,8 +159,8 @@ impl Topic {
 }
 
 /// Names the runs that lack evidence which the system normally provides.
-fn missing_evidence(need: Need, runs: &[RunReport]) -> Option<Block> {
-    let (is_present, evidence): (fn(&RunReport) -> bool, _) = match need {
+fn missing_evidence(need: Need, runs: &[RunAnalysis]) -> Option<Block> {
+    let (is_present, evidence): (fn(&RunAnalysis) -> bool, _) = match need {
         Need::Trace => (|run| run.has_trace, "usable trace"),
         // At W = 0 a write waits for no delay, so its overhead needs no trace.
         Need::Delays => (|run| run.has_trace || run.overhead.figures.n > 0, "usable trace"),

@@ -1,5 +1,10 @@
 //! Plots of individual writes: the latency distribution, latency over time, and timelines.
 
+use labctl_core::data::WriteOutcome;
+use labctl_metrics::{
+    DistributionPoint, Exemplar, ExperimentAnalysis, FollowerLeg, Need, PlottedWrite, RunAnalysis, WriteTimeline,
+};
+
 use super::statistics::{BASIS, Statistics, method};
 use crate::charts::copies::{LaneMark, LanePanel, LaneRow, Lanes};
 use crate::charts::rows::{Scatter, ScatterPanel, Shade};
@@ -7,11 +12,8 @@ use crate::charts::shares::{SHOWN, ShareChart, ShareCurve};
 use crate::charts::{Hue, Shape};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, capitalized, grouped, maybe, ms, percent};
-use crate::model::{DistributionPoint, PlottedWrite, Report, RunReport};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_core::data::WriteOutcome;
-use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteTimeline};
 
 /// Maximum number of quorums in a plot with one curve per quorum.
 pub(super) const MAX_CURVES: usize = 8;
@@ -41,7 +43,7 @@ pub(super) const TIMELINES: Topic = Topic {
     ..Topic::new("timelines", "Timelines of individual writes", Chapter::Latency, timelines)
 };
 
-fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn distribution(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let solid = report.origin().solid();
     let steps = format!("Solid lines show the cumulative distribution of the {solid} latencies");
     let statistics: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
@@ -70,7 +72,7 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![page.figure(reading + &cut, &subtitle, table, |title| chart.steps(title))?])
 }
 
-fn curve(run: &RunReport) -> ShareCurve {
+fn curve(run: &RunAnalysis) -> ShareCurve {
     ShareCurve {
         name: format!("W = {}", run.quorum),
         hue: Hue::of_quorum(run.quorum),
@@ -83,13 +85,13 @@ fn points(points: &[DistributionPoint]) -> Vec<(f64, f64)> {
     points.iter().map(|point| (point.ms, point.share)).collect()
 }
 
-fn distribution_row(run: &RunReport) -> Vec<String> {
+fn distribution_row(run: &RunAnalysis) -> Vec<String> {
     let l = &run.latency;
     let times = [l.min_ms, l.median.map(|q| q.value_ms), l.max_ms].map(|time| maybe(time, ms));
     [l.quorum.to_string(), grouped(l.n)].into_iter().chain(times).collect()
 }
 
-fn fastest_and_slowest(runs: &[RunReport]) -> String {
+fn fastest_and_slowest(runs: &[RunAnalysis]) -> String {
     match first_and_last(runs, latency_range).as_slice() {
         [] => "The latency distribution over the whole run is unknown".to_owned(),
         [(quorum, range)] => format!("At W = {quorum} a write took {range}"),
@@ -97,11 +99,11 @@ fn fastest_and_slowest(runs: &[RunReport]) -> String {
     }
 }
 
-fn latency_range(run: &RunReport) -> Option<String> {
+fn latency_range(run: &RunAnalysis) -> Option<String> {
     Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)))
 }
 
-fn latency_over_time(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn latency_over_time(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let shown = evenly(&report.runs, MAX_PANELS);
     let scatter = scatter(shown.iter().map(|run| panel(run.quorum, &run.course.plotted, Vec::new())).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
@@ -114,14 +116,14 @@ fn latency_over_time(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
 }
 
-fn halves_row(run: &RunReport) -> Vec<String> {
+fn halves_row(run: &RunAnalysis) -> Vec<String> {
     let [(first_n, first), (second_n, second)] = run.course.halves;
     vec![run.quorum.to_string(), grouped(first_n), maybe(first, ms), grouped(second_n), maybe(second, ms)]
 }
 
 /// Compares the median latency of the two halves of a run. Returns `None` if there were faults, which have a separate
 /// plot.
-fn halves(runs: &[RunReport]) -> Option<String> {
+fn halves(runs: &[RunAnalysis]) -> Option<String> {
     if runs.iter().any(|run| run.faults.is_some()) {
         return None;
     }
@@ -137,7 +139,7 @@ fn halves(runs: &[RunReport]) -> Option<String> {
     }
 }
 
-fn medians_of_halves(run: &RunReport) -> Option<(String, String)> {
+fn medians_of_halves(run: &RunAnalysis) -> Option<(String, String)> {
     let [(_, first), (_, second)] = run.course.halves;
     Some((ms(first?), ms(second?)))
 }
@@ -162,9 +164,9 @@ fn write_mark(write: &PlottedWrite) -> ((f64, f64), Shape) {
     ((write.start_ms / 1000.0, write.latency_ms), shape)
 }
 
-fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn timelines(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     // Without the leader's trace, it is unknown which arrivals counted towards the quorum.
-    let traced: Vec<&RunReport> = report.runs.iter().filter(|run| run.has_trace).collect();
+    let traced: Vec<&RunAnalysis> = report.runs.iter().filter(|run| run.has_trace).collect();
     let shown = evenly(&traced, MAX_PANELS);
     let lives: Vec<&WriteTimeline> =
         shown.iter().flat_map(|run| &run.lives).filter(|timeline| timeline.followers.len() <= MAX_FOLLOWERS).collect();
@@ -193,7 +195,7 @@ fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Describes the slowest write.
-fn slowest(report: &Report) -> String {
+fn slowest(report: &ExperimentAnalysis) -> String {
     let lives = report.runs.iter().flat_map(|run| &run.lives);
     let slowest = lives.filter(|timeline| timeline.exemplar == Exemplar::Worst);
     let Some(worst) = slowest.max_by(|a, b| a.latency_ms.total_cmp(&b.latency_ms)) else {

@@ -29,7 +29,7 @@ mod watch;
 pub use cluster_run::{ClusterRun, RunObserver};
 pub use local::{MeasuredRun, Measurement};
 pub use observer::{FinishedRun, Observer};
-pub use plan::{Plan, TestResults, TestSuite};
+pub use plan::{Plan, TestSuite};
 pub use round::Round;
 #[doc(hidden)]
 pub use round::expected_rate_per_s;

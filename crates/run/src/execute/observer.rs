@@ -65,10 +65,18 @@ pub trait Observer {
     fn round_finished(&mut self, _round: &Round, _tests: Option<IntegrationTests>) {}
 }
 
-/// Collects the runs of every round.
+/// Collects the runs of every round. Their manifests receive the integration tests, as those of saved runs do.
 impl Observer for Vec<RunData> {
     fn run_finished(&mut self, _: &Round, run: FinishedRun) {
         self.push(run.data);
+    }
+
+    fn round_finished(&mut self, round: &Round, tests: Option<IntegrationTests>) {
+        let Some(tests) = tests else { return };
+        for run in self.iter_mut().filter(|run| run.round == round.number && run.manifest.experiment == round.plan.name)
+        {
+            run.manifest.integration_tests = Some(tests.clone());
+        }
     }
 }
 

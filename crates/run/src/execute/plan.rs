@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use futures_util::future::LocalBoxFuture;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName, SwarmSettings};
-use labctl_core::data::{DataFolder, IntegrationTests, OneKey};
+use labctl_core::data::{DataFolder, IntegrationTests};
 use labctl_core::model::Quorum;
 use tokio_util::sync::CancellationToken;
 
@@ -67,9 +67,6 @@ impl Plan {
     }
 }
 
-/// The results of the tests and, for a user's node, of the `one-key` check.
-pub type TestResults = (IntegrationTests, Option<OneKey>);
-
 /// Integration tests. The assignment's tests are `labctl::AssignmentTests`.
 pub trait TestSuite: Sync {
     /// Whether the nodes of the run at W = 1 can serve the tests. They are then paused until the tests start.
@@ -85,5 +82,5 @@ pub trait TestSuite: Sync {
         backend: &'a dyn Backend,
         nodes: Option<SharedCluster>,
         cancel: &'a CancellationToken,
-    ) -> Option<LocalBoxFuture<'a, anyhow::Result<TestResults>>>;
+    ) -> Option<LocalBoxFuture<'a, anyhow::Result<IntegrationTests>>>;
 }

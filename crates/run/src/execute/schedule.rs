@@ -319,6 +319,7 @@ impl<O: Observer> Attempt<'_, O> {
 
     fn save_run(&mut self, mut data: RunData, placement: Option<&mut Placement>) -> anyhow::Result<()> {
         self.observer.activity("saving the run");
+        data.round = self.round.number;
         self.choice.settle(&data.manifest.backend);
         data.manifest.backend.reason = data.manifest.backend.reason.or_else(|| self.choice.reason.clone());
         let path = self.round.data.as_ref().map(|folder| folder.run(data.manifest.quorum));
@@ -384,9 +385,9 @@ impl<O: Observer> Attempt<'_, O> {
             O::note("running the integration tests");
         }
         match running.await {
-            Ok((tests, one_key)) => {
+            Ok(tests) => {
                 if let Some(data) = &round.data {
-                    ExperimentTests::save(data, last, &tests, one_key)?;
+                    ExperimentTests::save(data, last, &tests)?;
                 }
                 Ok(Some(tests))
             }

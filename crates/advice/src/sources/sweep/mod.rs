@@ -6,8 +6,10 @@ mod network;
 use std::collections::BTreeMap;
 
 use labctl_core::config::Expect;
+use labctl_core::model::Zones;
 use labctl_core::model::named_stream;
-use labctl_metrics::{LimitFacts, LimitVerdict, judge};
+use labctl_core::model::store::Rules;
+use labctl_metrics::{FailureContext, LimitFacts, LimitVerdict, judge};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 
@@ -44,7 +46,11 @@ fn verdicts(latency: &WriteLatency, limits_ms: [f64; 2]) -> Vec<LimitVerdict> {
     let [median_ms, p99_ms] = limits_ms.map(|ms| Some(ms.try_into().unwrap()));
     let (median, p99) = (Ok(latency.median.evidence(0.5)), Ok(latency.p99.evidence(0.99)));
     let facts = LimitFacts { median, p99, ..LimitFacts::unknown(1, 1) };
-    judge(&Expect { median_ms, p99_ms, ..Expect::default() }, &facts).into_iter().map(|limit| limit.verdict).collect()
+    let context = FailureContext { rules: Rules::Promotion, zones: &Zones::default(), measured_loss: None };
+    judge(&Expect { median_ms, p99_ms, ..Expect::default() }, &facts, &context)
+        .into_iter()
+        .map(|limit| limit.verdict)
+        .collect()
 }
 
 #[derive(Default)]

@@ -87,7 +87,7 @@ fn integration_tests_apply_only_to_the_code_that_they_tested() {
     let folder = tempfile::tempdir().unwrap();
     let data = DataFolder::at(folder.path());
     of_code("a").save(&data.run(quorum(3))).unwrap();
-    ExperimentTests::save(&data, quorum(3), &IntegrationTests(Vec::new()), None).unwrap();
+    ExperimentTests::save(&data, quorum(3), &IntegrationTests::default()).unwrap();
     let tests = ExperimentTests::read(&data).unwrap().unwrap();
     assert_eq!([of_code("a"), of_code("b"), run()].map(|run| tests.apply_to_run(&run.manifest)), [true, false, true]);
     let mut with_script = of_code("a").manifest;

@@ -12,7 +12,7 @@ pub use self::throughput::{MIN_WRITES, Throughput};
 use self::throughput::{throughputs, version};
 use crate::comparison::conditions::{Concern, DifferingCondition, differing};
 use crate::figures::ExperimentFigures;
-use crate::run_figures::RunFigures;
+use crate::run::RunAnalysis;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName, Network};
 use labctl_core::data::Manifest;
@@ -56,7 +56,7 @@ pub struct ComparedSystem {
 impl SideBySide {
     /// Compares each system with the first. `all` contains every available run, including other experiments and rounds,
     /// and supplies the throughput and failover results.
-    pub fn of(systems: &[&ExperimentFigures], all: &[&RunFigures]) -> Self {
+    pub fn of(systems: &[&ExperimentFigures], all: &[&RunAnalysis]) -> Self {
         let throughput = throughputs(all);
         let manifests: Vec<Manifest> = systems.iter().filter_map(|experiment| experiment.manifest()).collect();
         let conditions = differing(&manifests);
@@ -93,7 +93,7 @@ impl LastAckTotals {
         let mut totals = BTreeMap::new();
         for (index, system) in systems.iter().enumerate() {
             for run in &system.runs {
-                totals.insert((index, run.quorum()), run.consistency.at_last_ack.total.pairs());
+                totals.insert((index, run.quorum), run.consistency.at_last_ack.total.pairs());
             }
         }
         Self(totals)

@@ -3,12 +3,12 @@
 use serde::Serialize;
 
 use super::throughput::{MIN_WRITES, SystemUnderTest, Throughput};
+use crate::arrivals::ArrivalFigures;
 use crate::consistency::Verdict;
 use crate::evidence::Need;
 use crate::latency::distribution::Latency;
-use crate::loss::measured::LossEvidence;
 use crate::prediction::theory::{PredictedFigures, PredictionMethod};
-use crate::run_figures::{ArrivalFigures, RunFigures};
+use crate::run::RunAnalysis;
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Mean, Quantile};
 use labctl_core::config::ExperimentName;
@@ -43,7 +43,8 @@ impl<T> Known<T> {
     }
 
     /// The reason that the value is unavailable.
-    pub fn withheld(&self) -> Option<&str> {
+    #[cfg(test)]
+    pub(crate) fn withheld(&self) -> Option<&str> {
         match self {
             Self::Value(_) => None,
             Self::Withheld { withheld } => Some(withheld),
@@ -120,7 +121,7 @@ pub struct LossAtLeaderDeath {
 }
 
 impl SystemRun {
-    pub(super) fn from_run(figures: &RunFigures, throughput: &[Throughput], all: &[&RunFigures]) -> Self {
+    pub(super) fn from_run(figures: &RunAnalysis, throughput: &[Throughput], all: &[&RunAnalysis]) -> Self {
         let from_arrivals = |needs: &[Need], figure: fn(&ArrivalFigures) -> Option<Bounds<f64>>| {
             let unknown = "no acknowledged write has a known arrival at every follower";
             let known = || Known::or(figures.arrivals.as_ref().and_then(figure), unknown);
@@ -132,7 +133,7 @@ impl SystemRun {
              {MIN_WRITES} writes"
         );
         Self {
-            quorum: figures.quorum(),
+            quorum: figures.quorum,
             followers: figures.manifest.config.followers.get(),
             n: figures.latency.n,
             mean_ms: figures.summary.mean_ms,
@@ -172,18 +173,18 @@ fn latency(latency: &Latency) -> Known<SystemLatency> {
 }
 
 /// The system's median throughput without delays, at the highest concurrency measured.
-fn fastest(run: &RunFigures, throughput: &[Throughput]) -> Option<f64> {
+fn fastest(run: &RunAnalysis, throughput: &[Throughput]) -> Option<f64> {
     let own = throughput.iter().filter(|result| result.matches(run));
     own.max_by_key(|result| result.concurrency).map(|result| result.median_per_s)
 }
 
 /// The run's own loss if its leader failed, or else that of the first failover run with the same system, quorum and delays.
-fn lost_with_leader(run: &RunFigures, all: &[&RunFigures]) -> Known<LossAtLeaderDeath> {
-    if loss_evidence(run).leader_failed() {
+fn lost_with_leader(run: &RunAnalysis, all: &[&RunAnalysis]) -> Known<LossAtLeaderDeath> {
+    if run.loss().leader_failed() {
         return Known::or(own_loss(run), "the leader failed and no successor could be read");
     }
-    let links = |run: &RunFigures| run.manifest.config.network.links(run.manifest.config.followers.get());
-    let is_match = |other: &&&RunFigures| {
+    let links = |run: &RunAnalysis| run.manifest.config.network.links(run.manifest.config.followers.get());
+    let is_match = |other: &&&RunAnalysis| {
         let is_same_system = other.manifest.quorum == run.manifest.quorum
             && SystemUnderTest::from_run(other) == SystemUnderTest::from_run(run);
         other.failover.is_some() && is_same_system && links(other) == links(run)
@@ -195,14 +196,10 @@ fn lost_with_leader(run: &RunFigures, all: &[&RunFigures]) -> Known<LossAtLeader
     )
 }
 
-fn own_loss(run: &RunFigures) -> Option<LossAtLeaderDeath> {
-    let loss = loss_evidence(run).measured()?;
+fn own_loss(run: &RunAnalysis) -> Option<LossAtLeaderDeath> {
+    let loss = run.loss().measured()?;
     let experiment = run.manifest.experiment.clone();
     Some(LossAtLeaderDeath { experiment, lost: loss.writes, acknowledged: loss.acknowledged })
-}
-
-fn loss_evidence(run: &RunFigures) -> LossEvidence<'_> {
-    LossEvidence { survival: &run.survival, failover: run.failover.as_ref(), faults: run.faults.as_ref() }
 }
 
 /// The latency that a system adds to the network delay through processing and queueing.
@@ -234,7 +231,7 @@ const ROUNDING_MS: f64 = 0.005;
 impl SystemOverhead {
     /// Estimates the overhead, which cannot be negative. Returns a reason if it is unknown or if latency is below the
     /// network delay.
-    fn from_run(figures: &RunFigures) -> Result<Self, String> {
+    fn from_run(figures: &RunAnalysis) -> Result<Self, String> {
         let cost = Self::beyond_delays(figures)?;
         if cost.ms.upper < -ROUNDING_MS {
             return Err("the measured latency is below the configured network delay".to_owned());
@@ -242,7 +239,7 @@ impl SystemOverhead {
         Ok(Self { ms: cost.ms.map(|ms| ms.max(0.0)), ..cost })
     }
 
-    fn beyond_delays(figures: &RunFigures) -> Result<Self, String> {
+    fn beyond_delays(figures: &RunAnalysis) -> Result<Self, String> {
         let latency = &figures.latency;
         let Some(predicted) = latency.predicted else {
             let why =
@@ -263,8 +260,9 @@ impl SystemOverhead {
     }
 
     /// Fails unless the overhead is known for every write in the latency sample.
-    fn write_by_write(figures: &RunFigures, unknown: String) -> Result<Self, String> {
-        let RunFigures { latency, overhead, .. } = figures;
+    fn write_by_write(figures: &RunAnalysis, unknown: String) -> Result<Self, String> {
+        let latency = &figures.latency;
+        let overhead = &figures.overhead.figures;
         let median = overhead.p50.ok_or(unknown)?;
         if latency.median.is_none() || overhead.n < latency.n {
             return Err(format!("overhead is known for only {} of the {} acknowledged writes", overhead.n, latency.n));

@@ -29,8 +29,8 @@ fn baseline(system: &str, quorum: u32, second: u32) -> RunData {
     run
 }
 
-fn figures<'a>(runs: impl IntoIterator<Item = &'a RunData>) -> Vec<RunFigures> {
-    runs.into_iter().map(|run| RunFigures::with_arrivals(run, None)).collect()
+fn figures<'a>(runs: impl IntoIterator<Item = &'a RunData>) -> Vec<RunAnalysis> {
+    runs.into_iter().map(|run| RunAnalysis::of(run, crate::Depth::Arrivals, None)).collect()
 }
 
 fn side_by_side(systems: &[&[RunData]], more: &[RunData]) -> SideBySide {

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use jiff::Timestamp;
 use serde::Serialize;
 
-use crate::run_figures::RunFigures;
+use crate::run::RunAnalysis;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::HostFacts;
 use labctl_core::model::SystemFacts;
@@ -59,7 +59,7 @@ struct Round {
 
 impl Round {
     /// The run must have no faults, so that its median latency covers all acknowledged writes.
-    fn from_run(run: &RunFigures) -> Option<Self> {
+    fn from_run(run: &RunAnalysis) -> Option<Self> {
         Some(Self {
             started: run.manifest.started.as_deref().and_then(|started| started.parse().ok()),
             rate_per_s: run.load?.rate_per_s,
@@ -72,8 +72,8 @@ impl Round {
 
 /// Groups the eligible runs into rounds by experiment, system and W. The result is sorted by descending concurrency,
 /// then by workload, W and experiment.
-pub(super) fn throughputs(runs: &[&RunFigures]) -> Vec<Throughput> {
-    let mut series: Vec<(&RunFigures, Vec<Round>)> = Vec::new();
+pub(super) fn throughputs(runs: &[&RunAnalysis]) -> Vec<Throughput> {
+    let mut series: Vec<(&RunAnalysis, Vec<Round>)> = Vec::new();
     for run in runs.iter().filter(|run| measures_throughput(run)) {
         let Some(round) = Round::from_run(run) else { continue };
         match series.iter_mut().find(|(first, _)| are_rounds(first, run)) {
@@ -89,7 +89,7 @@ pub(super) fn throughputs(runs: &[&RunFigures]) -> Vec<Throughput> {
     all
 }
 
-fn measures_throughput(run: &RunFigures) -> bool {
+fn measures_throughput(run: &RunAnalysis) -> bool {
     let config = &run.manifest.config;
     let is_baseline =
         !config.network.has_delays(config.followers.get()) && config.faults.is_empty() && run.faults.is_none();
@@ -98,7 +98,7 @@ fn measures_throughput(run: &RunFigures) -> bool {
 }
 
 /// Whether two runs are rounds of one experiment, system and W.
-fn are_rounds(a: &RunFigures, b: &RunFigures) -> bool {
+fn are_rounds(a: &RunAnalysis, b: &RunAnalysis) -> bool {
     let (first, second) = (&a.manifest, &b.manifest);
     (&first.experiment, first.quorum, first.config.followers)
         == (&second.experiment, second.quorum, second.config.followers)
@@ -107,13 +107,13 @@ fn are_rounds(a: &RunFigures, b: &RunFigures) -> bool {
 }
 
 /// The workload as (concurrency, keys, writes).
-fn load(run: &RunFigures) -> (u32, u32, u32) {
+fn load(run: &RunAnalysis) -> (u32, u32, u32) {
     let workload = &run.manifest.config.workload;
     (workload.concurrency.get(), workload.keys.get(), workload.writes.get())
 }
 
 impl Throughput {
-    fn from_run(run: &RunFigures, rounds: &[Round], in_turn: Option<bool>) -> Self {
+    fn from_run(run: &RunAnalysis, rounds: &[Round], in_turn: Option<bool>) -> Self {
         let (manifest, (concurrency, keys, writes)) = (&run.manifest, load(run));
         Self {
             experiment: manifest.experiment.clone(),
@@ -140,15 +140,15 @@ impl Throughput {
     }
 
     /// Whether this result is for the same system and quorum as `run`.
-    pub(super) fn matches(&self, run: &RunFigures) -> bool {
+    pub(super) fn matches(&self, run: &RunAnalysis) -> bool {
         self.quorum == run.manifest.quorum.get() && self.under_test == SystemUnderTest::from_run(run)
     }
 }
 
 /// Whether each round of a series began after the earlier rounds of all others with the same workload and W.
-fn is_interleaved(series: &[(&RunFigures, Vec<Round>)], index: usize) -> Option<bool> {
+fn is_interleaved(series: &[(&RunAnalysis, Vec<Round>)], index: usize) -> Option<bool> {
     let (own, rounds) = series.get(index)?;
-    let is_comparable = |run: &RunFigures| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;
+    let is_comparable = |run: &RunAnalysis| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;
     let others = series.iter().enumerate().filter(|(second, (run, _))| *second != index && is_comparable(run));
     let mut others = others.peekable();
     others.peek().filter(|_| rounds.len() > 1)?;
@@ -180,7 +180,7 @@ pub(super) struct SystemUnderTest {
 }
 
 impl SystemUnderTest {
-    pub(super) fn from_run(run: &RunFigures) -> Self {
+    pub(super) fn from_run(run: &RunAnalysis) -> Self {
         let manifest = &run.manifest;
         Self {
             system: manifest.system.as_ref().map(|system| (system.name.clone(), system.version.clone())),

@@ -225,15 +225,6 @@ impl Durability {
     pub fn with_model(self, run: &RunData) -> Self {
         Self { expected_loss: ExpectedLoss::simulate(&run.manifest.config, run.manifest.quorum), ..self }
     }
-
-    /// Checks that acknowledged writes had reached W followers, where the evidence allows.
-    ///
-    /// # Errors
-    ///
-    /// Returns the violation if any write was acknowledged too early.
-    pub fn guarantee(&self) -> Result<(), GuaranteeBreach> {
-        self.breach.map_or(Ok(()), Err)
-    }
 }
 
 /// Checks each acknowledged write against the quorum. Returns the number that could not be checked, and the violations.

@@ -47,7 +47,7 @@ fn asynchronous_writes_would_be_lost_until_their_first_copy() {
     assert_eq!(run.manifest.load_us, TimeSpan::new(20));
     // The first write has no copy from 0 to 10 us. The second starts at 20 us, when the workload ends.
     assert_eq!(exactly(&durability.exposure[0]), (0.5, 1, 0));
-    assert_eq!(durability.guarantee(), Ok(()));
+    assert_eq!(durability.breach, None);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn an_out_of_order_write_removes_a_copy() {
 fn a_correct_leader_honours_every_quorum() {
     for quorum in 0..=5 {
         let durability = Durability::of(&RunBuilder::new(quorum).load(right_leader).build());
-        assert_eq!((durability.checked, durability.unchecked, durability.guarantee()), (100, 0, Ok(())));
+        assert_eq!((durability.checked, durability.unchecked, durability.breach), (100, 0, None));
         let below_quorum = &durability.exposure[..quorum as usize];
         assert!(
             quorum == 5 || below_quorum.iter().all(|state| state.max_writes.upper <= durability.overwritten_writes)
@@ -81,7 +81,7 @@ fn a_correct_leader_honours_every_quorum() {
 #[test]
 fn an_early_response_violates_the_quorum() {
     let run = RunBuilder::new(3).load(|drawn| LeaderAnswer::after(drawn.sorted_us[1])).build();
-    let breach = Durability::of(&run).guarantee().unwrap_err();
+    let breach = Durability::of(&run).breach.unwrap();
     assert_eq!((breach.quorum, breach.checked), (3, 100));
     // A violation goes undetected only if the third copy arrives within the clock tolerance.
     assert!(breach.writes >= 95, "{breach}");

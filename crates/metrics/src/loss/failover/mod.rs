@@ -136,11 +136,6 @@ impl FailoverFigures {
     pub fn promises_none_lost(&self) -> bool {
         self.facts.none_lost_from.is_some_and(|minimum| self.quorum >= minimum)
     }
-
-    /// Whether a follower actually took over, as opposed to only being read.
-    pub fn has_new_leader(&self) -> bool {
-        self.facts.kind != FailoverKind::ReadBack && self.chosen.is_some()
-    }
 }
 
 /// Counts the writes that reads from the survivors miss. `None` if there are no survivors.

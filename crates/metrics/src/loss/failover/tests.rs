@@ -67,7 +67,7 @@ fn failover_times_start_at_the_fault() {
     let figures = FailoverFigures::of(&run).unwrap();
     assert_eq!((figures.promoted_after_ms, figures.leaderless_ms), (Some(20.0), Some(30.5)));
     assert_eq!((figures.acknowledged, figures.waiting, figures.turned_up), (2, 1, Some(1)));
-    assert!(figures.promises_none_lost() && figures.has_new_leader());
+    assert!(figures.promises_none_lost() && figures.chosen.is_some());
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn loss_is_unknown_without_survivors() {
     let failover = run.failover.as_mut().unwrap();
     (failover.survivors, failover.chosen, failover.held) = (Vec::new(), None, None);
     let figures = FailoverFigures::of(&run).unwrap();
-    assert_eq!((figures.lost, figures.lost_writes.len(), figures.has_new_leader()), (None, 0, false));
+    assert_eq!((figures.lost, figures.lost_writes.len(), figures.chosen), (None, 0, None));
     run.failover = None;
     assert_eq!(FailoverFigures::of(&run), None);
 }

@@ -56,13 +56,6 @@ pub enum NotPredicted {
     HangsTogether,
 }
 
-impl NotPredicted {
-    /// The former name of [`Self::VisibilityDelay`].
-    #[deprecated(note = "renamed to `VisibilityDelay`")]
-    #[expect(non_upper_case_globals, reason = "the constant replaces a variant, also in patterns")]
-    pub const ShownLater: Self = Self::VisibilityDelay;
-}
-
 /// The method used for a prediction.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

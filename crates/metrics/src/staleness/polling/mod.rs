@@ -3,9 +3,9 @@
 use hashbrown::{HashMap, HashSet};
 use serde::Serialize;
 
+use crate::arrivals::ArrivalFigures;
 use crate::copies::{Copies, PollingCoverage};
 use crate::early::EarlyFollower;
-use crate::run_figures::ArrivalFigures;
 use crate::statistics::bounds::{Bounds, CensoredSample, NEVER_US};
 use crate::statistics::descriptive::{Interval, Sample};
 use labctl_core::data::{ReadOutcome, ReadPurpose, RunData};

@@ -2,31 +2,31 @@
 
 use labctl_core::config::Experiment;
 use labctl_core::model::store::Rules;
-use labctl_metrics::{
-    Bounds, FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge_for,
-};
 
 use super::loss::{lost_writes, measured_loss};
-use crate::model::metrics::{MEDIAN, Metric, P99};
-use crate::model::{Report, RunReport};
+use crate::metric::{MEDIAN, Metric, P99};
+use crate::{
+    Bounds, ExperimentAnalysis, FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime,
+    RunAnalysis, judge,
+};
 
 /// Applies the limits of `current`, the experiment as it is configured now, so that changing a limit needs no new run.
-pub(crate) fn check_limits(report: &Report, current: &Experiment) -> JudgedQuorums {
+pub(super) fn check_limits(analysis: &ExperimentAnalysis, current: &Experiment) -> JudgedQuorums {
     let limits = &current.expect;
     let mut rows = Vec::new();
     if limits.has_limits() {
-        let all: Vec<&RunReport> = report.all_rounds().collect();
-        for run in &report.runs {
-            let Some(measured) = MeasuredFacts::at(run.quorum, &all, report.none_lost_from) else { continue };
+        let all: Vec<&RunAnalysis> = analysis.all_rounds().collect();
+        for run in &analysis.runs {
+            let Some(measured) = MeasuredFacts::at(run.quorum, &all, analysis.none_lost_from) else { continue };
             let zones = &current.network.zones;
             let facts = LimitFacts {
                 beside_leader: zones.followers_beside_leader(),
-                leader: leader_verdict(report),
+                leader: leader_verdict(analysis),
                 ..measured.facts
             };
             let rules = Rules::of(run.manifest.config.system.kind.as_str());
             let context = FailureContext { rules, zones, measured_loss: measured.loss };
-            rows.push((run.quorum, judge_for(limits, &facts, &context)));
+            rows.push((run.quorum, judge(limits, &facts, &context)));
         }
     }
     JudgedQuorums {
@@ -37,7 +37,6 @@ pub(crate) fn check_limits(report: &Report, current: &Experiment) -> JudgedQuoru
 }
 
 /// The evidence of all rounds at one W. The report and the advice on saved runs both judge their limits from it.
-#[doc(hidden)]
 #[derive(Debug, Clone)]
 pub struct MeasuredFacts {
     /// The facts, without the zones and the leader checks.
@@ -48,8 +47,8 @@ pub struct MeasuredFacts {
 
 impl MeasuredFacts {
     /// `all` has every run of the experiment, starting with the first round. Returns `None` if none is at `quorum`.
-    pub fn at(quorum: u32, all: &[&RunReport], documented: Option<u32>) -> Option<Self> {
-        let rounds: Vec<&RunReport> = all.iter().copied().filter(|run| run.quorum == quorum).collect();
+    pub fn at(quorum: u32, all: &[&RunAnalysis], documented: Option<u32>) -> Option<Self> {
+        let rounds: Vec<&RunAnalysis> = all.iter().copied().filter(|run| run.quorum == quorum).collect();
         let (first, later) = rounds.split_first()?;
         let loss = measured_loss(&rounds).map(|lost| lost.writes.map(|writes| writes as u64));
         let lost = lost_writes(all.iter().copied(), &rounds).value().map(|lost| lost.writes);
@@ -70,7 +69,7 @@ impl MeasuredFacts {
 }
 
 /// No quorum can keep writes available while the leader itself is faulty, so rounds with such a fault do not count.
-fn unacknowledged_fraction(rounds: &[&RunReport]) -> f64 {
+fn unacknowledged_fraction(rounds: &[&RunAnalysis]) -> f64 {
     let mut failed = 0;
     let mut sent = 0;
     for run in rounds {
@@ -83,8 +82,8 @@ fn unacknowledged_fraction(rounds: &[&RunReport]) -> f64 {
 }
 
 fn quantile_per_round(
-    first: &RunReport,
-    later: &[&RunReport],
+    first: &RunAnalysis,
+    later: &[&RunAnalysis],
     metric: Metric,
     p: f64,
 ) -> Result<Vec<RoundTime>, String> {
@@ -100,22 +99,22 @@ fn quantile_per_round(
     Ok(times)
 }
 
-fn round_time(run: &RunReport, metric: Metric, p: f64) -> Result<RoundTime, String> {
+fn round_time(run: &RunAnalysis, metric: Metric, p: f64) -> Result<RoundTime, String> {
     let result = metric.measure(run);
     let (value_ms, interval_ms) = result.estimate().ok_or(result.why_not.unwrap_or_default())?;
     Ok(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: result.samples, uncertainty: None })
 }
 
 /// Combines the checks of the leader's behaviour over all quorums.
-fn leader_verdict(report: &Report) -> LimitVerdict {
-    let breach = report.all_rounds().find_map(|run| run.durability()?.breach.as_ref().map(ToString::to_string));
-    if let Some(defect) = report.diagnoses.first().map(|diagnosis| diagnosis.sentence.clone()).or(breach) {
+fn leader_verdict(analysis: &ExperimentAnalysis) -> LimitVerdict {
+    let breach = analysis.all_rounds().find_map(|run| run.durability()?.breach.as_ref().map(ToString::to_string));
+    if let Some(defect) = analysis.diagnoses.first().map(|diagnosis| diagnosis.sentence.clone()).or(breach) {
         return LimitVerdict::Fails(defect.trim_end_matches('.').to_owned());
     }
-    if let Some(reason) = report.runs.iter().find_map(|run| run.withheld(&[Need::IndependentWrites])) {
+    if let Some(reason) = analysis.runs.iter().find_map(|run| run.withheld(&[Need::IndependentWrites])) {
         return LimitVerdict::NotJudged(reason.to_string());
     }
-    if report.runs.iter().any(RunReport::was_machine_busy) {
+    if analysis.runs.iter().any(RunAnalysis::was_machine_busy) {
         return LimitVerdict::NotJudged(
             "this machine's CPUs were saturated, so high latency cannot be attributed to the leader".to_owned(),
         );

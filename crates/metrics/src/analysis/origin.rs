@@ -1,7 +1,8 @@
 //! Whether plotted runs were real or simulated. An image must say so, because it is also used outside the report.
 
 use labctl_core::config::ExperimentName;
-use labctl_metrics::ExperimentFigures;
+
+use crate::ExperimentFigures;
 
 /// The origin of the runs in a plot.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -30,7 +31,7 @@ impl Origin {
     }
 
     /// The adjective for the model's dashed lines. "Simulated" distinguishes them only from real runs.
-    pub(crate) const fn dashed(self) -> &'static str {
+    pub const fn dashed(self) -> &'static str {
         match self {
             Self::Measured => "simulated",
             Self::Simulated | Self::Mixed => "predicted",

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum FollowerOrder {
+pub enum FollowerOrder {
     /// An older write overwrites a newer one if it arrives later.
     Arrival,
     /// A follower ignores a write that is older than its stored version.

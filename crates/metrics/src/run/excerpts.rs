@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use serde::Serialize;
-
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{RunData, WriteOutcome, WriteRow};
 use labctl_core::model::NodeId;
-use labctl_metrics::{
-    Cell, Consistency, Counts, FollowerConsistency, Latency, Moment, Prediction, RunConsistency, Sample, Verdict,
+use serde::Serialize;
+
+use crate::{
+    CauseCounts, Cell, Consistency, Counts, FollowerConsistency, Latency, Moment, Prediction, RunConsistency, Sample,
+    Verdict,
 };
 
 /// Maximum number of plotted writes.
@@ -41,7 +42,7 @@ pub struct WriteSeries {
 }
 
 /// One write in a scatter plot.
-#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct PlottedWrite {
     /// The start time, in milliseconds from the start of the run.
@@ -78,7 +79,7 @@ fn acknowledged_count_and_median(rows: &[&WriteRow]) -> (u64, Option<f64>) {
 }
 
 /// The measured and predicted cumulative distributions of latency.
-#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct DistributionCurves {
     /// W.
@@ -90,13 +91,13 @@ pub struct DistributionCurves {
 }
 
 /// A point of a cumulative distribution.
-#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct DistributionPoint {
     /// The value, in milliseconds.
     pub ms: f64,
     /// The fraction of samples at or below the value.
-    #[cfg_attr(all(test, feature = "schema"), schemars(range(min = 0.0, max = 1.0)))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub share: f64,
 }
 
@@ -126,7 +127,7 @@ pub(super) fn downsample(sample: &Sample) -> Vec<DistributionPoint> {
 }
 
 /// A run's consistency at the last acknowledgement and after replication finished.
-#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ConsistencyReport {
     /// The verdict on the final dumps.
@@ -138,7 +139,7 @@ pub struct ConsistencyReport {
 }
 
 /// A comparison of the followers with the leader at one moment.
-#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct MomentReport {
     pub moment: Moment,
@@ -154,47 +155,66 @@ pub struct MomentReport {
     pub shown_keys: Vec<String>,
     /// Up to 1,000 mismatches, ordered by follower and then by key.
     pub differing: Vec<Cell>,
+    /// The causes of all mismatches.
+    #[serde(skip)]
+    pub(crate) causes: CauseCounts,
 }
 
 impl ConsistencyReport {
-    pub(super) fn from_run(consistency: &RunConsistency) -> Self {
+    /// The counts, without the keys and mismatches.
+    pub(crate) fn totals(consistency: &RunConsistency) -> Self {
         Self {
             verdict: consistency.verdict,
-            at_last_ack: MomentReport::new(&consistency.at_last_ack),
-            settled: MomentReport::new(&consistency.settled),
+            at_last_ack: MomentReport::totals(&consistency.at_last_ack),
+            settled: MomentReport::totals(&consistency.settled),
         }
+    }
+
+    pub(super) fn add_mismatches(&mut self, consistency: &RunConsistency) {
+        self.at_last_ack.add_mismatches(&consistency.at_last_ack);
+        self.settled.add_mismatches(&consistency.settled);
     }
 }
 
 impl MomentReport {
-    fn new(consistency: &Consistency) -> Self {
-        let mut shown: BTreeSet<&str> = consistency.cells.iter().map(|cell| cell.key.as_str()).collect_btree();
-        let keys = shown.len() as u64;
-        if shown.len() > MAX_KEYS {
-            shown = consistency.differing().map(|cell| cell.key.as_str()).collect_btree();
-        }
-        let mut shown_keys: Vec<String> = shown.into_iter().map(str::to_owned).collect();
-        // Sorting by length puts k9 before k10.
-        shown_keys.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
-        shown_keys.truncate(MAX_KEYS);
+    fn totals(consistency: &Consistency) -> Self {
         Self {
             moment: consistency.moment,
             absent: consistency.absent.clone(),
             total: consistency.total,
             followers: consistency.followers.clone(),
-            keys,
-            shown_keys,
-            differing: consistency.differing().take(MAX_PAIRS).cloned().collect(),
+            keys: 0,
+            shown_keys: Vec::new(),
+            differing: Vec::new(),
+            causes: CauseCounts::of(consistency.differing()),
         }
     }
 
+    fn add_mismatches(&mut self, consistency: &Consistency) {
+        let mut shown: BTreeSet<&str> = consistency.cells.iter().map(|cell| cell.key.as_str()).collect_btree();
+        self.keys = shown.len() as u64;
+        if shown.len() > MAX_KEYS {
+            shown = consistency.differing().map(|cell| cell.key.as_str()).collect_btree();
+        }
+        let mut shown: Vec<&str> = shown.into_iter().collect();
+        // Sorting by length puts k9 before k10.
+        shown.sort_by_key(|key| (key.len(), *key));
+        self.shown_keys = shown.into_iter().take(MAX_KEYS).map(str::to_owned).collect();
+        self.differing = consistency.differing().take(MAX_PAIRS).cloned().collect();
+    }
+
+    /// Whether the leader's store was read. Without it, nothing can be compared.
+    pub(crate) fn has_leader(&self) -> bool {
+        !self.absent.contains(&NodeId::Leader)
+    }
+
     /// Returns whether the map omits some keys.
-    pub(crate) fn is_partial(&self) -> bool {
+    pub fn is_partial(&self) -> bool {
         (self.shown_keys.len() as u64) < self.keys
     }
 
     /// Returns the follower's mismatch for a key, if there is one.
-    pub(crate) fn difference(&self, follower: NodeId, key: &str) -> Option<&Cell> {
+    pub fn difference(&self, follower: NodeId, key: &str) -> Option<&Cell> {
         self.differing.iter().find(|cell| cell.follower == follower && cell.key == key)
     }
 }

@@ -2,32 +2,33 @@
 
 use labctl_core::data::{RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, NodeId, WriteId};
-use labctl_metrics::{Cause, Cell, Consistency};
+
+use crate::{Cause, Cell, Consistency};
 
 #[derive(Debug, Clone)]
-pub(crate) struct Race {
-    pub(crate) quorum: u32,
-    pub(crate) follower: NodeId,
-    pub(crate) key: String,
+pub struct Race {
+    pub quorum: u32,
+    pub follower: NodeId,
+    pub key: String,
     /// The write that the follower ended with.
-    pub(crate) older: RacingWrite,
+    pub older: RacingWrite,
     /// The write that the leader ended with.
-    pub(crate) newer: RacingWrite,
+    pub newer: RacingWrite,
     /// Whether a trace or polling showed that the older write replaced the newer one.
-    pub(crate) was_overwritten: bool,
+    pub was_overwritten: bool,
 }
 
 /// Times are in milliseconds since the client sent the first of the two writes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct RacingWrite {
-    pub(crate) write: WriteId,
-    pub(crate) sent_ms: f64,
+pub struct RacingWrite {
+    pub write: WriteId,
+    pub sent_ms: f64,
     /// `None` if the write failed.
-    pub(crate) acknowledged_ms: Option<f64>,
+    pub acknowledged_ms: Option<f64>,
     /// When the write reached the follower. Only a trace records this.
-    pub(crate) arrived_ms: Option<f64>,
+    pub arrived_ms: Option<f64>,
     /// When a poll or the final dump showed the write on the follower, if that proved the overwrite.
-    pub(crate) read_ms: Option<f64>,
+    pub read_ms: Option<f64>,
 }
 
 impl Race {

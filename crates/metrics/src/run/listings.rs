@@ -17,10 +17,10 @@ const SHOWN_VARIABLES: [&str; 4] = ["WRITE_QUORUM", "MIN_DELAY_MS", "MAX_DELAY_M
 const FOLLOWER_VARIABLE: &str = "REPLICATION_ORDER";
 
 /// A user's node has its listings among its logs. The listings of labnode follow from the manifest and `writes.csv`.
-#[derive(Debug, Default)]
-pub(crate) struct Listings {
-    pub(crate) compose: Option<String>,
-    pub(crate) request: Option<String>,
+#[derive(Debug, Clone, Default)]
+pub struct Listings {
+    pub compose: Option<String>,
+    pub request: Option<String>,
 }
 
 impl Listings {

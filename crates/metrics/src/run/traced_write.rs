@@ -9,12 +9,12 @@ const MAX_WRITES: usize = 100;
 const MAX_FOLLOWERS: usize = 9;
 
 /// A write that succeeded and that every follower acknowledged.
-#[derive(Debug)]
-pub(crate) struct TracedWrite {
-    pub(crate) write: WriteId,
-    pub(crate) key: Key,
+#[derive(Debug, Clone)]
+pub struct TracedWrite {
+    pub write: WriteId,
+    pub key: Key,
     /// One entry per follower, in milliseconds since the client sent the write.
-    pub(crate) acknowledgements_ms: Vec<f64>,
+    pub acknowledgements_ms: Vec<f64>,
 }
 
 impl TracedWrite {

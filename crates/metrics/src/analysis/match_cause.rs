@@ -2,16 +2,15 @@
 
 use labctl_core::data::OneKey;
 use labctl_core::model::LinkOrder;
-use labctl_metrics::{Convergence, FullQuorumVerdict, Mechanism, Spacing};
 use serde::Serialize;
 
-use crate::model::{FollowerOrder, Report, RunReport};
+use crate::{Convergence, ExperimentAnalysis, FollowerOrder, FullQuorumVerdict, Mechanism, RunAnalysis, Spacing};
 
 /// Why no value diverged. Whether the cause is also a guarantee depends on the state of the finding.
-#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum MatchCause {
+pub enum MatchCause {
     /// Followers ignore a write that is older than the stored one.
     Versions,
     /// Followers receive writes in the leader's order.
@@ -29,7 +28,6 @@ pub(crate) enum MatchCause {
     /// Messages were overtaken, but no stale value remained at the end.
     Chance,
     /// The nodes ended without data. Only labctl 0.5 and earlier call that a match.
-    #[expect(dead_code, reason = "the schema also describes the summaries of earlier releases")]
     Empty,
     /// The order of arrival was not recorded.
     Untraced,
@@ -37,7 +35,12 @@ pub(crate) enum MatchCause {
 
 impl MatchCause {
     /// Returns `None` unless the followers matched.
-    pub(super) fn of(report: &Report, run: &RunReport, finding: &Convergence, spacing: Spacing) -> Option<Self> {
+    pub(super) fn of(
+        analysis: &ExperimentAnalysis,
+        run: &RunAnalysis,
+        finding: &Convergence,
+        spacing: Spacing,
+    ) -> Option<Self> {
         if !finding.has_matched() {
             return None;
         }
@@ -45,22 +48,22 @@ impl MatchCause {
             return Some(mechanism.into());
         }
         let is_traced = spacing.messages > 0;
-        let is_spaced = report.verdicts().full_quorum == FullQuorumVerdict::Presumed(Mechanism::NoOverlap);
+        let is_spaced = analysis.verdicts().full_quorum == FullQuorumVerdict::Presumed(Mechanism::NoOverlap);
         if is_spaced && !is_traced && run.quorum == run.followers() {
             return Some(Self::NoOverlap);
         }
         let has_ordered_links = run.manifest.config.link_order() == LinkOrder::Ordered;
-        let cause = if report.ordering() == FollowerOrder::Log {
+        let cause = if analysis.ordering() == FollowerOrder::Log {
             Self::OrderedLinks
         } else if spacing.rewrites == 0 && !run.is_append_log() {
             Self::WrittenOnce
         } else if finding.overwritten > Some(0) {
             Self::Chance
-        } else if report.ordering() == FollowerOrder::Version {
+        } else if analysis.ordering() == FollowerOrder::Version {
             Self::Versions
-        } else if (is_traced && has_ordered_links && spacing.overtaken == 0) || report.declares_ordered_links() {
+        } else if (is_traced && has_ordered_links && spacing.overtaken == 0) || analysis.declares_ordered_links() {
             Self::OrderedLinks
-        } else if report.one_key == Some(OneKey::Converged) && report.ordering() != FollowerOrder::Arrival {
+        } else if analysis.one_key == Some(OneKey::Converged) && analysis.ordering() != FollowerOrder::Arrival {
             Self::KeepsNewest
         } else if !is_traced {
             Self::Untraced

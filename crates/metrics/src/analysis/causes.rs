@@ -1,28 +1,27 @@
 //! The causes that predict the measurements, and the defects of the leader.
 
 use labctl_core::data::{IntegrationTest, IntegrationTests, Manifest, TestOutcome};
-use labctl_metrics::{
+
+use crate::{
     AllRounds, Convergence, Diagnosis, DivergenceFit, FitVerdict, LastWrites, LatencyCause, LatencyFit, LeaderDefect,
-    Need, Symptom, diagnose,
+    Need, RunAnalysis, Symptom, diagnose,
 };
 
-use super::{RunDetails, RunReport};
-
 #[derive(Debug, Clone)]
-pub(crate) struct Causes {
+pub struct Causes {
     /// `None` if the theory does not apply to this experiment.
-    pub(crate) latency: Option<LatencyFit>,
+    pub latency: Option<LatencyFit>,
     /// `None` if no cause predicts the divergent values, if the runs have a trace or faults, or for a log.
-    pub(crate) divergence: Option<DivergenceFit>,
+    pub divergence: Option<DivergenceFit>,
     /// The W and the last writes of each run whose final values could be compared.
     last_writes: Vec<(u32, LastWrites)>,
 }
 
 impl Causes {
-    /// `details` has one entry for each of `runs`, which covers all rounds.
-    pub(super) fn new(all_rounds: &AllRounds<'_>, runs: &[&RunReport], details: &[RunDetails]) -> Self {
-        let compared = runs.iter().zip(details).filter(|(run, _)| run.summary.diverged.is_some());
-        let last_writes: Vec<_> = compared.map(|(run, details)| (run.quorum, details.last_writes)).collect();
+    pub(super) fn new(all_rounds: &AllRounds<'_>) -> Self {
+        let runs: Vec<&RunAnalysis> = all_rounds.runs().collect();
+        let compared = runs.iter().filter(|run| run.summary.diverged.is_some());
+        let last_writes: Vec<_> = compared.map(|run| (run.quorum, run.last_writes)).collect();
         let tested: Vec<LastWrites> = last_writes.iter().map(|(_, run)| *run).collect();
         let is_tested = runs.iter().all(|run| run.withheld(&[Need::Trace]).is_some() && run.faults.is_none());
         let is_log = runs.iter().any(|run| run.is_append_log());
@@ -36,12 +35,13 @@ impl Causes {
     }
 
     /// Finds the leader's defects in the first round, and discards the causes of latency that they rule out.
-    pub(super) fn diagnose(&mut self, runs: &[RunReport], convergence: &[Convergence]) -> Vec<Diagnosis> {
+    pub(super) fn diagnose(&mut self, runs: &[RunAnalysis], convergence: &[Convergence]) -> Vec<Diagnosis> {
         let Some(first) = runs.first() else { return Vec::new() };
         if runs.iter().any(|run| run.withheld(&[Need::IndependentWrites]).is_some()) {
             return Vec::new();
         }
-        let mut found = diagnose(&first.manifest.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>());
+        let mut found =
+            diagnose(&first.manifest.config, &runs.iter().filter_map(|run| run.evidence).collect::<Vec<_>>());
         if let Some(fit) = &mut self.latency {
             narrow(fit, &found, Manifest::newest_tests(runs.iter().map(|run| &run.manifest)));
         }
@@ -65,12 +65,12 @@ impl Causes {
         Diagnosis { fault: LeaderDefect::CancelsAtQuorum, sentence: sentence.to_owned(), readings }
     }
 
-    pub(crate) fn has_latency_verdict(&self, verdict: FitVerdict) -> bool {
+    pub fn has_latency_verdict(&self, verdict: FitVerdict) -> bool {
         self.latency.as_ref().is_some_and(|fit| fit.verdict == verdict)
     }
 
     /// The totals of the runs at the selected quorums.
-    pub(crate) fn last_writes(&self, is_selected: impl Fn(u32) -> bool) -> LastWrites {
+    pub fn last_writes(&self, is_selected: impl Fn(u32) -> bool) -> LastWrites {
         LastWrites::total(self.last_writes.iter().filter(|(quorum, _)| is_selected(*quorum)).map(|(_, run)| run))
     }
 }

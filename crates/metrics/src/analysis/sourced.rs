@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// A result and its source, in order of precedence: a measurement always wins.
-#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema), schemars(rename = "Sourced_{T}"))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Sourced_{T}"))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "source", content = "value", rename_all = "snake_case")]
 pub enum Sourced<T> {

@@ -3,13 +3,13 @@
 use labctl_core::config::Experiment;
 use labctl_core::data::{IntegrationTest, IntegrationTests, Manifest};
 use labctl_core::model::LinkOrder;
-use labctl_metrics::{
-    ConsistencyVerdict, Convergence, DivergenceFit, FullQuorumVerdict, LatencyVerdict, LeaderDefect, Mechanism, Need,
-    Verdicts,
-};
 use serde::Serialize;
 
-use super::{FollowerOrder, Report, RunReport};
+use super::{ExperimentAnalysis, FollowerOrder};
+use crate::{
+    ConsistencyVerdict, Convergence, DivergenceFit, FullQuorumVerdict, LatencyVerdict, LeaderDefect, Mechanism, Need,
+    RunAnalysis, Verdicts,
+};
 
 /// The race is very unlikely if it predicts fewer divergent values per run, so that over 99% of runs have none.
 const VERY_FEW_VALUES: f64 = 0.01;
@@ -25,7 +25,7 @@ const MIN_TAIL_CHANGE: f64 = 0.05;
 /// What the number of divergent values that the race predicts says about a match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Outlook {
+pub enum Outlook {
     FarApart,
     /// A few values are predicted, so chance may explain the match.
     Few,
@@ -37,8 +37,8 @@ pub(crate) enum Outlook {
     Improbable,
 }
 
-impl Report {
-    pub(crate) fn verdicts(&self) -> Verdicts {
+impl ExperimentAnalysis {
+    pub fn verdicts(&self) -> Verdicts {
         let latency = if self.runs.iter().all(|run| run.quorum == 0 || run.manifest.capabilities().ignores_quorum) {
             LatencyVerdict::Asynchronous
         } else {
@@ -48,7 +48,7 @@ impl Report {
     }
 
     /// Without a successful write, the final values may only show that the nodes could not reach each other.
-    pub(crate) fn is_nothing_written(&self) -> bool {
+    pub fn is_nothing_written(&self) -> bool {
         self.all_rounds().all(|run| run.latency.n == 0)
     }
 
@@ -102,7 +102,7 @@ impl Report {
     }
 
     /// Whether the followers matched at W = N and the race is possible there, but it neither occurred nor is likely.
-    pub(crate) fn is_race_unlikely(&self) -> bool {
+    pub fn is_race_unlikely(&self) -> bool {
         let Some((run, finding)) = self.at_full_quorum() else { return false };
         // With a trace, a simulated divergence may also come from timeouts.
         let is_race = finding.overwritten.is_none_or(|count| count == 0 && finding.allows_race);
@@ -112,20 +112,20 @@ impl Report {
     }
 
     /// Whether the evidence at W = N is too weak to refute the hypothesis, although the followers could have diverged.
-    pub(crate) fn lacks_counterexample(&self) -> bool {
+    pub fn lacks_counterexample(&self) -> bool {
         let Some((_, finding)) = self.at_full_quorum() else { return false };
         // Only a trace counts the temporary overwrites.
         self.is_race_unlikely() || (finding.overwritten == Some(0) && !self.has_simulated_counterexample(finding))
     }
 
     /// The first run and the finding at W = N. A majority-based system has no such run unless N is 1.
-    pub(crate) fn at_full_quorum(&self) -> Option<(&RunReport, &Convergence)> {
+    pub fn at_full_quorum(&self) -> Option<(&RunAnalysis, &Convergence)> {
         self.runs.iter().zip(&self.convergence).find(|(run, _)| run.quorum == run.followers())
     }
 
     /// labnode is known to work as configured. Another leader must appear correct, because it then acknowledges a write at
     /// W = N only after every follower has received it.
-    fn presumed_mechanism(&self, run: &RunReport, finding: &Convergence) -> Option<Mechanism> {
+    fn presumed_mechanism(&self, run: &RunAnalysis, finding: &Convergence) -> Option<Mechanism> {
         let config = &run.manifest.config;
         let is_sound = self.diagnoses.is_empty() && self.tests().is_none_or(|tests| tests.failed().next().is_none());
         let is_complete = self.rounds_at(run.quorum).all(|round| {
@@ -149,8 +149,8 @@ impl Report {
 
     /// Whether the configuration says that a user's leader replicates in order, and no run contradicts it. The links of
     /// a node behind proxies are always configured as ordered, although it may use several connections.
-    pub(crate) fn declares_ordered_links(&self) -> bool {
-        let Some(RunReport { manifest, .. }) = self.runs.first() else { return false };
+    pub fn declares_ordered_links(&self) -> bool {
+        let Some(RunAnalysis { manifest, .. }) = self.runs.first() else { return false };
         let capabilities = manifest.capabilities();
         let is_declared = capabilities.own_delays && manifest.config.link_order() == LinkOrder::Ordered;
         is_declared && !capabilities.trace && !self.has_observed_reordering()
@@ -158,7 +158,7 @@ impl Report {
 
     /// The divergent values that the race predicts in all rounds at one W: by simulation for labnode, and otherwise from
     /// the send times. `None` if the simulation does not describe the runs.
-    pub(crate) fn predicted_values(&self, quorum: u32) -> Option<f64> {
+    pub fn predicted_values(&self, quorum: u32) -> Option<f64> {
         let run = self.rounds_at(quorum).next()?;
         match run.expected.as_ref() {
             Some(_) if !self.is_described_by_simulation(quorum) => None,
@@ -173,13 +173,13 @@ impl Report {
     }
 
     /// Whether some simulated runs diverge at the W of `finding`, and the simulation describes the real runs.
-    pub(crate) fn has_simulated_counterexample(&self, finding: &Convergence) -> bool {
+    pub fn has_simulated_counterexample(&self, finding: &Convergence) -> bool {
         finding.diverges_in_simulation() && self.is_described_by_simulation(finding.quorum)
     }
 
     /// Judges a match at one W that no known mechanism explains. A mechanism would prevent the race at every W, so the
     /// predictions of all matches count towards it.
-    pub(crate) fn outlook(&self, quorum: u32) -> Option<Outlook> {
+    pub fn outlook(&self, quorum: u32) -> Option<Outlook> {
         let own = self.predicted_values(quorum)?;
         let matched = self.convergence.iter().filter(|finding| finding.has_matched());
         let total: f64 = matched.filter_map(|finding| self.predicted_values(finding.quorum)).sum();
@@ -196,13 +196,13 @@ impl Report {
     }
 
     /// The results of the latest integration tests, if they were run.
-    pub(crate) fn tests(&self) -> Option<&IntegrationTests> {
+    pub fn tests(&self) -> Option<&IntegrationTests> {
         Manifest::newest_tests(self.runs.iter().map(|run| &run.manifest))
     }
 }
 
 /// Whether the overhead sets the pace of the writes, or is large compared with the variation of the delays.
-fn has_large_overhead(run: &RunReport) -> bool {
+fn has_large_overhead(run: &RunAnalysis) -> bool {
     let overhead = &run.overhead.figures;
     let limit_ms = MAX_OVERHEAD_TO_RANGE * delay_range_ms(&run.manifest.config);
     overhead.share_of_latency > Some(0.5) || overhead.p50.is_some_and(|median| median.value_ms > limit_ms)
@@ -215,6 +215,6 @@ fn delay_range_ms(config: &Experiment) -> f64 {
 }
 
 /// Whether the median is noticeably closer to p95 at a higher W. The arguments are the median's shares of p95.
-pub(crate) fn tail_narrows(share_at_low: f64, share_at_high: f64) -> bool {
+pub fn tail_narrows(share_at_low: f64, share_at_high: f64) -> bool {
     share_at_high >= share_at_low + MIN_TAIL_CHANGE
 }

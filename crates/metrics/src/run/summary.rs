@@ -1,162 +1,11 @@
-//! The metrics of a single run, and its row in `summary.csv`.
+//! A run's row in `summary.csv`.
 
+use labctl_core::data::{RunData, WriteRow};
 use serde::Serialize;
 
-use crate::comparison::paired::Pairable;
-use crate::consistency::{Consistency, Mechanism, RunConsistency};
-use crate::copies::{Copies, ReplicationHistory};
-use crate::evidence::{Need, Withheld};
-use crate::faults::{FaultFigures, faults_left_out};
+use crate::consistency::{Consistency, RunConsistency};
 use crate::latency::distribution::Latency;
-use crate::latency::overhead::{Load, Overhead};
-use crate::loss::durability::Durability;
-use crate::loss::failover::FailoverFigures;
-use crate::loss::survival::Survival;
-use crate::prediction::expected::Expected;
-use crate::staleness::Staleness;
-use crate::staleness::lag::Lag;
-use labctl_core::data::{Manifest, RunData, WriteRow, at_once};
-use labctl_core::model::SystemName;
-
-/// The metrics of one run. Once they are computed, the run's raw rows can be dropped.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct RunFigures {
-    /// The run's row in `summary.csv`.
-    pub summary: Summary,
-    /// Latency, with confidence intervals and predictions.
-    pub latency: Latency,
-    /// Latency beyond the injected delays.
-    pub overhead: Overhead,
-    /// Concurrency and throughput. `None` if the run took no time.
-    pub load: Option<Load>,
-    /// The comparison of the followers with the leader.
-    pub consistency: RunConsistency,
-    /// The mechanism that guarantees convergence, if any.
-    pub mechanism: Option<Mechanism>,
-    /// Acknowledged writes that were overwritten by an older write on any follower, even temporarily. `None` if the
-    /// system has no trace.
-    pub replaced: Option<u64>,
-    /// Acknowledged writes missing from the final state.
-    pub survival: Survival,
-    /// The results expected by the model. `None` if the workload is too large to simulate, faults were configured, or
-    /// the system is not labnode.
-    pub expected: Option<Expected>,
-    /// The effects of injected faults, if there were any.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub faults: Option<FaultFigures>,
-    /// The effects of the failover, if there was one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub failover: Option<FailoverFigures>,
-    /// See [`faults_left_out`].
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub faults_left_out: Vec<String>,
-    pub manifest: Manifest,
-    /// Evidence that the system does not provide.
-    #[serde(skip)]
-    pub withheld: Vec<Withheld>,
-    /// `None` unless [`Self::with_arrivals`] has added them.
-    pub arrivals: Option<ArrivalFigures>,
-    #[serde(skip)]
-    pub pairable: Option<Pairable>,
-}
-
-impl RunFigures {
-    /// Analyzes a run. `trials` is the number of simulation trials, or `None` to skip the model.
-    pub fn of(run: &RunData, trials: Option<u32>) -> Self {
-        Self::by(&ReplicationHistory::of(run), trials)
-    }
-
-    /// Like [`Self::of`], but reuses an existing reconstruction of the run.
-    pub fn by(history: &ReplicationHistory<'_>, trials: Option<u32>) -> Self {
-        let run = history.run;
-        let is_traced = Need::Trace.is_met(run);
-        let (replaced, (latency, overhead, consistency, survival, pairable)) = at_once(
-            || is_traced.then(|| history.copies().tally().overwritten_writes),
-            || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
-        );
-        let config = &run.manifest.config;
-        let is_modelled = config.faults.is_empty() && is_labnode(run) && Need::OwnDelays.is_met(run);
-        Self {
-            summary: Summary::from_parts(run, &latency, &overhead, &consistency),
-            expected: trials
-                .filter(|_| is_modelled)
-                .map(|trials| Expected::simulate(config, run.manifest.quorum, trials)),
-            faults: FaultFigures::of(run, &consistency),
-            failover: FailoverFigures::of(run),
-            faults_left_out: faults_left_out(run),
-            mechanism: Mechanism::of(run),
-            replaced,
-            survival,
-            pairable,
-            manifest: run.manifest.clone(),
-            withheld: Withheld::all(run),
-            arrivals: None,
-            load: Load::of(run, &overhead),
-            latency,
-            overhead,
-            consistency,
-        }
-    }
-
-    /// Like [`Self::of`], but also computes lag, staleness and durability, which are the slowest analyses.
-    pub fn with_arrivals(run: &RunData, trials: Option<u32>) -> Self {
-        let history = ReplicationHistory::of(run);
-        let figures = Self::by(&history, trials);
-        Self { arrivals: Need::Arrivals.is_met(run).then(|| ArrivalFigures::by_account(&history)), ..figures }
-    }
-
-    /// W.
-    pub fn quorum(&self) -> u32 {
-        self.latency.quorum
-    }
-}
-
-/// Whether the run measured labnode. The model simulates labnode's followers, so it says nothing about another system.
-fn is_labnode(run: &RunData) -> bool {
-    run.manifest.system_name() == SystemName::LABNODE
-}
-
-/// The metrics that depend on when writes arrived at followers.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct ArrivalFigures {
-    /// How long followers lagged behind acknowledgements.
-    pub lag: Lag,
-    /// How stale reads from followers are.
-    pub staleness: Staleness,
-    /// The estimated loss from a leader failure. `None` if polling cannot determine which writes followers have
-    /// received.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub durability: Option<Durability>,
-}
-
-impl ArrivalFigures {
-    /// Uses the nodes' traces, or polling results if the system has no trace.
-    pub fn of(run: &RunData) -> Self {
-        Self::from_copies(&Copies::new(run))
-    }
-
-    /// Like [`Self::of`], but reuses an existing reconstruction of the run.
-    pub fn by_account(history: &ReplicationHistory<'_>) -> Self {
-        Self::from_copies(history.copies())
-    }
-
-    pub(super) fn from_copies(copies: &Copies<'_>) -> Self {
-        Self {
-            lag: Lag::from_copies(copies),
-            staleness: Staleness::from_copies(copies),
-            durability: Need::Received.is_met(copies.run).then(|| Durability::from_copies(copies)),
-        }
-    }
-
-    /// Adds the model's estimate of failover loss across different seeds, if the system is labnode.
-    pub fn with_model(self, run: &RunData) -> Self {
-        if !is_labnode(run) {
-            return self;
-        }
-        Self { durability: self.durability.map(|durability| durability.with_model(run)), ..self }
-    }
-}
+use crate::latency::overhead::Overhead;
 
 /// One row of `summary.csv`. The fields are in column order.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -207,7 +56,12 @@ impl Summary {
         Self::from_parts(run, &Latency::of(run), &Overhead::of(run), &RunConsistency::of(run))
     }
 
-    fn from_parts(run: &RunData, latency: &Latency, overhead: &Overhead, consistency: &RunConsistency) -> Self {
+    pub(super) fn from_parts(
+        run: &RunData,
+        latency: &Latency,
+        overhead: &Overhead,
+        consistency: &RunConsistency,
+    ) -> Self {
         let predicted = latency.predicted;
         let is_valid = run.contradictions.is_empty();
         let is_in_gap =

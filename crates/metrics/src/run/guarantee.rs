@@ -2,11 +2,11 @@
 
 use labctl_core::config::Experiment;
 use labctl_core::model::SystemName;
-use labctl_metrics::keeps_order;
+
+use crate::keeps_order;
 
 /// Returns the smallest W at which failover is guaranteed to lose nothing. labnode's guarantee requires ordered
 /// replication, so that the follower with the newest write also has all earlier ones. Other systems have their `documented` one.
-#[doc(hidden)]
 pub fn guaranteed_from(system: &str, config: &Experiment, documented: Option<u32>) -> Option<u32> {
     if system != SystemName::LABNODE {
         return documented;

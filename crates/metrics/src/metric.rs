@@ -1,53 +1,49 @@
 //! Defines each per-run metric once, for the CSV files, the limits and the plots.
 
-use crate::layout::number::{bounds, fixed};
-use crate::model::RunReport;
 use labctl_core::model::TimeSpan;
-use labctl_metrics::{
+
+use crate::{
     Bounds, Interval, LagFigures, Loss, LossAtDeath, Need, Overhead, PredictedFigures, PredictedLagFigures, Quantile,
-    Survival, Verdict,
+    RunAnalysis, Survival, Verdict,
 };
 
 /// A named quantity and the function that extracts it from a run.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Metric {
-    pub(crate) name: &'static str,
-    pub(crate) unit: &'static str,
-    value_of: fn(&RunReport) -> MetricValue,
+pub struct Metric {
+    pub name: &'static str,
+    pub unit: &'static str,
+    value_of: fn(&RunAnalysis) -> MetricValue,
     /// An optional breakdown, such as by node or by read quorum.
-    pub(crate) parts_of: Option<PartsOf>,
+    pub parts_of: Option<PartsOf>,
 }
 
 /// Returns the name and value of each part of a metric.
-type PartsOf = fn(&RunReport) -> Vec<(String, MetricValue)>;
+type PartsOf = fn(&RunAnalysis) -> Vec<(String, MetricValue)>;
 
 /// The value of a metric in one run.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct MetricValue {
-    pub(crate) value: Option<f64>,
-    pub(crate) range: Option<Range>,
+pub struct MetricValue {
+    pub value: Option<f64>,
+    pub range: Option<Range>,
     /// The theoretical or simulated value.
-    pub(crate) predicted: Option<f64>,
+    pub predicted: Option<f64>,
     /// The sample size.
-    pub(crate) samples: Option<u64>,
+    pub samples: Option<u64>,
     /// Why there is no value.
-    pub(crate) why_not: Option<String>,
+    pub why_not: Option<String>,
 }
 
 /// The uncertainty of a value.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Range {
+pub enum Range {
     /// A 95% confidence interval.
     Interval(Interval),
     /// Hard bounds implied by incomplete data.
     Bounds(Bounds<f64>),
 }
 
-/// Shown where a guarantee rules out any loss.
-const NONE_LOST: &str = "none";
-
 /// All metrics, in the order of `metrics.csv`.
-pub(crate) const METRICS: &[Metric] = &[
+pub const METRICS: &[Metric] = &[
     ACKNOWLEDGED,
     FAILED,
     UNANSWERED,
@@ -106,51 +102,50 @@ pub(crate) const METRICS: &[Metric] = &[
     }),
 ];
 
-pub(crate) const ACKNOWLEDGED: Metric = Metric::new("acknowledged", "writes", |run| count(run.latency.n));
-pub(crate) const FAILED: Metric = Metric::new("failed", "writes", |run| count(run.latency.failed));
-pub(crate) const UNANSWERED: Metric = Metric::new("unanswered", "writes", |run| count(run.latency.unknown));
-pub(crate) const MEAN: Metric = Metric::new("latency_mean", "ms", |run| {
+pub const ACKNOWLEDGED: Metric = Metric::new("acknowledged", "writes", |run| count(run.latency.n));
+pub const FAILED: Metric = Metric::new("failed", "writes", |run| count(run.latency.failed));
+pub const UNANSWERED: Metric = Metric::new("unanswered", "writes", |run| count(run.latency.unknown));
+pub const MEAN: Metric = Metric::new("latency_mean", "ms", |run| {
     let mean = run.latency.mean.map(|mean| (mean.value_ms, mean.interval_ms));
     latency(run, mean, |prediction| prediction.mean_ms)
 });
-pub(crate) const P95: Metric =
+pub const P95: Metric =
     Metric::new("latency_p95", "ms", |run| quantile(run, run.latency.p95, |prediction| prediction.p95_ms));
-pub(crate) const OVERHEAD_MEDIAN: Metric =
-    Metric::new("overhead_median", "ms", |run| overhead(run, |result| result.p50));
-pub(crate) const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |result| result.p95));
-pub(crate) const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99));
-pub(crate) const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
+pub const OVERHEAD_MEDIAN: Metric = Metric::new("overhead_median", "ms", |run| overhead(run, |result| result.p50));
+pub const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |result| result.p95));
+pub const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99));
+pub const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
     let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
     let samples = Some(run.consistency.at_last_ack.total.pairs());
     MetricValue { samples, ..follower_values(run, run.summary.behind_at_last_ack, expected) }
 });
 /// The duration of the run, including cluster startup.
-pub(crate) const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));
+pub const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));
 /// Writes that were in flight while labctl or the machine stalled.
-pub(crate) const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));
-pub(crate) const MEDIAN: Metric =
+pub const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));
+pub const MEDIAN: Metric =
     Metric::new("latency_median", "ms", |run| quantile(run, run.latency.median, |prediction| prediction.median_ms));
 
-pub(crate) const P99: Metric =
+pub const P99: Metric =
     Metric::new("latency_p99", "ms", |run| quantile(run, run.latency.p99, |prediction| prediction.p99_ms));
 
 /// The mean loss if the leader fails at a random instant and the most up-to-date follower is promoted.
-pub(crate) const LOST: Metric =
+pub const LOST: Metric =
     Metric::new("lost_best_successor", "writes", |run| lost(run, run.loses_nothing, |result| result.most_advanced));
 
 /// The mean loss if a random follower is promoted instead.
-pub(crate) const LOST_RANDOM: Metric = Metric::new("lost_any_successor", "writes", |run| {
+pub const LOST_RANDOM: Metric = Metric::new("lost_any_successor", "writes", |run| {
     lost(run, run.loses_nothing && run.quorum >= run.followers(), |result| result.random)
 });
 
 /// Follower values that differ from the leader's after replication has finished.
-pub(crate) const DIVERGENT: Metric = Metric::new("wrong", "copies", |run| {
+pub const DIVERGENT: Metric = Metric::new("wrong", "copies", |run| {
     follower_values(run, run.summary.diverged, run.expected.as_ref().map(|model| model.diverged.mean))
 })
 .by(divergent_per_follower);
 
 impl Metric {
-    const fn new(name: &'static str, unit: &'static str, value_of: fn(&RunReport) -> MetricValue) -> Self {
+    const fn new(name: &'static str, unit: &'static str, value_of: fn(&RunAnalysis) -> MetricValue) -> Self {
         Self { name, unit, value_of, parts_of: None }
     }
 
@@ -159,14 +154,14 @@ impl Metric {
         Self { parts_of: Some(parts_of), ..self }
     }
 
-    pub(crate) fn measure(&self, run: &RunReport) -> MetricValue {
+    pub fn measure(&self, run: &RunAnalysis) -> MetricValue {
         (self.value_of)(run)
     }
 }
 
 impl MetricValue {
     /// Returns the value and its 95% confidence interval, or `None` if only bounds are known.
-    pub(crate) fn estimate(&self) -> Option<(f64, Interval)> {
+    pub fn estimate(&self) -> Option<(f64, Interval)> {
         match self.range? {
             Range::Interval(range) => Some((self.value?, range)),
             Range::Bounds(_) => None,
@@ -174,7 +169,7 @@ impl MetricValue {
     }
 
     /// Returns the bounds that the data imply. Both equal the value if it is known exactly.
-    pub(crate) fn bounds(&self) -> Option<Bounds<f64>> {
+    pub fn bounds(&self) -> Option<Bounds<f64>> {
         match self.range {
             Some(Range::Bounds(bounds)) => Some(bounds),
             _ => self.value.map(Bounds::exactly),
@@ -182,17 +177,8 @@ impl MetricValue {
     }
 }
 
-/// Formats a mean loss as `14.6`, or as `12.0 to 17.3`. The word `none` is reserved for a guarantee.
-pub(crate) fn format_loss(run: &RunReport, metric: &Metric) -> Option<String> {
-    let result = metric.measure(run);
-    if run.loses_nothing && result.value == Some(0.0) {
-        return Some(NONE_LOST.to_owned());
-    }
-    Some(bounds(result.bounds()?, |writes| fixed(writes, 1)))
-}
-
 /// Returns the midpoint of bounds that are at most 25% or 0.5 apart.
-pub(crate) fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option<f64> {
+pub fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option<f64> {
     if upper - lower <= f64::max(0.25 * upper, 0.5) { Some(f64::midpoint(lower, upper)) } else { None }
 }
 
@@ -227,7 +213,7 @@ fn between(range: Bounds<f64>, samples: u64) -> MetricValue {
 }
 
 /// Returns a missing value, with the reason why the required evidence is unavailable.
-pub(crate) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
+pub fn without(run: &RunAnalysis, needs: &[Need]) -> MetricValue {
     let why = run.withheld(needs).map(ToString::to_string);
     let otherwise =
         if run.latency.n == 0 { "no write was acknowledged" } else { "the run has no usable record of arrival times" };
@@ -235,7 +221,7 @@ pub(crate) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
     MetricValue { why_not: Some(why), ..MetricValue::default() }
 }
 
-fn overhead(run: &RunReport, quantile: fn(&Overhead) -> Option<Quantile>) -> MetricValue {
+fn overhead(run: &RunAnalysis, quantile: fn(&Overhead) -> Option<Quantile>) -> MetricValue {
     let figures = &run.overhead.figures;
     let Some(result) = quantile(figures) else {
         return without(run, &[Need::Delays]);
@@ -246,7 +232,7 @@ fn overhead(run: &RunReport, quantile: fn(&Overhead) -> Option<Quantile>) -> Met
 
 /// Extracts a statistic of the time from acknowledgement until the last follower has the write.
 fn lag(
-    run: &RunReport,
+    run: &RunAnalysis,
     statistic: fn(&LagFigures) -> Option<(f64, Interval)>,
     prediction: fn(&PredictedLagFigures) -> Option<f64>,
 ) -> MetricValue {
@@ -268,7 +254,7 @@ fn lag(
 }
 
 /// Returns the percentage of reads that miss a just-acknowledged write, for each read quorum R.
-fn stale_reads(run: &RunReport) -> Vec<(String, MetricValue)> {
+fn stale_reads(run: &RunAnalysis) -> Vec<(String, MetricValue)> {
     let Some(staleness) = run.staleness() else { return vec![(String::new(), without(run, &[Need::Arrivals]))] };
     let mut parts = Vec::new();
     for at in &staleness.at_ack {
@@ -282,12 +268,12 @@ fn stale_reads(run: &RunReport) -> Vec<(String, MetricValue)> {
     parts
 }
 
-fn missing_per_node(run: &RunReport) -> Vec<(String, MetricValue)> {
+fn missing_per_node(run: &RunAnalysis) -> Vec<(String, MetricValue)> {
     let Survival { nodes, acknowledged, .. } = &run.survival;
     nodes.iter().map(|node| (node.node.to_string(), counted(Some(node.lacking), *acknowledged))).collect()
 }
 
-fn missed_per_reader(run: &RunReport) -> Vec<(String, MetricValue)> {
+fn missed_per_reader(run: &RunAnalysis) -> Vec<(String, MetricValue)> {
     let Some(missed) = run.failover.as_ref().and_then(|failover| failover.missed) else { return Vec::new() };
     vec![
         ("reader of one".to_owned(), plain(Some(missed.one))),
@@ -296,7 +282,7 @@ fn missed_per_reader(run: &RunReport) -> Vec<(String, MetricValue)> {
     ]
 }
 
-fn divergent_per_follower(run: &RunReport) -> Vec<(String, MetricValue)> {
+fn divergent_per_follower(run: &RunAnalysis) -> Vec<(String, MetricValue)> {
     let mut parts = Vec::new();
     for result in &run.consistency.settled.followers {
         let Some(counts) = result.counts else { continue };
@@ -306,11 +292,11 @@ fn divergent_per_follower(run: &RunReport) -> Vec<(String, MetricValue)> {
     parts
 }
 
-fn quantile(run: &RunReport, result: Option<Quantile>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
+fn quantile(run: &RunAnalysis, result: Option<Quantile>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
     latency(run, result.map(|result| (result.value_ms, result.interval_ms)), prediction)
 }
 
-fn latency(run: &RunReport, value: Option<(f64, Interval)>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
+fn latency(run: &RunAnalysis, value: Option<(f64, Interval)>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
     let why = match run.latency.cut_off {
         0 => "no write was acknowledged".to_owned(),
         _ => "a fault interrupted slow writes, so the remaining writes would understate latency".to_owned(),
@@ -325,7 +311,7 @@ fn latency(run: &RunReport, value: Option<(f64, Interval)>, prediction: fn(&Pred
 }
 
 /// Returns the mean loss from a leader failure. A guarantee applies only if the data are consistent with zero loss.
-fn lost(run: &RunReport, is_guaranteed: bool, successor: fn(&LossAtDeath) -> Loss) -> MetricValue {
+fn lost(run: &RunAnalysis, is_guaranteed: bool, successor: fn(&LossAtDeath) -> Loss) -> MetricValue {
     let shows_no_loss = run.durability().is_none_or(|result| successor(&result.loss).mean_writes.lower == 0.0);
     if is_guaranteed && shows_no_loss {
         return MetricValue { value: Some(0.0), samples: Some(run.latency.n), ..MetricValue::default() };
@@ -350,7 +336,7 @@ fn lost(run: &RunReport, is_guaranteed: bool, successor: fn(&LossAtDeath) -> Los
     }
 }
 
-fn follower_values(run: &RunReport, number: Option<u64>, predicted: Option<f64>) -> MetricValue {
+fn follower_values(run: &RunAnalysis, number: Option<u64>, predicted: Option<f64>) -> MetricValue {
     let is_unknown = number.is_none() || run.consistency.verdict == Verdict::Unknown;
     MetricValue {
         value: number.map(|number| number as f64),

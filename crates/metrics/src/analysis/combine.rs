@@ -1,0 +1,177 @@
+//! Analyzes the runs of an experiment one at a time, and combines them into an [`ExperimentAnalysis`].
+
+use std::iter;
+
+use labctl_core::config::{Experiment, Pacing};
+use labctl_core::data::{DataError, LeftOut, Manifest, OneKey, RunData, SavedExperiment};
+use labctl_core::model::ReplicationOrder;
+
+use super::limits::check_limits;
+use super::summary::summarize;
+use super::{Causes, ComparedExperiment, ExperimentAnalysis, decline, origin};
+use crate::{
+    AllRounds, Depth, Expected, ExperimentFigures, JudgedQuorums, LastAckTotals, LatencySamples, RunAnalysis,
+    SideBySide, SteadyLoad,
+};
+
+/// Maximum number of simulations for an experiment that appears only in comparisons.
+const TRIALS_OF_OTHERS: u32 = 400;
+
+/// The analyzed runs of one experiment.
+struct Rounds {
+    first: ExperimentFigures,
+    later: Vec<RunAnalysis>,
+    /// The runs of the first round whose W exceeds the number of followers.
+    unreachable: Vec<LeftOut>,
+}
+
+impl ExperimentAnalysis {
+    /// Analyzes `saved`, and compares it with the `others` that have all their files. Returns `None` if it has no usable run.
+    ///
+    /// `none_lost_from` is the smallest W at which a system other than labnode is documented to lose no acknowledged write.
+    /// `configured` is the experiment as it is configured now, so that changing a limit needs no new run.
+    pub fn new(
+        saved: &mut SavedExperiment<'_>,
+        others: &mut [SavedExperiment<'_>],
+        none_lost_from: Option<u32>,
+        configured: Option<&Experiment>,
+    ) -> Result<Option<Self>, DataError> {
+        let runs = saved.read(|run| RunAnalysis::of(&run, Depth::Report, trials(&run)))?;
+        let Some(mut own) = Rounds::new(runs) else { return Ok(None) };
+        let mut compared = Vec::new();
+        for other in others {
+            match other.read(|run| for_comparison(&run, &own.first.runs[0].manifest)) {
+                Err(DataError::Missing { .. }) => {}
+                runs => compared.extend(Rounds::new(runs?)),
+            }
+        }
+        let mut left_out = saved.left_out.clone();
+        left_out.extend(saved.skipped_runs());
+        left_out.append(&mut own.unreachable);
+
+        let mut analysis = Self::combine(&own, &compared, saved.one_key);
+        for run in analysis.runs.iter_mut().chain(&mut analysis.rounds) {
+            run.apply_guarantee(none_lost_from);
+        }
+        analysis.none_lost_from = none_lost_from;
+        analysis.left_out = left_out;
+        analysis.configured = configured.cloned();
+        analysis.rows = summarize(&analysis);
+        if let Some(configured) = configured {
+            analysis.limits = check_limits(&analysis, configured);
+        }
+        Ok(Some(analysis))
+    }
+
+    /// Draws the conclusions that depend on the runs alone.
+    fn combine(own: &Rounds, others: &[Rounds], one_key: Option<OneKey>) -> Self {
+        let Rounds { first, later, .. } = own;
+        let all_rounds = AllRounds::new(first, later);
+        let experiments: Vec<&ExperimentFigures> = iter::once(own).chain(others).map(|rounds| &rounds.first).collect();
+        let mut systems = vec![first];
+        systems.extend(others.iter().map(|other| &other.first).filter(|other| first.is_comparable(other)));
+        if systems.len() == 1 {
+            systems.clear();
+        }
+        let mut all_runs: Vec<&RunAnalysis> = experiments.iter().flat_map(|experiment| &experiment.runs).collect();
+        all_runs.extend(iter::once(own).chain(others).flat_map(|rounds| &rounds.later));
+        let compared = if others.is_empty() { &[] } else { experiments.as_slice() };
+        let convergence = all_rounds.convergence();
+        let has_reordering = first.runs.len() > 1 && convergence.iter().any(|finding| finding.causes.reordered > 0);
+        let mut causes = Causes::new(&all_rounds);
+        let mut analysis = Self {
+            experiment: first.name.clone(),
+            runs: first.runs.iter().map(without_samples).collect(),
+            rounds: later.iter().map(without_samples).collect(),
+            paired: first.steps().cloned().collect(),
+            cost_per_ack: first.cost_per_ack,
+            diagnoses: causes.diagnose(&first.runs, &convergence),
+            experiments: compared.iter().copied().map(ComparedExperiment::from_figures).collect(),
+            side_by_side: SideBySide::of(&systems, &all_runs),
+            last_ack_totals: LastAckTotals::of(&systems),
+            latencies: all_rounds.latencies().to_vec(),
+            latency_trend: all_rounds.latency_trend(),
+            with_version_checks: if has_reordering { with_version_checks(&first.runs) } else { Vec::new() },
+            one_key: if first.runs.iter().any(RunAnalysis::is_append_log) { None } else { one_key },
+            simulations: origin::simulations(experiments.iter().copied()),
+            convergence,
+            causes,
+            claims: Vec::new(),
+            steady: None,
+            race: None,
+            none_lost_from: None,
+            limits: JudgedQuorums::default(),
+            rows: Vec::new(),
+            left_out: Vec::new(),
+            configured: None,
+        };
+        let others: Vec<_> =
+            others.iter().map(|other| AllRounds::without_samples(&other.first, &other.later)).collect();
+        analysis.claims = all_rounds.claims(&others, analysis.verdicts().full_quorum);
+        analysis.steady = analysis.steady_load(&first.config);
+        if analysis.has_race() && !analysis.is_nothing_written() {
+            let races = analysis.all_rounds().filter_map(|run| run.race.as_ref());
+            analysis.race = races.min_by_key(|race| !race.was_overwritten).cloned();
+        }
+        analysis
+    }
+
+    /// Simulates a constant write rate, if the falling rate may explain why divergence fell as W increased.
+    fn steady_load(&self, config: &Experiment) -> Option<SteadyLoad> {
+        let only_reordering = self.convergence.iter().all(|finding| finding.causes.reordered == finding.causes.total());
+        // Batches are bursts, so evenly spaced writes at the same mean rate would be another workload.
+        if config.workload.pacing != Pacing::Window || !only_reordering || decline(&self.convergence).is_none() {
+            return None;
+        }
+        let first = self.runs.first().filter(|first| first.expected.is_some())?;
+        SteadyLoad::of(config, self.completion_rate(first.quorum)?)
+    }
+}
+
+impl Rounds {
+    /// Leaves out the runs whose W exceeds the follower count, unless no other run remains. Returns `None` if the first round
+    /// has no run.
+    fn new(runs: Vec<RunAnalysis>) -> Option<Self> {
+        let (first, later): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| run.round == 1);
+        let has_reachable = first.iter().any(|run| run.quorum <= run.followers());
+        let (first, unreachable): (Vec<_>, Vec<_>) =
+            first.into_iter().partition(|run| !has_reachable || run.quorum <= run.followers());
+        let unreachable = unreachable.iter().map(|run| LeftOut::Unreachable {
+            quorum: run.manifest.quorum,
+            followers: run.followers(),
+            acknowledged: run.latency.n,
+        });
+        Some(Self { first: ExperimentFigures::from_runs(first)?, later, unreachable: unreachable.collect() })
+    }
+}
+
+fn without_samples(run: &RunAnalysis) -> RunAnalysis {
+    RunAnalysis { pairable: None, samples: LatencySamples::default(), ..run.clone() }
+}
+
+/// The model is simulated only for the first round, because its predictions apply to every round.
+fn trials(run: &RunData) -> Option<u32> {
+    if run.round == 1 { Expected::affordable_trials(&run.manifest.config) } else { None }
+}
+
+/// Analyzes another experiment's run in just enough detail to compare it with the experiment of `own`.
+fn for_comparison(run: &RunData, own: &Manifest) -> RunAnalysis {
+    let theirs = &run.manifest;
+    let is_other_system = own.system_name() != theirs.system_name() && own.config.workload == theirs.config.workload;
+    let depth = if is_other_system && run.round == 1 { Depth::Arrivals } else { Depth::Totals };
+    RunAnalysis::of(run, depth, trials(run).map(|trials| trials.min(TRIALS_OF_OTHERS)))
+}
+
+/// Simulates labnode with version checks at each W that the model applies to.
+fn with_version_checks(runs: &[RunAnalysis]) -> Vec<(u32, f64)> {
+    let mut means = Vec::new();
+    for run in runs {
+        let Some(expected) = &run.expected else { continue };
+        let mut config = run.manifest.config.clone();
+        config.network.order = ReplicationOrder::Version;
+        // A mean needs fewer trials than the probability that `expected` estimates.
+        let simulated = Expected::simulate(&config, run.manifest.quorum, expected.trials / 10);
+        means.push((run.quorum, simulated.diverged.mean));
+    }
+    means
+}

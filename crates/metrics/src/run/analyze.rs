@@ -1,0 +1,158 @@
+//! Computes a [`RunAnalysis`] from a run.
+
+use labctl_core::data::{RunData, at_once};
+
+use super::excerpts::{ConsistencyReport, DistributionCurves, WriteSeries, downsample};
+use super::messages::Messages;
+use super::{FaultReport, FinalValues, Listings, OverheadReport, Race, RunAnalysis, Summary, TracedWrite};
+use crate::arrivals::is_labnode;
+use crate::{
+    ArrivalFigures, ClientReads, Distortion, Expected, FailoverFigures, FaultFigures, LastWrites, Latency,
+    LatencySamples, LeaderEvidence, Load, Mechanism, Need, NothingWritten, Overhead, Overtaking, Pairable,
+    PollingResults, ReplicationHistory, RunConsistency, Sample, Spacing, Survival, Withheld, WriteFailures,
+    faults_left_out, keeps_order, ok_latencies, write_lives, write_overheads,
+};
+
+/// How much of a run is analyzed. Each depth includes the earlier ones; the results of a later one remain empty.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Depth {
+    /// Latency, the counts of divergent values, faults and losses.
+    Totals,
+    /// Lag, staleness and durability, which are the slowest analyses.
+    Arrivals,
+    /// The evidence for causes, and the excerpts and examples that a report shows.
+    Report,
+}
+
+impl RunAnalysis {
+    /// Analyzes a run. `trials` is the number of simulations of the model, or `None` to skip it.
+    pub fn of(run: &RunData, depth: Depth, trials: Option<u32>) -> Self {
+        let history = ReplicationHistory::of(run);
+        let (mut analysis, consistency) = Self::totals(&history);
+        let config = &run.manifest.config;
+        if config.faults.is_empty() && is_labnode(run) && Need::OwnDelays.is_met(run) {
+            analysis.expected = trials.map(|trials| Expected::simulate(config, run.manifest.quorum, trials));
+        }
+        if depth >= Depth::Arrivals {
+            analysis.add_arrivals(&history);
+        }
+        if depth >= Depth::Report {
+            analysis.add_write_histories(&history);
+            // Free the index of the trace first, so that the excerpts do not add to peak memory.
+            drop(history);
+            analysis.add_excerpts(run, &consistency);
+        }
+        analysis
+    }
+
+    /// Also returns the comparison of every value, which is too large to keep.
+    fn totals(history: &ReplicationHistory<'_>) -> (Self, RunConsistency) {
+        let run = history.run;
+        let (replaced, (latency, overhead, consistency, survival, pairable)) = at_once(
+            || if Need::Trace.is_met(run) { Some(history.copies().tally().overwritten_writes) } else { None },
+            || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
+        );
+        let course = WriteSeries::from_run(run);
+        let faults = FaultFigures::of(run, &consistency);
+        let analysis = Self {
+            quorum: latency.quorum,
+            round: run.round,
+            summary: Summary::from_parts(run, &latency, &overhead, &consistency),
+            distribution: DistributionCurves { quorum: latency.quorum, measured: Vec::new(), predicted: Vec::new() },
+            latency,
+            load: Load::of(run, &overhead),
+            distortion: Distortion::of(run, &overhead),
+            overhead: OverheadReport { figures: overhead, values_ms: Vec::new() },
+            consistency: ConsistencyReport::totals(&consistency),
+            faults: faults.map(|figures| FaultReport { figures, writes: course.plotted.clone() }),
+            failover: FailoverFigures::of(run),
+            faults_left_out: faults_left_out(run),
+            survival,
+            manifest: run.manifest.clone(),
+            course,
+            withheld: Withheld::all(run),
+            has_trace: !run.replication.is_empty() || run.writes.is_empty(),
+            has_stores: !run.settled.is_empty(),
+            keeps_order: keeps_order(&run.manifest.config),
+            nothing_written: NothingWritten::of(run),
+            contradictions: run.contradictions.clone(),
+            mechanism: Mechanism::of(run),
+            replaced,
+            pairable,
+            loses_nothing: false,
+            expected: None,
+            arrivals: None,
+            outside: None,
+            is_outside: false,
+            has_arrivals: false,
+            lives: Vec::new(),
+            evidence: None,
+            overtaking: None,
+            values: FinalValues::default(),
+            first_writes: Vec::new(),
+            listings: Listings::default(),
+            reads: Vec::new(),
+            race: None,
+            failures: WriteFailures::default(),
+            spacing: Spacing::default(),
+            last_writes: LastWrites::default(),
+            messages: Messages::default(),
+            samples: LatencySamples::default(),
+        };
+        (analysis, consistency)
+    }
+
+    fn add_arrivals(&mut self, history: &ReplicationHistory<'_>) {
+        let run = history.run;
+        self.outside = PollingResults::of(run);
+        if self.withheld(&[Need::Trace]).is_none() {
+            self.arrivals = Some(ArrivalFigures::from_copies(history.copies()));
+            // The followers' traces record arrivals even if the leader's trace was lost.
+            self.has_arrivals = self.has_trace || has_follower_traces(run);
+            return;
+        }
+        self.has_arrivals = self.outside.is_some();
+        if self.withheld(&[Need::Arrivals]).is_none() {
+            // Move these metrics out of the polling results, so that they are not serialized twice.
+            self.arrivals = self.outside.as_mut().and_then(|polled| polled.figures.take());
+            self.is_outside = self.has_arrivals;
+        }
+    }
+
+    fn add_write_histories(&mut self, history: &ReplicationHistory<'_>) {
+        self.evidence = Some(LeaderEvidence::of(history, &self.latency));
+        if self.withheld(&[Need::Trace]).is_none() {
+            self.arrivals = self.arrivals.take().map(|arrivals| arrivals.with_model(history.run));
+            self.lives = write_lives(history);
+        }
+    }
+
+    fn add_excerpts(&mut self, run: &RunData, consistency: &RunConsistency) {
+        let settled = &consistency.settled;
+        // A fault interrupts mostly slow writes, which would bias the distribution.
+        let latencies = if self.latency.cut_off == 0 { downsample(&ok_latencies(run)) } else { Vec::new() };
+        self.distribution = DistributionCurves::from_latency(&self.latency, latencies);
+        let overheads: Sample = write_overheads(run).iter().map(|write| write.overhead_us).collect();
+        self.overhead.values_ms = downsample(&overheads).into_iter().map(|point| point.ms).collect();
+        self.consistency.add_mismatches(consistency);
+        self.overtaking = Overtaking::of(run, settled.differing());
+        let mut lost_keys: Vec<&str> = self.survival.lost_writes.iter().map(|lost| lost.key.as_str()).collect();
+        lost_keys.extend(self.failover.iter().flat_map(|failover| &failover.lost_writes).map(|lost| lost.key.as_str()));
+        self.values = FinalValues::new(run, settled, lost_keys);
+        self.first_writes = TracedWrite::first_of(run);
+        self.listings = Listings::of(run);
+        self.reads = ClientReads::from_run(run);
+        self.race = Race::of(run, settled);
+        self.failures = WriteFailures::of(run);
+        self.spacing = Spacing::of(run);
+        self.last_writes = LastWrites::of(run, settled);
+        self.messages = Messages::of(run);
+        self.samples = LatencySamples::of(run);
+    }
+}
+
+/// Returns whether the followers' traces were collected. If every follower ended empty, an empty trace is complete.
+fn has_follower_traces(run: &RunData) -> bool {
+    let mut dumps = run.settled.iter().filter(|(node, _)| !node.is_leader()).peekable();
+    !run.arrivals.is_empty() || (dumps.peek().is_some() && dumps.all(|(_, dump)| dump.store.is_empty()))
+}
