@@ -26,8 +26,6 @@ pub mod config {
     pub use labctl_advice::round_trips::{
         MeasuredHost, RoundTimes, RoundTrips, RoundTripsProblem, read_round_trips, region_round_trips,
     };
-    #[expect(deprecated, reason = "keeps the released path")]
-    pub use labctl_core::config::backends;
     pub use labctl_core::config::{
         AfterLeaderDeath, Arrivals, Author, BackendChoice, CheckName, Clients, Coherence, Concurrency, Config,
         ConfigError, ConfigurableKind, Cover, CoverLine, CutFrom, Elapsed, Expect, Experiment, ExperimentName, Fault,

@@ -33,25 +33,3 @@ pub mod store;
 pub mod trace;
 pub mod transport;
 pub mod wire;
-
-/// Keeps the former path of a module that has moved to [`labctl_network`].
-macro_rules! moved {
-    ($($name:ident: {$($item:ident),+})+) => {$(
-        #[doc(hidden)]
-        #[deprecated(note = "use the module of the same name in `labctl_network`")]
-        pub mod $name {
-            pub use labctl_network::$name::{$($item),+};
-        }
-    )+};
-}
-
-moved! {
-    clock: {Clock, MAX_DURATION, elapsed_us}
-    delay: {
-        Delays, Distribution, FAMILIES, Family, LinkDelays, LinkPath, MAX_FOLLOWERS, Millis, Number, OrderedDirection,
-        OrderedLink, Parameters, Part, Uniform, named_stream, measured_distribution, seeded_delay_us
-    }
-    limits: {MARK, met, note}
-    poison: {ignore_poison}
-    proxy: {Order, ProxyConfig, WriteSource, mesh, run}
-}

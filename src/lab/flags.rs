@@ -35,7 +35,6 @@ impl Planned {
             request_timeout: flags
                 .add("--request-timeout-s", from.global_request_timeout_s, to.global_request_timeout_s)
                 .map(|timeout| timeout.duration()),
-            ..Overrides::default()
         };
         match overrides.apply(name, defined.clone(), &KINDS) {
             Ok((changed, _)) => {

@@ -16,19 +16,7 @@ use self::sources::Sources;
 const MODULE_ORDER: &[(&str, &[&str])] = &[
     (
         "crates/core/src",
-        &[
-            "former_names",
-            "collections",
-            "paths",
-            "platform",
-            "programs",
-            "suggestion",
-            "output",
-            "input",
-            "model",
-            "config",
-            "data",
-        ],
+        &["collections", "paths", "platform", "programs", "suggestion", "output", "input", "model", "config", "data"],
     ),
     ("crates/run/src", &["load", "sim"]),
 ];

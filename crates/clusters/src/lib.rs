@@ -52,15 +52,6 @@ use labctl_core::model::{BackendFacts, Dialer, Endpoints, NodeAction, NodeId, No
 /// The number of start attempts if another program takes one of the chosen ports.
 const PORT_TRIES: u32 = 5;
 
-labctl_core::former_names! {
-    Cleared = CleanupReport;
-    ProjectLeft = ExistingProject;
-    Tell<'a> = Notify;
-    Inside = OwnContainer;
-    Fate = OwnerStatus;
-    PlayCluster = UpCluster;
-}
-
 /// The leader's default port for `labctl up`. The followers use the next ports.
 pub const FIRST_PLAY_PORT: u16 = 8080;
 

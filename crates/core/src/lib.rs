@@ -11,7 +11,6 @@
 pub mod collections;
 pub mod config;
 pub mod data;
-mod former_names;
 pub mod input;
 pub mod model;
 pub mod output;

@@ -29,11 +29,6 @@ use tracing::subscriber::{NoSubscriber, with_default};
 use labctl_core::model::ignore_poison;
 use labctl_run::sim::SimError;
 
-labctl_core::former_names! {
-    PointFigures = PointMetrics;
-    PartFacts = ShardMetadata;
-}
-
 /// The points to simulate, and how.
 pub struct Work<'a> {
     /// The points, in the order in which their results are delivered.

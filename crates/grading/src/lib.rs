@@ -59,13 +59,7 @@ pub use grader::Grader;
 pub use integration::IntegrationRun;
 #[doc(hidden)]
 pub use integration::has_integration_tests;
-#[doc(hidden)]
-pub use test_cluster::NodeControl as NodePower;
 pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};
 #[doc(hidden)]
 pub use version::Checkout;
-
-labctl_core::former_names! {
-    Bench<'a> = TestCluster;
-}

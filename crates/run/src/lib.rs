@@ -29,11 +29,3 @@ pub mod sources;
 pub mod start;
 
 pub use labctl_systems as systems;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `execute`")]
-pub mod measure {
-    pub use crate::execute::{
-        ClusterRun, MeasuredRun, Measurement, Overlap, RunObserver, Turn, Turns, remote, run_experiment,
-    };
-}

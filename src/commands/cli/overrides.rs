@@ -1,5 +1,4 @@
 //! The flags of `labctl run` that replace settings of the experiment.
-#![allow(deprecated, reason = "the derived code initializes the released fields")]
 
 use std::time::Duration;
 
@@ -44,12 +43,6 @@ pub struct OverrideArgs {
     /// Whether links delay messages independently or deliver them in order
     #[arg(long, value_name = "LINK", value_parser = link(), help_heading = HEADING)]
     pub link: Option<LinkOrder>,
-    #[arg(skip)]
-    #[deprecated(note = "use `min_delay`, which accepts fractions of a millisecond")]
-    pub min_delay_ms: Option<u32>,
-    #[arg(skip)]
-    #[deprecated(note = "use `max_delay`, which accepts fractions of a millisecond")]
-    pub max_delay_ms: Option<u32>,
 }
 
 impl From<OverrideArgs> for Overrides {
@@ -65,8 +58,6 @@ impl From<OverrideArgs> for Overrides {
             request_timeout: args.request_timeout_s,
             order: args.order,
             link: args.link,
-            min_delay_ms: args.min_delay_ms,
-            max_delay_ms: args.max_delay_ms,
         }
     }
 }

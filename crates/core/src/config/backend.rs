@@ -66,23 +66,3 @@ settings! {
         zone_label: String = "zone".to_owned();
     }
 }
-
-/// Invokes a macro with the list of backends.
-#[deprecated(note = "use `BackendChoice` or `labctl_clusters::BACKENDS`")]
-#[macro_export]
-macro_rules! backends {
-    ($callback:ident) => {
-        $callback! {
-            /// Docker Compose: one container per node
-            Compose runs Containers by compose::ComposeKind;
-            /// One local process per node
-            Process runs Processes by process::ProcessKind;
-            /// Simulation: the same node code in virtual time
-            Sim runs VirtualTime by sim::SimKind;
-            /// Docker Swarm: containers on several machines
-            Swarm runs Containers by swarm::SwarmKind;
-        }
-    };
-}
-#[allow(deprecated, reason = "keeps the released path")]
-pub use backends;

@@ -32,8 +32,6 @@ mod timeouts;
 mod workload;
 
 pub use crate::model::ExperimentName;
-#[allow(deprecated, reason = "keeps the released path")]
-pub use backend::backends;
 pub use backend::{BackendChoice, SwarmSettings};
 pub use checks::refuse_values;
 pub use clients::{Clients, ReadShare, ReadTarget};

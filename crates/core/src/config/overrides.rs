@@ -23,10 +23,6 @@ pub struct Overrides {
     pub writes: Option<WriteCount>,
     pub concurrency: Option<Concurrency>,
     pub keys: Option<KeyCount>,
-    #[deprecated(note = "use `min_delay`")]
-    pub min_delay_ms: Option<u32>,
-    #[deprecated(note = "use `max_delay`")]
-    pub max_delay_ms: Option<u32>,
     pub min_delay: Option<Duration>,
     pub max_delay: Option<Duration>,
     pub replication_timeout: Option<Duration>,
@@ -75,14 +71,7 @@ impl Overrides {
     }
 
     fn sets_delay(&self) -> bool {
-        self.delay_bounds_ms() != (None, None)
-    }
-
-    #[expect(deprecated, reason = "the older fields still work")]
-    fn delay_bounds_ms(&self) -> (Option<f64>, Option<f64>) {
-        let min = self.min_delay.map(|min| in_units(min, NANOS_PER_MS)).or(self.min_delay_ms.map(f64::from));
-        let max = self.max_delay.map(|max| in_units(max, NANOS_PER_MS)).or(self.max_delay_ms.map(f64::from));
-        (min, max)
+        self.min_delay.is_some() || self.max_delay.is_some()
     }
 
     fn set_delay(&self, experiment: &mut Experiment) -> Result<(), String> {
@@ -97,8 +86,8 @@ impl Overrides {
         let current = network.delay.as_uniform_ms().filter(|_| network.delay.extra().is_zero());
         let (current_min, current_max) =
             current.or_else(|| Network::default().delay.as_uniform_ms()).unwrap_or_default();
-        let (min, max) = self.delay_bounds_ms();
-        let (min, max) = (min.unwrap_or(current_min), max.unwrap_or(current_max));
+        let min = self.min_delay.map_or(current_min, |min| in_units(min, NANOS_PER_MS));
+        let max = self.max_delay.map_or(current_max, |max| in_units(max, NANOS_PER_MS));
         if min > max {
             return Err(format!("--min-delay-ms ({min}) must not exceed --max-delay-ms ({max})"));
         }

@@ -67,11 +67,6 @@ pub use crate::output::sync_folder;
 use crate::collections::CollectBTree as _;
 use crate::model::{NodeId, Packed, RowIndex, WriteId};
 
-crate::former_names! {
-    SetAside = Archive;
-    Earlier<'a> = ArchiveRequest;
-}
-
 /// Every node's store at one point in time. Unreachable nodes are absent.
 pub type Snapshot = BTreeMap<NodeId, StoreDump>;
 

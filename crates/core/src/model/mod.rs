@@ -56,8 +56,6 @@ pub use replication::{
 };
 pub use row_index::RowIndex;
 pub use shard::Shard;
-#[expect(deprecated, reason = "this path is released too")]
-pub use store::StoreWords;
 pub use store::{AskedQuorum, STORES, Store};
 pub use system::yes;
 pub use system::{
@@ -69,10 +67,6 @@ pub use time::{Micros, TIME_LIMIT, TimeSpan};
 pub use time_text::parse_time;
 pub use trace::{ArrivalRow, ReplicationRow};
 pub use zones::Zones;
-
-crate::former_names! {
-    Act = NodeAction;
-}
 
 /// SHA-256 in hexadecimal.
 pub fn sha256(bytes: &[u8]) -> String {

@@ -23,10 +23,6 @@ pub use self::redis::{info_field, info_replicas};
 pub use self::rules::Rules;
 use super::accepted::{Accepted, either};
 
-crate::former_names! {
-    StoreWords = StoreModel;
-}
-
 /// All stores. To add one, define it in a new file and list it here.
 pub const STORES: &[StoreModel] = &[
     postgres::POSTGRES,
