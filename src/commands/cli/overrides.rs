@@ -35,7 +35,7 @@ pub struct OverrideArgs {
     #[arg(long, value_name = "S", value_parser = timeout, help_heading = HEADING)]
     pub replication_timeout_s: Option<Duration>,
     /// Timeout for one client write, in seconds or with a unit
-    #[arg(long, alias = "global-request-timeout-s", value_name = "S", value_parser = timeout, help_heading = HEADING)]
+    #[arg(long, value_name = "S", value_parser = timeout, help_heading = HEADING)]
     pub request_timeout_s: Option<Duration>,
     /// Whether a follower keeps the last write to arrive or the highest version
     #[arg(long, value_name = "ORDER", value_parser = order(), help_heading = HEADING)]

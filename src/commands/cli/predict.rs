@@ -16,7 +16,7 @@ pub struct Explore {
     #[arg(short, long, value_name = "NAME")]
     pub experiment: Option<ExperimentName>,
     /// Write quorums; values above the follower count are skipped [default: 1 to the follower count]
-    #[arg(long, alias = "quorum", value_name = "W,...", value_delimiter = ',')]
+    #[arg(long, value_name = "W,...", value_delimiter = ',')]
     pub quorums: Vec<Quorum>,
     /// Numbers of followers
     #[arg(long, value_name = "N,...", value_delimiter = ',')]
