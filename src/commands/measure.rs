@@ -13,7 +13,7 @@ use super::output::{bar_style, bars, note, say, say_advice, say_json, verbatim};
 use super::signals::{Activity, cancel_on_signal};
 use super::{advise, heartbeat};
 use crate::clusters::ImageLimit;
-use crate::commands::cli::{Exit, Format, Measure, MeasureAdditions, Paths};
+use crate::commands::cli::{Exit, Format, Measure, Paths};
 use crate::config::{Expect, Successor, Survive};
 use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
 use labctl_core::collections::CollectBTree as _;
@@ -22,12 +22,12 @@ use labctl_core::suggestion::Suggestion;
 /// The subdirectory of the data and report directories that holds one directory per measurement.
 pub(super) const DIRECTORY: &str = "measure";
 
-pub(super) async fn run(paths: &Paths, args: &Measure, additions: &MeasureAdditions) -> anyhow::Result<Exit> {
+pub(super) async fn run(paths: &Paths, args: &Measure) -> anyhow::Result<Exit> {
     let schedule = Schedule::new(args.duration, args.rate)?;
     let declared = Declarations {
-        patroni: additions.patroni.as_ref().map(|url| url.0.clone()),
-        manual_restart: additions.manual_restart,
-        min_replicas: additions.min_replicas_to_write,
+        patroni: args.patroni.as_ref().map(|url| url.0.clone()),
+        manual_restart: args.manual_restart,
+        min_replicas: args.min_replicas_to_write,
     };
     let database = labctl_measure::database_with(&args.url.0, &connect_options(args), &declared)?;
     if args.dry_run {
@@ -39,7 +39,7 @@ pub(super) async fn run(paths: &Paths, args: &Measure, additions: &MeasureAdditi
         return Ok(Exit::Success);
     }
     let cancel = cancel_on_signal(Activity::new("evaluating the samples taken so far"))?;
-    tokio::task::block_in_place(|| measure(paths, args, additions.details, &*database, schedule, cancel))
+    tokio::task::block_in_place(|| measure(paths, args, &*database, schedule, cancel))
 }
 
 fn connection_error(error: Error, address: String) -> anyhow::Error {
@@ -54,7 +54,6 @@ fn connection_error(error: Error, address: String) -> anyhow::Error {
 fn measure(
     paths: &Paths,
     args: &Measure,
-    details: bool,
     database: &dyn Database,
     schedule: Schedule,
     cancel: CancellationToken,
@@ -81,7 +80,7 @@ fn measure(
     let is_failed_check = args.check && matches!(verdict, Some(LimitVerdict::Fails(_)));
     let evidence = if is_failed_check { Ok(()) } else { measurement.require_replica() };
     if evidence.is_ok() || assessment.current.is_blocked {
-        present(&assessment, saved.as_deref(), paths, args, details)?;
+        present(&assessment, saved.as_deref(), paths, args)?;
     }
     evidence.with_context(|| database.address())?;
     Ok(match verdict {
@@ -163,23 +162,17 @@ fn details_command(data: &str, args: &Measure) -> Suggestion {
 }
 
 /// Prints the result, and writes the report if the samples were saved.
-fn present(
-    assessment: &Assessment<'_>,
-    data: Option<&Path>,
-    paths: &Paths,
-    args: &Measure,
-    details: bool,
-) -> anyhow::Result<()> {
+fn present(assessment: &Assessment<'_>, data: Option<&Path>, paths: &Paths, args: &Measure) -> anyhow::Result<()> {
     let report = data.and_then(Path::file_name).map(|name| paths.report.join(DIRECTORY).join(name));
     report.iter().try_for_each(|directory| assessment.write_report(directory))?;
     let page = report.map(|directory| directory.join("report.html").display().to_string());
     let data = data.map(|directory| directory.display().to_string());
     match args.format {
         Format::Text => {
-            say_advice(if details { assessment.to_text() } else { assessment.summary() });
+            say_advice(if args.details { assessment.to_text() } else { assessment.summary() });
             if let Some((page, data)) = page.zip(data) {
                 say!("Report: {page}\nFor the details, or to try other limits: {}", details_command(&data, args));
-            } else if !details {
+            } else if !args.details {
                 say!("For the evidence and every W, add --details.");
             }
         }

@@ -12,7 +12,7 @@ mod conformance;
 mod container;
 mod cover;
 mod doctor;
-pub mod exit;
+mod exit;
 mod experiments;
 mod explore;
 mod heartbeat;
@@ -34,6 +34,7 @@ mod up;
 mod wrapping;
 
 use std::env;
+use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::path::Path;
 use std::process::ExitCode;
@@ -42,31 +43,29 @@ use anyhow::Context;
 use labctl_run::execute::remote;
 
 use self::output::note;
-pub use self::output::usage;
 use crate::clusters::{Supervision, supervise, supervise_session};
-use crate::commands::cli::{Additions, Cli, Command, Exit, Paths};
+use crate::commands::cli::{Cli, Command, Exit, Paths};
 use crate::data::DataFolder;
 use crate::systems::{program, run_filters};
 
-/// Parses the arguments of this process, runs the command and prints any error.
+/// Runs the command in the arguments of this process.
 pub fn main() -> ExitCode {
-    let result = match Cli::from_env_with_additions() {
-        Ok((cli, additions)) => run_with(cli, &additions),
-        Err(error) => return usage(&error).into(),
+    run(env::args_os())
+}
+
+/// Runs a command line and prints any error. The first argument is the name of the program.
+pub fn run(args: impl IntoIterator<Item = impl Into<OsString>>) -> ExitCode {
+    let cli = match Cli::read(args.into_iter().map(Into::into)) {
+        Ok(cli) => cli,
+        Err(error) => return output::usage(&error).into(),
     };
-    result.unwrap_or_else(|error| {
+    dispatch(cli).unwrap_or_else(|error| {
         output::print_error(&exit::message(&error));
         exit::code(&error).into()
     })
 }
 
-/// Runs the selected command. Use [`exit::code`] to convert an error to an exit code.
-pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
-    run_with(cli, &Additions::default())
-}
-
-/// Like [`run()`], with all arguments from [`Cli::from_env_with_additions`].
-pub fn run_with(mut cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
+fn dispatch(mut cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
         Command::Node => return Ok(program::run()),
         Command::Proxy => return Ok(program::run_proxy()),
@@ -88,11 +87,11 @@ pub fn run_with(mut cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode>
         Command::Init(args) => block_on(init::init(&cli.paths, &args))?,
         Command::Probe(args) => block_on(probe::probe(&cli.paths, &args))?,
         Command::Conformance(args) => block_on(conformance::conformance(&cli.paths, &args))?,
-        Command::Measure(args) => block_on(measure::run(&cli.paths, &args, &additions.measure))?,
+        Command::Measure(args) => block_on(measure::run(&cli.paths, &args))?,
         Command::Advise(args) => advise::run(&cli.paths, &args),
         Command::Run(args) => block_on(run::run(&cli.paths, &args))?,
         Command::CheckConsistency(args) => lab::with(&cli.paths, |lab| check_consistency::run(lab, &args)),
-        Command::CheckHistory(args) => check_history::run(&args, additions.history_time_limit),
+        Command::CheckHistory(args) => check_history::run(&args),
         Command::Staleness(args) => lab::with(&cli.paths, |lab| staleness::staleness(lab, &args)),
         Command::Report(args) => lab::with(&cli.paths, |lab| report::report(lab, &args)),
         Command::Aside(args) => aside::aside(&cli.paths, &args),
@@ -129,7 +128,9 @@ fn prepare(paths: &Paths, uses_files: bool) -> anyhow::Result<()> {
     let colour = std::io::stderr().is_terminal() && env::var_os("NO_COLOR").is_none();
     let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(colour);
     // If stderr is closed, reporting the logging failure on stderr would panic.
-    log.log_internal_errors(false).without_time().with_target(false).init();
+    let log = log.log_internal_errors(false).without_time().with_target(false);
+    // A program that runs several commands, or that has its own logger, keeps the first logger.
+    let _ = log.try_init();
     Ok(())
 }
 

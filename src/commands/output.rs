@@ -172,7 +172,7 @@ pub(super) fn has_failed() -> bool {
 }
 
 /// Prints clap's message: help and version are results, everything else is a usage error.
-pub fn usage(error: &clap::Error) -> Exit {
+pub(super) fn usage(error: &clap::Error) -> Exit {
     let printed = mask_passwords(error).as_ref().unwrap_or(error).print();
     if error.use_stderr() {
         return Exit::Usage;

@@ -10,8 +10,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::{CommandFactory as _, Parser as _};
-use labctl::commands::cli::Cli;
+use labctl::commands::cli::definition;
 use labctl::config::{Config, Marking};
 use labctl::data::config_sha256;
 use labctl::systems::KINDS;
@@ -39,7 +38,11 @@ fn every_command_and_flag_is_accepted() {
             0 => part.split_whitespace().collect(),
             _ => vec![part],
         });
-        assert_eq!(Cli::try_parse_from(words).map(drop).map_err(|error| error.to_string()), Ok(()), "{line}");
+        assert_eq!(
+            definition().try_get_matches_from(words).map(drop).map_err(|error| error.to_string()),
+            Ok(()),
+            "{line}"
+        );
     }
 }
 
@@ -208,7 +211,7 @@ fn a_measurement_of_patroni_by_9f5a7c8d_is_assessed() {
 /// Each line of `options` has a command, an option, and the option's short form, default and accepted values.
 #[test]
 fn options_keep_their_defaults_and_values() {
-    let mut labctl = Cli::command();
+    let mut labctl = definition();
     labctl.build();
     for line in recorded("options").lines() {
         let words: Vec<&str> = line.split(' ').collect();

@@ -49,3 +49,7 @@ fn observer() {
 }
 
 const MAIN: fn() -> ExitCode = labctl::commands::main;
+
+fn command() -> ExitCode {
+    labctl::commands::run(["labctl", "run", "all"])
+}

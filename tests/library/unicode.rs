@@ -4,9 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::str::FromStr;
 
-use clap::Parser as _;
 use labctl::clusters::Service;
-use labctl::commands::cli::Cli;
+use labctl::commands::cli::definition;
 use labctl::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive, read_round_trips};
 use labctl::conformance::{OutputFile, Roster};
 use labctl::history::{check, jepsen};
@@ -99,7 +98,9 @@ fn single_values() {
 fn command_lines() {
     let samples =
         ["run 1,2 -e a,b --jobs auto --max-delay-ms 1.5s", "advise --regions eu-west-1:2 --p99 5ms --survive 1"];
-    for_each_variant(&samples, |line| Cli::try_parse_from(["labctl"].into_iter().chain(line.split(' '))).is_ok());
+    for_each_variant(&samples, |line| {
+        definition().try_get_matches_from(["labctl"].into_iter().chain(line.split(' '))).is_ok()
+    });
 }
 
 #[test]

@@ -21,33 +21,26 @@ const JSON_BYTES_PER_KEY: usize = 1_000;
 const EXPORT_BYTES_PER_OPERATION: usize = 600;
 const OUTPUT_BYTES_PER_TEXT_BYTE: usize = 8;
 
-pub(super) struct Check<'a> {
-    pub(super) args: &'a CheckHistory,
-    pub(super) time_limit: Duration,
-}
-
-impl Check<'_> {
-    pub(super) fn analyse(&self, file: &Path) -> anyhow::Result<Analysis> {
-        let memory_bytes =
-            machine::usable_memory_mib().map_or(usize::MAX, |mib| in_bytes(mib.saturating_sub(RESERVED_MIB)));
-        let history = load(file, self.args, memory_bytes).with_context(|| files::name(file))?;
-        if let Some(target) = &self.args.export_jepsen {
-            export(&history, target)?;
-        }
-        let mut options = Options::default();
-        options.example = Example::Earliest;
-        options.time_limit = self.time_limit;
-        options.memory_limit_bytes = in_bytes(self.args.memory_limit.into());
-        options.spare_memory_bytes = memory_bytes.saturating_sub(history.memory_needed());
-        options.on_long_search = note_long_search;
-        let started = cpu_time();
-        let analysis = check_with(&history, options);
-        let elapsed = cpu_time().saturating_sub(started);
-        if self.args.timing {
-            note!("{}: checked in {:.3} ms of CPU time", files::name(file), elapsed.as_secs_f64() * 1e3);
-        }
-        Ok(analysis)
+pub(super) fn analyse(args: &CheckHistory, file: &Path) -> anyhow::Result<Analysis> {
+    let memory_bytes =
+        machine::usable_memory_mib().map_or(usize::MAX, |mib| in_bytes(mib.saturating_sub(RESERVED_MIB)));
+    let history = load(file, args, memory_bytes).with_context(|| files::name(file))?;
+    if let Some(target) = &args.export_jepsen {
+        export(&history, target)?;
     }
+    let mut options = Options::default();
+    options.example = Example::Earliest;
+    options.time_limit = args.time_limit;
+    options.memory_limit_bytes = in_bytes(args.memory_limit.into());
+    options.spare_memory_bytes = memory_bytes.saturating_sub(history.memory_needed());
+    options.on_long_search = note_long_search;
+    let started = cpu_time();
+    let analysis = check_with(&history, options);
+    let elapsed = cpu_time().saturating_sub(started);
+    if args.timing {
+        note!("{}: checked in {:.3} ms of CPU time", files::name(file), elapsed.as_secs_f64() * 1e3);
+    }
+    Ok(analysis)
 }
 
 fn note_long_search(key: &str) {

@@ -5,24 +5,21 @@ mod files;
 mod several;
 mod text;
 
-use std::time::Duration;
-
 use anyhow::{Context, bail, ensure};
 
-use self::check::{Check, check_json_memory, conclude};
+use self::check::{analyse, check_json_memory, conclude};
 use super::output::{check_output, say_json};
 use crate::commands::cli::{CheckHistory, Exit, Format};
 use crate::metrics::UnmetGuarantee;
 
-pub(super) fn run(args: &CheckHistory, exact_time_limit: Option<Duration>) -> anyhow::Result<Exit> {
+pub(super) fn run(args: &CheckHistory) -> anyhow::Result<Exit> {
     let files = files::find([&args.file].into_iter().chain(&args.more_files))?;
     if let Some(target) = &args.export_jepsen {
         ensure!(files.len() == 1, "--export-jepsen needs exactly one history, not {}", files.len());
         check_output(target, [&files[0].path]).context("--export-jepsen")?;
     }
-    let check = Check { args, time_limit: exact_time_limit.unwrap_or(Duration::from_secs(args.time_limit.into())) };
-    let [file] = files.as_slice() else { return several::run(&check, &files) };
-    let analysis = match check.analyse(&file.path) {
+    let [file] = files.as_slice() else { return several::run(args, &files) };
+    let analysis = match analyse(args, &file.path) {
         Err(error) if file.is_empty_run(&error) => bail!(files::no_operations(&file.path)),
         result => result?,
     };

@@ -3,10 +3,10 @@
 use labctl_history::{Analysis, Guarantee};
 use serde::Serialize;
 
-use super::check::{Check, check_json_memory, conclude};
+use super::check::{analyse, check_json_memory, conclude};
 use super::files::{self, HistoryFile};
 use super::text;
-use crate::commands::cli::{Exit, Format};
+use crate::commands::cli::{CheckHistory, Exit, Format};
 use crate::commands::exit;
 use crate::commands::output::{note, say, say_json};
 use crate::report::number::listed;
@@ -40,12 +40,12 @@ struct FileResult {
     verdict: String,
 }
 
-pub(super) fn run(check: &Check<'_>, files: &[HistoryFile]) -> anyhow::Result<Exit> {
+pub(super) fn run(args: &CheckHistory, files: &[HistoryFile]) -> anyhow::Result<Exit> {
     let mut results = Vec::new();
     for (number, file) in (1..).zip(files) {
-        results.push(check_file(check, file, number).unwrap_or_else(|error| failure(file, &error)));
+        results.push(check_file(args, file, number).unwrap_or_else(|error| failure(file, &error)));
     }
-    match check.args.format {
+    match args.format {
         Format::Json => {
             check_json_memory(results.iter().flat_map(|result| &result.analysis))?;
             say_json(&results)?;
@@ -56,9 +56,8 @@ pub(super) fn run(check: &Check<'_>, files: &[HistoryFile]) -> anyhow::Result<Ex
     exit.ok_or_else(|| anyhow::anyhow!("none of the {} runs contains any operations", results.len()))
 }
 
-fn check_file(check: &Check<'_>, file: &HistoryFile, number: usize) -> anyhow::Result<FileResult> {
-    let Check { args, .. } = check;
-    let analysis = check.analyse(&file.path)?;
+fn check_file(args: &CheckHistory, file: &HistoryFile, number: usize) -> anyhow::Result<FileResult> {
+    let analysis = analyse(args, &file.path)?;
     if args.format == Format::Text {
         say!("==> {} <==", file.path.display());
         text::print(&analysis);

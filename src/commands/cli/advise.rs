@@ -12,7 +12,7 @@ use crate::model::{Distribution, Followers, Millis, Store};
 /// `labctl advise`.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("network").required(true))]
-pub struct Advise {
+pub(crate) struct Advise {
     /// An experiment whose delays and limits to use, or a data directory whose measured latencies to use
     #[arg(value_name = "EXPERIMENT|DIR", group = "network")]
     pub experiment: Option<PathBuf>,

@@ -11,7 +11,7 @@ use crate::config::{BackendChoice, CheckName, MAX_SEED};
 
 /// `labctl conformance`.
 #[derive(Debug, Args)]
-pub struct Conformance {
+pub(crate) struct Conformance {
     /// Experiments or systems to check [default: the default experiment]
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,

@@ -1,17 +1,18 @@
 //! The arguments of `labctl check-history`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, value_parser};
 use labctl_core::config::Guarantee;
 
 use super::Format;
-use super::time::seconds_rounded_up;
+use super::time::positive_seconds;
 
 /// `labctl check-history`.
 #[derive(Debug, Args)]
-pub struct CheckHistory {
+pub(crate) struct CheckHistory {
     /// A CSV file with the columns session,op,key,value,start_us,end_us,outcome, a Jepsen or Maelstrom history, a directory
     /// of runs, or - for standard input
     #[arg(value_name = "FILE")]
@@ -30,8 +31,8 @@ pub struct CheckHistory {
     #[arg(long, value_name = "KEY", allow_negative_numbers = true)]
     pub key: Option<String>,
     /// The CPU time for the search of one key with compare-and-set, deletes or repeated values
-    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = seconds_rounded_up)]
-    pub time_limit: u32,
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = positive_seconds)]
+    pub time_limit: Duration,
     /// The memory for the states of such a search
     #[arg(long, value_name = "MIB", default_value_t = 256, value_parser = value_parser!(u32).range(1..))]
     pub memory_limit: u32,

@@ -7,7 +7,7 @@ use crate::model::{Followers, Millis};
 
 /// `labctl init`. It discovers omitted values from a Compose file, or prompts for them on a terminal.
 #[derive(Debug, Clone, Default, PartialEq, Args)]
-pub struct Init {
+pub(crate) struct Init {
     /// Name for your system, also used for its experiment [default: mine]
     #[arg(long, value_name = "NAME")]
     pub name: Option<ExperimentName>,
@@ -108,7 +108,7 @@ pub struct Init {
 
 /// The HTTP API of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Interface {
+pub(crate) enum Interface {
     /// The lab's API (PUT and GET /kv/{key}, GET /debug/store) and variables (ROLE, FOLLOWERS, ...)
     Lab,
     /// A custom API, described by --write, --read and --dump
@@ -118,7 +118,7 @@ pub enum Interface {
 /// How a system's write quorum is configured. The names match those in `experiments.toml`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 #[value(rename_all = "snake_case")]
-pub enum QuorumTold {
+pub(crate) enum QuorumTold {
     /// By an environment variable at startup
     PerStart,
     /// By a request to the leader
@@ -129,7 +129,7 @@ pub enum QuorumTold {
 
 /// The component that delays replication messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum DelayedBy {
+pub(crate) enum DelayedBy {
     /// The nodes themselves
     Own,
     /// Proxies that labctl places between the nodes
@@ -138,7 +138,7 @@ pub enum DelayedBy {
 
 /// The unit of a variable that holds a delay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum DelayUnit {
+pub(crate) enum DelayUnit {
     /// Milliseconds
     Ms,
     /// Seconds

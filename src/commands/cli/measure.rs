@@ -5,7 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use clap::{Arg, ArgGroup, Args, Command, value_parser};
+use clap::{ArgGroup, Args, value_parser};
 
 use super::Format;
 use super::time::{positive_millis, seconds};
@@ -14,8 +14,8 @@ use crate::model::Millis;
 
 /// `labctl measure`.
 #[derive(Debug, Args)]
-#[command(group = ArgGroup::new("limit").multiple(true), args = MeasureAdditions::arguments())]
-pub struct Measure {
+#[command(group = ArgGroup::new("limit").multiple(true))]
+pub(crate) struct Measure {
     /// URL of the primary, such as postgres://user@host1,host2/database, redis://host or rediss://host; or "host=... dbname=..."
     pub url: DatabaseUrl,
     /// Maximum median write latency, such as 20ms
@@ -63,35 +63,23 @@ pub struct Measure {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
-}
-
-/// More arguments of `labctl measure`. Programs construct [`Measure`], so that struct cannot gain fields.
-#[derive(Debug, Default, PartialEq, Args)]
-pub(crate) struct MeasureAdditions {
     /// Address of any member's Patroni REST API; by default, port 8008 on the primary's host
     #[arg(long, value_name = "URL")]
-    pub(crate) patroni: Option<DatabaseUrl>,
+    pub patroni: Option<DatabaseUrl>,
     /// Declare that a failed primary is never restarted automatically (Redis and Valkey)
     #[arg(long)]
-    pub(crate) manual_restart: bool,
+    pub manual_restart: bool,
     /// Value of min-replicas-to-write, if it is set and CONFIG GET is unavailable (Redis and Valkey)
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
-    pub(crate) min_replicas_to_write: Option<u32>,
+    pub min_replicas_to_write: Option<u32>,
     /// Also print the evidence and the estimates for every W
     #[arg(long)]
-    pub(crate) details: bool,
-}
-
-impl MeasureAdditions {
-    fn arguments() -> Vec<Arg> {
-        let command = Self::augment_args(Command::new("measure"));
-        command.get_arguments().map(|argument| argument.clone().display_order(None)).collect()
-    }
+    pub details: bool,
 }
 
 /// A URL that may contain a password. It is validated later, because clap quotes a rejected value in its error.
-#[derive(Clone, PartialEq)]
-pub struct DatabaseUrl(pub String);
+#[derive(Clone)]
+pub(crate) struct DatabaseUrl(pub String);
 
 impl FromStr for DatabaseUrl {
     type Err = Infallible;

@@ -18,24 +18,20 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::str::FromStr;
-use std::time::Duration;
 
-use clap::error::ErrorKind;
-use clap::{ArgMatches, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
-pub use self::advise::Advise;
-pub use self::conformance::Conformance;
-pub use self::history::CheckHistory;
-pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
-pub(super) use self::measure::MeasureAdditions;
-pub use self::measure::{DatabaseUrl, Measure};
-pub use self::overrides::OverrideArgs;
-pub use self::predict::Explore;
-pub use self::report::ReportOptions;
-pub(super) use self::runs::is_drawn;
-pub use self::runs::{
-    Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
+pub(crate) use self::advise::Advise;
+pub(crate) use self::conformance::Conformance;
+pub(crate) use self::history::CheckHistory;
+pub(crate) use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
+pub(crate) use self::measure::Measure;
+pub(crate) use self::overrides::OverrideArgs;
+pub(crate) use self::predict::Explore;
+pub(crate) use self::report::ReportOptions;
+pub(crate) use self::runs::{
+    Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, Seed, StalenessArgs, Up,
 };
 pub(super) use self::time::millis;
 use self::time::whole_millis;
@@ -45,7 +41,7 @@ use crate::model::{Quorum, RunAs, StopSignal};
 /// Measures how the write quorum affects latency, consistency and durability in a replicated key-value store
 #[derive(Debug, Parser)]
 #[command(version = env!("LABCTL_VERSION"), propagate_version = true, after_help = exit_codes())]
-pub struct Cli {
+pub(crate) struct Cli {
     #[command(flatten)]
     pub paths: Paths,
     #[command(subcommand)]
@@ -53,35 +49,9 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// Parses the arguments of this process, for [`run`](super::run()).
-    ///
-    /// # Errors
-    /// As [`Self::from_env_with_additions`], or if an argument has no field in this struct.
-    pub fn from_env() -> Result<Self, clap::Error> {
-        Self::from_env_with_additions().and_then(without_additions)
-    }
-
-    /// Parses the arguments of this process, for [`run_with`](super::run_with). Unlike [`Parser::parse`], this also
-    /// returns the arguments that have no field in this struct.
-    ///
-    /// # Errors
-    /// As [`Parser::try_parse`], whose help text does not group the commands.
-    pub fn from_env_with_additions() -> Result<(Self, Additions), clap::Error> {
-        Self::with_additions(help::with_groups(Self::command()).try_get_matches()?)
-    }
-
-    fn with_additions(mut matches: ArgMatches) -> Result<(Self, Additions), clap::Error> {
-        let mut additions = Additions::default();
-        if let Some(measure) = matches.subcommand_matches("measure") {
-            additions.measure = MeasureAdditions::from_arg_matches(measure)?;
-        }
-        if let Some(check) = matches.subcommand_matches("check-history") {
-            // `CheckHistory::time_limit` holds only whole seconds.
-            let text = check.get_raw("time_limit").and_then(|mut values| values.next_back()?.to_str());
-            additions.history_time_limit =
-                text.and_then(|text| time::seconds(text).ok()).filter(|limit| limit.subsec_nanos() > 0);
-        }
-        Ok((Self::from_arg_matches_mut(&mut matches)?, additions))
+    /// Parses a command line. Unlike that of [`Parser::try_parse_from`], the help text groups the commands.
+    pub(super) fn read(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
+        Self::from_arg_matches_mut(&mut help::with_groups(definition()).try_get_matches_from(args)?)
     }
 }
 
@@ -89,23 +59,6 @@ impl Cli {
 #[doc(hidden)]
 pub fn definition() -> clap::Command {
     Cli::command()
-}
-
-fn without_additions((cli, additions): (Cli, Additions)) -> Result<Cli, clap::Error> {
-    if additions != Additions::default() {
-        let message = "this program would ignore a newer option, such as --patroni or a fraction in --time-limit; it must \
-                       call Cli::from_env_with_additions and commands::run_with\n";
-        return Err(clap::Error::raw(ErrorKind::UnknownArgument, message));
-    }
-    Ok(cli)
-}
-
-/// The arguments that were added after the release of a command's struct, which cannot gain fields.
-#[derive(Debug, Default, PartialEq)]
-#[non_exhaustive]
-pub struct Additions {
-    pub(super) measure: MeasureAdditions,
-    pub(super) history_time_limit: Option<Duration>,
 }
 
 /// Exit codes. They are a public interface on which scripts and CI jobs rely.
@@ -151,7 +104,7 @@ fn exit_codes() -> String {
 
 /// Input and output locations, shared by all commands.
 #[derive(Debug, Clone, Args)]
-pub struct Paths {
+pub(crate) struct Paths {
     /// Configuration file
     #[arg(long, global = true, help_heading = "Paths", value_name = "FILE", default_value = "experiments.toml")]
     pub config: PathBuf,
@@ -165,7 +118,7 @@ pub struct Paths {
 
 /// The subcommands. `help.rs` groups them by task.
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     /// Run an experiment at each write quorum, and write the report
     Run(Run),
     /// Compare each follower's saved values with the leader's
@@ -249,7 +202,7 @@ pub enum Command {
 
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
-pub enum Format {
+pub(crate) enum Format {
     /// Plain text
     #[default]
     Text,
@@ -259,15 +212,15 @@ pub enum Format {
 
 /// An argument that is either `all` or a comma-separated list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Selection<T> {
+pub(crate) enum Selection<T> {
     All,
     /// The listed items, in the order given.
     Some(Vec<T>),
 }
 
-pub type QuorumSelection = Selection<Quorum>;
+pub(crate) type QuorumSelection = Selection<Quorum>;
 
-pub type ExperimentSelection = Selection<ExperimentName>;
+pub(crate) type ExperimentSelection = Selection<ExperimentName>;
 
 impl<T: Ord + Clone + Display> Selection<T> {
     /// Parses `all`, or a list without duplicates.
@@ -318,23 +271,6 @@ mod tests {
     #[test]
     fn the_clap_definition_is_valid() {
         Cli::command().debug_assert();
-    }
-
-    #[test]
-    fn an_argument_without_a_field_is_refused_unless_the_caller_takes_the_additions() {
-        for (line, is_newer) in [
-            ("measure db --survive 1", false),
-            ("measure db --patroni db2", true),
-            ("measure db --manual-restart", true),
-            ("measure db --min-replicas-to-write 1", true),
-            ("measure db --details", true),
-            ("check-history file --time-limit 2m", false),
-            ("check-history file --time-limit 0.5", true),
-        ] {
-            let matches = Cli::command().get_matches_from(["labctl"].into_iter().chain(line.split(' ')));
-            let error = without_additions(Cli::with_additions(matches).unwrap()).err();
-            assert_eq!(error.is_some_and(|error| error.to_string().contains("run_with")), is_newer, "{line}");
-        }
     }
 
     #[test]

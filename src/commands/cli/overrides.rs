@@ -12,7 +12,7 @@ use crate::model::{Accepted as _, Followers, LinkOrder, Millis, ReplicationOrder
 const HEADING: &str = "Experiment overrides";
 
 #[derive(Debug, Clone, Copy, Default, Args)]
-pub struct OverrideArgs {
+pub(crate) struct OverrideArgs {
     /// Number of followers; the experiment's list of write quorums is adjusted to match
     #[arg(long, value_name = "N", help_heading = HEADING)]
     pub followers: Option<Followers>,

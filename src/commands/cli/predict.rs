@@ -11,7 +11,7 @@ use crate::model::{Distribution, Followers, LinkOrder, Quorum, ReplicationOrder,
 
 /// `labctl explore`. Each setting takes a list of values; omitted settings keep the experiment's value.
 #[derive(Debug, Args)]
-pub struct Explore {
+pub(crate) struct Explore {
     /// The experiment to vary [default: the file's default]
     #[arg(short, long, value_name = "NAME")]
     pub experiment: Option<ExperimentName>,

@@ -8,7 +8,7 @@ use crate::config::CoverLine;
 
 /// The report's title, author and templates.
 #[derive(Debug, Args)]
-pub struct ReportOptions {
+pub(crate) struct ReportOptions {
     /// Title of the report; later reports keep it until you pass another, or '' [default: `title` in `[report]`]
     #[arg(long, value_name = "TEXT", value_parser = line_or_empty)]
     pub title: Option<String>,

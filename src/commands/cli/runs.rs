@@ -4,7 +4,6 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::str::FromStr;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
 
@@ -19,7 +18,7 @@ const RANDOM_SEEDS: u64 = 1_000_000_000;
 
 /// How many quorums are measured at the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Jobs {
+pub(crate) enum Jobs {
     Auto,
     Number(NonZeroU32),
 }
@@ -37,7 +36,7 @@ impl FromStr for Jobs {
 
 /// `labctl run`.
 #[derive(Debug, Args)]
-pub struct Run {
+pub(crate) struct Run {
     /// Write quorums to run: `all` of the experiment's quorums, or a list such as 1,3,5. `all` also runs the
     /// integration tests [default: all]
     #[arg(value_name = "all|W[,W...]")]
@@ -54,7 +53,7 @@ pub struct Run {
     /// Seed for the delays and the workload; `random` draws one, which --resume and lists of W then reuse [default: the
     /// experiment's]
     #[arg(long, value_name = "SEED|random", value_parser = seed)]
-    pub seed: Option<u64>,
+    pub seed: Option<Seed>,
     /// Repeat the experiments in N rounds; each round runs every selected experiment once, with a new seed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=MAX_ROUNDS))]
     pub rounds: u32,
@@ -79,27 +78,34 @@ pub struct Run {
     pub format: Format,
 }
 
-/// The seed that `--seed random` drew. [`Run`] is a released type, so it cannot have a field for this.
-static DRAWN_SEED: AtomicU64 = AtomicU64::new(u64::MAX);
+/// The value of `--seed`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Seed {
+    Given(u64),
+    /// Drawn for `--seed random`.
+    Drawn(u64),
+}
 
-pub(crate) fn is_drawn(seed: u64) -> bool {
-    DRAWN_SEED.load(Ordering::Relaxed) == seed
+impl Seed {
+    pub(crate) const fn get(self) -> u64 {
+        match self {
+            Self::Given(seed) | Self::Drawn(seed) => seed,
+        }
+    }
 }
 
 /// Parses a seed, or draws one from the operating system's entropy.
-fn seed(text: &str) -> Result<u64, String> {
+fn seed(text: &str) -> Result<Seed, String> {
     if text == "random" {
-        let seed = RandomState::new().hash_one(()) % RANDOM_SEEDS;
-        DRAWN_SEED.store(seed, Ordering::Relaxed);
-        return Ok(seed);
+        return Ok(Seed::Drawn(RandomState::new().hash_one(()) % RANDOM_SEEDS));
     }
-    let seed = text.parse().ok().filter(|seed| *seed <= MAX_SEED);
+    let seed = text.parse().ok().filter(|seed| *seed <= MAX_SEED).map(Seed::Given);
     seed.ok_or_else(|| format!("must be `random` or a whole number from 0 to {MAX_SEED}"))
 }
 
 /// `labctl check-consistency`.
 #[derive(Debug, Args)]
-pub struct CheckConsistency {
+pub(crate) struct CheckConsistency {
     /// Experiments to check, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
@@ -110,7 +116,7 @@ pub struct CheckConsistency {
 
 /// `labctl staleness`.
 #[derive(Debug, Args)]
-pub struct StalenessArgs {
+pub(crate) struct StalenessArgs {
     /// Experiments to analyze, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
@@ -127,7 +133,7 @@ pub struct StalenessArgs {
 
 /// `labctl report`.
 #[derive(Debug, Args)]
-pub struct ReportArgs {
+pub(crate) struct ReportArgs {
     /// Experiments to report on, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
@@ -140,7 +146,7 @@ pub struct ReportArgs {
 
 /// `labctl aside`.
 #[derive(Debug, Args)]
-pub struct Aside {
+pub(crate) struct Aside {
     /// Remove the named archive; `all` removes every archive that contains only files written by labctl
     #[arg(long, value_name = "NAME|all")]
     pub remove: Option<PathBuf>,
@@ -151,7 +157,7 @@ pub struct Aside {
 
 /// `labctl compare`.
 #[derive(Debug, Args)]
-pub struct Compare {
+pub(crate) struct Compare {
     /// Data directory that contains W1, W2, ...
     #[arg(value_name = "A")]
     pub left: PathBuf,
@@ -174,7 +180,7 @@ pub struct Compare {
 
 /// Output format of `labctl compare`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
-pub enum CompareFormat {
+pub(crate) enum CompareFormat {
     /// Plain text
     #[default]
     Text,
@@ -186,7 +192,7 @@ pub enum CompareFormat {
 
 /// `labctl up`.
 #[derive(Debug, Args)]
-pub struct Up {
+pub(crate) struct Up {
     /// The write quorum
     #[arg(value_name = "W")]
     pub quorum: Quorum,
@@ -203,7 +209,7 @@ pub struct Up {
 
 /// `labctl probe`.
 #[derive(Debug, Args)]
-pub struct Probe {
+pub(crate) struct Probe {
     /// Name of an experiment or of a `[system.NAME]` table [default: the default experiment]
     #[arg(value_name = "NAME", default_value = "", hide_default_value = true)]
     pub name: String,

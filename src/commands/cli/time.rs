@@ -50,10 +50,10 @@ pub(super) fn with_unit(text: &str) -> Result<Duration, String> {
     parse_time(text).ok_or_else(|| format!("must be a time such as 8m or 90s, not {text}"))
 }
 
-/// Like [`seconds`], but refuses zero and rounds up.
-pub(super) fn seconds_rounded_up(text: &str) -> Result<u32, String> {
-    let rounded = u32::try_from(seconds(text)?.as_nanos().div_ceil(SECOND.as_nanos())).unwrap_or(u32::MAX);
-    if rounded == 0 { Err("must be greater than zero".to_owned()) } else { Ok(rounded) }
+/// Like [`seconds`], but refuses zero.
+pub(super) fn positive_seconds(text: &str) -> Result<Duration, String> {
+    let time = seconds(text)?;
+    if time.is_zero() { Err("must be greater than zero".to_owned()) } else { Ok(time) }
 }
 
 fn whole(text: &str, unit: Duration) -> Option<u32> {
@@ -83,7 +83,10 @@ mod tests {
             assert_eq!(millis(text).map(Millis::get), Ok(f64::from(expected)), "{text}");
         }
         assert_eq!(positive_millis("250us").map(Millis::get), Ok(0.25));
-        assert_eq!(["120", "2m", "500ms"].map(seconds_rounded_up), [Ok(120), Ok(120), Ok(1)]);
+        assert_eq!(
+            ["120", "2m", "500ms"].map(positive_seconds),
+            [120_000, 120_000, 500].map(Duration::from_millis).map(Ok)
+        );
         assert_eq!(seconds("1.5"), Ok(Duration::from_millis(1500)));
     }
 
@@ -93,6 +96,6 @@ mod tests {
             assert!(whole_millis(bad).is_err() && millis(bad).is_err() && seconds(bad).is_err(), "{bad}");
         }
         assert!(whole_millis("0.5").is_err() && positive_millis("0ms").is_err());
-        assert!(seconds_rounded_up("0").is_err());
+        assert!(positive_seconds("0").is_err());
     }
 }

@@ -3,7 +3,7 @@
 use labctl_core::input::read_file;
 use labctl_run::execute::Plan;
 
-use crate::commands::cli::{QuorumSelection, Run, is_drawn};
+use crate::commands::cli::{QuorumSelection, Run, Seed};
 use crate::commands::output::{note, write_file};
 
 /// The file next to an experiment's runs that contains the seed.
@@ -14,7 +14,8 @@ const MAX_BYTES: u64 = 100;
 pub(super) fn reuse(plan: &mut Plan, args: &Run) {
     let adds_to_runs = match args.seed {
         None => args.resume || matches!(args.quorums, Some(QuorumSelection::Some(_))),
-        Some(seed) => args.resume && is_drawn(seed),
+        Some(Seed::Drawn(_)) => args.resume,
+        Some(Seed::Given(_)) => false,
     };
     if adds_to_runs && let Some(seed) = saved(plan) {
         note!("seed {seed}, which was drawn for the saved runs of experiment {}", plan.name);
@@ -34,10 +35,10 @@ fn saved(plan: &Plan) -> Option<u64> {
 }
 
 /// Saves the plan's seed if this command drew it, and has saved a run with it.
-pub(super) fn remember(plan: &Plan) -> anyhow::Result<()> {
+pub(super) fn remember(plan: &Plan, args: &Run) -> anyhow::Result<()> {
     let seed = plan.experiment.seed;
     match &plan.data {
-        Some(data) if is_drawn(seed) && data.manifests().iter().any(|run| run.seed == seed) => {
+        Some(data) if args.seed == Some(Seed::Drawn(seed)) && data.manifests().iter().any(|run| run.seed == seed) => {
             write_file(&data.path().join(FILE), format!("{seed}\n").as_bytes())
         }
         _ => Ok(()),

@@ -28,7 +28,7 @@ use super::output::{self, note, say, say_json};
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat, own_text, report};
 use crate::clusters::ClusterError;
-use crate::commands::cli::{Exit, Format, Paths, Run};
+use crate::commands::cli::{Exit, Format, Paths, Run, Seed};
 use crate::config::Config;
 use crate::data::{DataFolder, SavedExperiment};
 use crate::lab::Results;
@@ -101,7 +101,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
             ChosenCover::new(lab, &plan.name, &presentation)?.remember()?;
         }
     }
-    if let Some(seed) = args.seed
+    if let Some(seed) = args.seed.map(Seed::get)
         && plans.iter().any(|plan| plan.experiment.seed == seed)
     {
         note!("seed {seed}");
@@ -115,7 +115,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let mut terminal = Terminal::new(lab, args, &config, &activity);
     let result = schedule.run(&mut terminal, &cancel).await;
     let mut outcome = terminal.into_outcome();
-    let result = result.and(plans.iter().try_for_each(drawn_seed::remember));
+    let result = result.and(plans.iter().try_for_each(|plan| drawn_seed::remember(plan, args)));
 
     // Each report compares its experiment with the others, so the reports follow all runs.
     activity.set("finishing the report");

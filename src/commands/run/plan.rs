@@ -7,7 +7,7 @@ use labctl_run::discovery;
 use labctl_run::execute::{Plan, Round};
 
 use super::drawn_seed;
-use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
+use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run, Seed};
 use crate::commands::container;
 use crate::commands::experiments::{self, network_in_words};
 use crate::commands::output::{self, note};
@@ -36,7 +36,7 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
             }
         }
         warn_of_unused_timeouts(&overrides, &experiment);
-        experiment.seed = args.seed.unwrap_or(experiment.seed);
+        experiment.seed = args.seed.map_or(experiment.seed, Seed::get);
         experiment.backend = args.backend.unwrap_or(experiment.backend);
         let mut plan = Plan::new(name, experiment);
         match &args.quorums {
