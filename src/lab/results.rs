@@ -52,7 +52,7 @@ impl Results {
         let conditions = Conditions::prevailing(&runs)?;
         runs.retain(|run| Conditions::of(run) == conditions);
         let mut first = runs.first()?.clone();
-        first.set_project(None);
+        first.project = None;
         let tests = ExperimentTests::read(folder).ok().flatten();
         let has_tests = Manifest::newest_tests(&runs).is_some()
             || tests.is_some_and(|tests| runs.iter().any(|run| tests.apply_to_run(run)));
@@ -161,7 +161,7 @@ fn changed_files(schedule: &Schedule) -> BTreeSet<String> {
 
 /// An archive, or the data of another project, is not expected to match the present code.
 fn is_from_project(run: &Manifest, data: &DataFolder, project: &Path) -> bool {
-    let directory = run.project().and_then(|project| project.directory.as_ref());
+    let directory = run.project.as_ref().and_then(|project| project.directory.as_ref());
     directory.is_none_or(|directory| resolve(&data.run(run.quorum).join(directory)) == resolve(project))
 }
 

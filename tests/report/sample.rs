@@ -246,6 +246,7 @@ fn manifest(name: &str, config: &Experiment, quorum: Quorum, (load_us, settle_us
         clocks: BTreeMap::new(),
         sources: Vec::new(),
         integration_tests: None,
+        project: None,
         load_cost: None,
     }
 }

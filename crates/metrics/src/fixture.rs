@@ -258,6 +258,7 @@ impl RunBuilder {
             clocks: BTreeMap::new(),
             sources: Vec::new(),
             integration_tests: None,
+            project: None,
             load_cost: None,
         }
     }

@@ -12,7 +12,7 @@ use super::reader::{Fields, Problems};
 use super::secrets::{self, Masked, Secrets, VariableError};
 use super::setting::Setting;
 use crate::collections::CollectBTree as _;
-use crate::model::{ExperimentName, Project, SystemName};
+use crate::model::{ExperimentName, SystemName};
 
 /// The key under which saved settings list the fingerprints of their variables.
 const FINGERPRINTS: &str = "env_fingerprints";
@@ -81,9 +81,6 @@ pub struct SystemSettings {
     /// The configuration file from which a recipe takes its masked values. Manifests omit it.
     #[serde(skip)]
     pub(super) values_from: Option<Box<Path>>,
-    /// The project that a run measured. `manifest.json` has it as a separate object, so that it affects no configuration hash.
-    #[serde(skip)]
-    pub(crate) project: Option<Box<Project>>,
 }
 
 /// Equality ignores the location of the configuration file.

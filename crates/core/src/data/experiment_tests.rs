@@ -44,7 +44,7 @@ impl ExperimentTests {
     /// The run that preceded the tests, with the fingerprint of the tested code.
     pub fn tested_run(&self) -> Manifest {
         let mut run = self.after_run.clone();
-        run.set_project(Some(Project { fingerprint: self.fingerprint.clone(), ..Project::default() }));
+        run.project = Some(Project { fingerprint: self.fingerprint.clone(), ..Project::default() });
         run
     }
 
@@ -96,7 +96,7 @@ impl ExperimentTests {
             tests: tests.clone(),
             one_key: tests.one_key,
             fingerprint,
-            after_run: Manifest { integration_tests: None, ..run },
+            after_run: Manifest { integration_tests: None, project: None, ..run },
         }
     }
 

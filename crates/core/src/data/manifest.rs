@@ -113,6 +113,10 @@ pub struct Manifest {
     /// The results of the integration tests. `labctl run all` saves them with the last run of its first round.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub integration_tests: Option<IntegrationTests>,
+    /// The user's project. `None` for built-in systems, and for runs of labctl 0.4 and earlier. It is saved in
+    /// `manifest.json`, but not in the manifests that other files embed.
+    #[serde(skip)]
+    pub project: Option<Project>,
 }
 
 fn serialize_masked<S: serde::Serializer>(config: &Experiment, serializer: S) -> Result<S::Ok, S::Error> {
@@ -180,21 +184,10 @@ impl Manifest {
         tested.max_by_key(|manifest| &manifest.started)?.integration_tests.as_ref()
     }
 
-    /// The user's project. `None` for built-in systems, and for runs of labctl 0.4 and earlier.
-    #[doc(hidden)]
-    pub fn project(&self) -> Option<&Project> {
-        self.config.system.settings.project.as_deref()
-    }
-
-    #[doc(hidden)]
-    pub fn set_project(&mut self, project: Option<Project>) {
-        self.config.system.settings.project = project.map(Box::new);
-    }
-
     /// Identifies the version of the user's code that the run measured.
     #[doc(hidden)]
     pub fn fingerprint(&self) -> Option<&Fingerprint> {
-        self.project()?.fingerprint.as_ref()
+        self.project.as_ref()?.fingerprint.as_ref()
     }
 
     /// The name of the measured system.

@@ -103,7 +103,7 @@ pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
     if let Some(directory) = project.as_ref().and_then(|project| resolve(folder, project.directory.as_ref()?)) {
         manifest.config.system.settings.set_folder(directory);
     }
-    manifest.set_project(project);
+    manifest.project = project;
     Ok(manifest)
 }
 

@@ -138,7 +138,7 @@ fn write_manifest(folder: &Path, manifest: &Manifest) -> Result<(), DataError> {
         #[serde(skip_serializing_if = "Option::is_none")]
         project: Option<&'a Project>,
     }
-    write_json(&folder.join("manifest.json"), &WithProject { manifest, project: manifest.project() })
+    write_json(&folder.join("manifest.json"), &WithProject { manifest, project: manifest.project.as_ref() })
 }
 
 fn write_checksums(folder: &Path, checksums: &Checksums) -> Result<(), DataError> {

@@ -60,7 +60,7 @@ pub(crate) fn subtitle(report: &ExperimentAnalysis, project: Option<&str>) -> St
     let manifest = &run.manifest;
     let config = &manifest.config;
     let subject = if config.system.kind.as_str() == "http" && report.experiment.as_str() == manifest.system_name() {
-        let saved_name = report.runs.iter().find_map(|run| run.manifest.project()?.name.as_deref());
+        let saved_name = report.runs.iter().find_map(|run| run.manifest.project.as_ref()?.name.as_deref());
         let name = project.or(saved_name).unwrap_or(manifest.system_name());
         format!("Project `{}`: one leader and", name.replace('`', "'").replace(char::is_control, " "))
     } else {

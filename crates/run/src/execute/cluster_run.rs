@@ -231,6 +231,7 @@ fn manifest(
         clocks: recorded.clocks.clone(),
         sources: run.sources.to_vec(),
         integration_tests: None,
+        project: None,
     })
 }
 

@@ -289,7 +289,7 @@ impl<O: Observer> Attempt<'_, O> {
             };
             let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
             let mut data = Handle::current().block_on(run.run_with(removals, turn, progress.as_ref(), &cancel))?;
-            data.manifest.set_project(round.project(&data.manifest));
+            data.manifest.project = round.project(&data.manifest);
             if serves_tests {
                 Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
             }

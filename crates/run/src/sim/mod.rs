@@ -162,6 +162,7 @@ fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<Ru
         clocks: BTreeMap::new(),
         sources: Vec::new(),
         integration_tests: None,
+        project: None,
     };
     let logs = NodeId::all(experiment.followers).map(|node| (node.to_string(), Vec::new())).collect_btree();
     Ok(recorded.into_run(manifest, logs))

@@ -81,7 +81,7 @@ fn integration_tests_apply_only_to_the_code_that_they_tested() {
     let of_code = |code: &str| {
         let mut run = run();
         let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), code.to_owned())].into()));
-        run.manifest.set_project(Some(Project { fingerprint, ..Project::default() }));
+        run.manifest.project = Some(Project { fingerprint, ..Project::default() });
         run
     };
     let folder = tempfile::tempdir().unwrap();
@@ -92,12 +92,12 @@ fn integration_tests_apply_only_to_the_code_that_they_tested() {
     assert_eq!([of_code("a"), of_code("b"), run()].map(|run| tests.apply_to_run(&run.manifest)), [true, false, true]);
     let mut with_script = of_code("a").manifest;
     let files = [("node.py", "a"), ("plot.py", "b")].map(|(name, sum)| (name.to_owned(), sum.to_owned()));
-    with_script.set_project(Some(Project { fingerprint: Some(Fingerprint::new(files.into())), ..Project::default() }));
+    with_script.project = Some(Project { fingerprint: Some(Fingerprint::new(files.into())), ..Project::default() });
     assert!(tests.apply_to_run(&with_script));
     let added = ["docker-compose.override.yml", "plot.py"].map(str::to_owned);
     assert_eq!(Vec::from_iter(without_added_files(added.clone().into(), &Fingerprint::default())), added[..1]);
     // Adding the results to the manifest keeps the fingerprint, and is no edit.
-    assert_eq!(Manifest::load(&data.run(quorum(3))).unwrap().project(), of_code("a").manifest.project());
+    assert_eq!(Manifest::load(&data.run(quorum(3))).unwrap().project, of_code("a").manifest.project);
     assert_eq!(run().save(&data.run(quorum(3))).unwrap(), None);
 }
 

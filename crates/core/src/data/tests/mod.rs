@@ -84,6 +84,7 @@ fn run() -> RunData {
             clocks: BTreeMap::new(),
             sources: Vec::new(),
             integration_tests: None,
+            project: None,
             load_cost: None,
         },
         writes: (0..100).map(write).collect(),
