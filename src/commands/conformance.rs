@@ -112,7 +112,7 @@ async fn check_each(
 ) -> anyhow::Result<Vec<Grade>> {
     let folder = if lab.is_some() { Some(Path::new(".")) } else { args.folder.as_deref() };
     let names: Vec<&str> = assignments.iter().map(|assignment| assignment.label).collect();
-    GradeFiles::check_paths(outputs, marking, &names, folder)?;
+    GradeFiles::check_outputs(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
     for assignment in assignments {
         let code = folder.or_else(|| own_code(assignment));
@@ -125,7 +125,7 @@ async fn check_each(
             (Some(_), mapping) => grader.submission(assignment, Some(Path::new(".")), mapping).await?,
             (None, mapping) => grader.submission(assignment, args.folder.as_deref(), mapping).await?,
         };
-        let mut grade = grader.grade_until_interrupted(&candidate, jobs(args)).await?;
+        let mut grade = grader.grade(&candidate, jobs(args)).await?;
         if let Some(checkout) = &checkout {
             grade.set_version(checkout);
         }

@@ -26,6 +26,6 @@ impl TestSuite for AssignmentTests {
         nodes: Option<SharedCluster>,
         cancel: &'a CancellationToken,
     ) -> Option<LocalBoxFuture<'a, anyhow::Result<IntegrationTests>>> {
-        Some(Box::pin(IntegrationRun::new(name, experiment, backend, cancel)?.run_with_one_key(nodes)))
+        Some(Box::pin(IntegrationRun::new(name, experiment, backend, cancel)?.run(nodes)))
     }
 }

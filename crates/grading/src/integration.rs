@@ -83,7 +83,7 @@ const TESTS: [Test; 8] = [
 ];
 
 /// Runs the integration tests of one experiment.
-pub struct IntegrationRun<'a> {
+pub(crate) struct IntegrationRun<'a> {
     name: &'a ExperimentName,
     experiment: &'a Experiment,
     backend: &'a dyn Backend,
@@ -98,7 +98,7 @@ pub struct IntegrationRun<'a> {
 impl<'a> IntegrationRun<'a> {
     /// Returns `None` if the tests do not apply to the experiment.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         name: &'a ExperimentName,
         experiment: &'a Experiment,
         backend: &'a dyn Backend,
@@ -115,17 +115,12 @@ impl<'a> IntegrationRun<'a> {
         })
     }
 
-    /// Runs the tests, and stops their nodes.
+    /// Runs the tests, and stops their nodes. For a user's key-value node, they include the `one-key` check.
+    /// The tests at W = 1 begin on `nodes`; see [`can_reuse_nodes`].
     ///
     /// # Errors
     /// If labctl is interrupted or the nodes cannot be stopped. A failed test is a result, not an error.
-    pub async fn run(self) -> anyhow::Result<IntegrationTests> {
-        self.run_with_one_key(None).await
-    }
-
-    /// Like [`Self::run`], but also returns the result of the `one-key` check for a user's key-value node. The tests at
-    /// W = 1 begin on `nodes`; see [`can_reuse_nodes`].
-    pub(crate) async fn run_with_one_key(mut self, nodes: Option<SharedCluster>) -> anyhow::Result<IntegrationTests> {
+    pub(crate) async fn run(mut self, nodes: Option<SharedCluster>) -> anyhow::Result<IntegrationTests> {
         if let Some(nodes) = nodes {
             let settings = self.settings(IntegrationTest::Healthy, Quorum::constant(1));
             self.cluster = LiveCluster::adopt(self.backend, nodes, settings, self.cancel).await;

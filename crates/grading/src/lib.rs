@@ -51,12 +51,11 @@ mod version;
 pub use assignment_tests::AssignmentTests;
 pub use candidate::{Assignment, Candidate};
 pub use checks::{CHECKS, Check, CheckedQuorum, not_judged};
-pub use class::{Class, ClassOptions, Roster, STOPS_WITH_PARENT, read_reports};
+pub use class::{Class, ClassOptions, Roster, STOPS_WITH_PARENT};
 pub use feedback::Issue;
-pub use formats::{GradeFiles, MarkedNodes, OUTPUTS, OutputFile, OutputFormat};
+pub use formats::{GradeFiles, OUTPUTS, OutputFile, OutputFormat};
 pub use grade::Grade;
 pub use grader::Grader;
-pub use integration::IntegrationRun;
 #[doc(hidden)]
 pub use integration::has_integration_tests;
 pub use test_cluster::{NodeControl, TestCluster};

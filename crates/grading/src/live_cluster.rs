@@ -14,7 +14,7 @@ use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest, 
 use labctl_run::load::Injector as _;
 use labctl_run::machine::CpuTicks;
 use labctl_run::nodes::{FaultInjector, SharedCluster, await_exit, check_nodes};
-use labctl_run::probe::Trial;
+use labctl_run::probe::{PriorStarts, Trial};
 use labctl_run::start::formation::Formation;
 use labctl_run::systems::{Clock, system_of};
 use tokio::time::timeout;
@@ -59,7 +59,14 @@ impl LiveCluster {
         let should_start =
             has_started && experiment.quorums.iter().all(|quorum| quorum.get() <= experiment.followers.get());
         Self::new(
-            Trial::start_knowing(should_start, formation, backend, name, &experiment, cancel).await?,
+            Trial::start(
+                &PriorStarts { has_started: should_start, formation: formation.clone() },
+                backend,
+                name,
+                &experiment,
+                cancel,
+            )
+            .await?,
             experiment,
             false,
             cancel,

@@ -1,7 +1,5 @@
 //! The results of checks, as saved in JSON.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 
 use labctl_core::config::{CheckName, Marking, Secrets};
@@ -192,35 +190,10 @@ impl CheckReport {
         self.seconds = seconds;
     }
 
-    /// Records an attempt.
-    pub fn add(&mut self, seed: u64, verdict: CheckVerdict, taken: Duration) {
-        self.seeds.push(seed);
-        self.seconds += taken.as_secs_f64();
-        if matches!(verdict, CheckVerdict::Fails(_)) {
-            self.failed_seeds.push(seed);
-        } else if !self.failed_seeds.is_empty() {
-            // Keep the description of the earlier failure.
-            return;
-        }
-        self.verdict = verdict;
-    }
-
     /// Whether the check counts towards the grade.
     #[must_use]
     pub const fn applies(&self) -> bool {
         !matches!(self.verdict, CheckVerdict::DoesNotApply { .. })
-    }
-
-    /// Marks a required check as not judged if only one of the attempts recorded by [`Self::add`] failed.
-    pub fn settle(&mut self) {
-        if let ([seed], true, CheckVerdict::Fails(BrokenRule { got, .. })) =
-            (self.failed_seeds.as_slice(), self.is_required, &self.verdict)
-        {
-            self.verdict = CheckVerdict::not_judged(match self.seeds.len() {
-                1 => format!("failed with seed {seed} and was not repeated: {got}"),
-                tried => format!("failed in 1 of {tried} attempts, with seed {seed}: {got}"),
-            });
-        }
     }
 
     /// Explains the verdict. For a failure, the lines give the request, the response, the rule and a command to repeat it.
@@ -315,21 +288,5 @@ mod tests {
             let failed = check(true, CheckVerdict::fails("s", "g", rule, None));
             assert_eq!(CheckReport { check: CheckName::NotEarly, ..failed }.is_hidden(&marking), is_hidden);
         }
-    }
-
-    #[test]
-    fn settle_discounts_a_single_failure() {
-        let judged = |tries: &[bool]| {
-            let mut report = CheckReport { seeds: Vec::new(), ..check(true, CheckVerdict::Passes) };
-            for (seed, fails) in (1..).zip(tries) {
-                let verdict = if *fails { CheckVerdict::fails("s", "g", "r", None) } else { CheckVerdict::Passes };
-                report.add(seed, verdict, Duration::ZERO);
-            }
-            report.settle();
-            (report.verdict.word(), report.times())
-        };
-        assert_eq!(judged(&[true, false, true]), ("fails", "failed 2 of 3 times".to_owned()));
-        assert_eq!(judged(&[true, false, false]), ("not judged", String::new()));
-        assert_eq!(judged(&[true]), ("not judged", String::new()));
     }
 }

@@ -34,11 +34,9 @@ use self::sandbox::Sandbox;
 use crate::candidate::Assignment;
 use crate::checks::not_judged;
 use crate::finding::OUT_OF_TIME;
-use crate::formats::read_grades;
 use crate::grade::{Grade, PENDING};
 use crate::grader::Grader;
 use crate::schedule::Overlap;
-use crate::verdict::NodeReport;
 use crate::version::Checkout;
 
 /// The time limit for one submission. It must leave time for every check to time out twice, so that a node that hangs
@@ -63,21 +61,6 @@ pub struct ClassOptions {
 }
 
 impl Class<'_> {
-    /// Runs the checks that have no verdict in `earlier`, one submission at a time. See [`Self::update`].
-    ///
-    /// # Errors
-    /// If the assignment or a mapping in the roster is unusable, `save` fails, or labctl is interrupted.
-    pub async fn grade(
-        &self,
-        roster: Roster,
-        earlier: Vec<NodeReport>,
-        save: &dyn Fn(&[NodeReport]) -> anyhow::Result<()>,
-    ) -> anyhow::Result<Vec<NodeReport>> {
-        let options = ClassOptions { resume: true, jobs: Some(NonZeroU32::MIN) };
-        let earlier = earlier.into_iter().map(Grade::from).collect();
-        Ok(reports(&self.update(roster, earlier, options, &mut |grades| save(&reports(grades))).await?))
-    }
-
     /// Grades the submissions, and merges the results into `earlier` by submission and check.
     ///
     /// `save` is called at the start, as results arrive, and before an interruption is reported. It always receives a grade
@@ -309,16 +292,4 @@ impl Class<'_> {
         block_in_place(|| drop(images));
         grade
     }
-}
-
-fn reports(grades: &[Grade]) -> Vec<NodeReport> {
-    grades.iter().map(|grade| grade.report.clone()).collect()
-}
-
-/// Reads the reports that `--write json=FILE` saved. A file that does not exist yet contains none.
-///
-/// # Errors
-/// If the file is unreadable or has another format.
-pub fn read_reports(file: &Path) -> anyhow::Result<Vec<NodeReport>> {
-    Ok(reports(&read_grades(file)?))
 }

@@ -17,7 +17,7 @@ use labctl_core::input::read_file;
 use labctl_core::output::{self, StagedFile, is_stream};
 
 use super::record::{self, MAX_FILE_BYTES, read_grades};
-use super::{OutputFile, locks};
+use super::{Kind, OutputFile, locks};
 use crate::checks::not_judged;
 use crate::class::{merge_into_class, recover_sources};
 use crate::grade::{Grade, PENDING};
@@ -106,7 +106,7 @@ impl<'a> GradeFiles<'a> {
         files.replaceable.extend(files.render(&earlier).into_iter().map(|file| (file.path, file.text)));
         // A record of labctl 0.2 has no checksums.
         for output in outputs.iter().filter(|output| output.is_record()) {
-            let unsigned = output.render_grades(&earlier, marking);
+            let unsigned = output.render(&earlier, marking);
             files.replaceable.extend(unsigned.into_iter().filter(|(path, text)| contains(path, text.as_bytes())));
         }
         files.recognize_unmarked_files(&earlier);
@@ -117,7 +117,7 @@ impl<'a> GradeFiles<'a> {
     fn recognize_unmarked_files(&mut self, earlier: &[Grade]) {
         let unmarked: Vec<Grade> =
             earlier.iter().map(|grade| Grade { outdated: BTreeMap::new(), ..grade.clone() }).collect();
-        let outputs = self.outputs.iter().filter(|output| !output.has_remarks());
+        let outputs = self.outputs.iter().filter(|output| !output.format.has_remarks);
         for Rendered { path, text, .. } in self.render_outputs(outputs, &unmarked) {
             if contains(&path, text.as_bytes()) {
                 self.replaceable.insert(path, text);
@@ -155,7 +155,7 @@ impl<'a> GradeFiles<'a> {
     ///
     /// # Errors
     /// If one of them cannot be written.
-    pub fn check_paths(
+    pub fn check_outputs(
         outputs: &'a [OutputFile],
         marking: &'a Marking,
         names: &[&str],
@@ -223,14 +223,14 @@ impl<'a> GradeFiles<'a> {
             if output.is_record() {
                 files.insert(0, Rendered { path, text: record::text(grades), is_pending: false });
             } else if output.is_per_node() {
-                for (position, (path, text)) in output.render_grades(grades, self.marking).into_iter().enumerate() {
+                for (position, (path, text)) in output.render(grades, self.marking).into_iter().enumerate() {
                     let grade = &grades[position];
                     if self.checked.as_ref().map_or(grade.is_listed(), |checked| checked.contains(&position)) {
                         files.push(Rendered { path, text, is_pending: self.checked.is_none() && grade.is_pending() });
                     }
                 }
             } else {
-                let text = output.format.write_grades(&self.rows(output, grades), self.marking);
+                let text = (output.format.write)(&self.rows(output, grades), self.marking);
                 files.push(Rendered { path, text, is_pending: false });
             }
         }
@@ -242,22 +242,13 @@ impl<'a> GradeFiles<'a> {
     fn rows(&self, output: &OutputFile, grades: &[Grade]) -> Vec<Grade> {
         let path = output.path();
         if let Some(checked) = &self.checked
-            && !output.is_spreadsheet()
-            && (output.is_for_one_student()
+            && output.format.kind != Kind::Spreadsheet
+            && (output.format.kind == Kind::Score
                 || !self.replaceable.get(path).is_some_and(|class| contains(path, class.as_bytes())))
         {
             return checked.iter().map(|position| grades[*position].clone()).collect();
         }
         grades.iter().filter(|grade| grade.is_listed()).cloned().collect()
-    }
-
-    /// Archives the existing files that cover all nodes.
-    #[doc(hidden)]
-    pub fn archive_all(&self) -> anyhow::Result<()> {
-        for path in self.outputs.iter().map(OutputFile::path).filter(|path| path.is_file() && !is_stream(path)) {
-            self.archive(path, &saved_content(path)?)?;
-        }
-        Ok(())
     }
 
     fn needs_copy(&self, path: &Path, saved: &[u8]) -> bool {

@@ -2,13 +2,16 @@
 
 use std::fmt::Write as _;
 
+use labctl_core::config::Marking;
 use labctl_text::escape_xml;
 
-use super::marked::MarkedNodes;
+use super::marked::{MarkedNodes, with_kept_results_marked};
+use crate::grade::Grade;
 use crate::verdict::{CheckReport, CheckVerdict};
 
 /// A failed required check is a `failure`. A check that was not judged or does not apply is `skipped`.
-pub(super) fn junit(marked: MarkedNodes<'_>) -> String {
+pub(super) fn junit(grades: &[Grade], marking: &Marking) -> String {
+    let marked = MarkedNodes { nodes: &with_kept_results_marked(grades), marking };
     let mut text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n".to_owned();
     for node in marked.nodes {
         let is_failure = |check: &&CheckReport| check.is_required && matches!(check.verdict, CheckVerdict::Fails(_));

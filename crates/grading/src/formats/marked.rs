@@ -4,7 +4,7 @@ use labctl_core::config::Marking;
 use labctl_text::truncated;
 
 use crate::feedback::command_for_author;
-use crate::grade::Grade;
+use crate::grade::{Grade, KEPT};
 use crate::verdict::{CheckReport, NodeReport};
 
 /// The most characters that Classroom 50 shows for one test.
@@ -12,16 +12,12 @@ const MAX_OUTPUT_CHARS: usize = 1_500;
 
 /// Reports, and the marking scheme that turns them into points.
 #[derive(Clone, Copy)]
-pub struct MarkedNodes<'a> {
+pub(super) struct MarkedNodes<'a> {
     pub nodes: &'a [NodeReport],
     pub marking: &'a Marking,
 }
 
 impl<'a> MarkedNodes<'a> {
-    pub(super) fn grades(self) -> Vec<Grade> {
-        self.nodes.iter().cloned().map(Grade::from).collect()
-    }
-
     fn worth(self, check: &CheckReport) -> u32 {
         if check.applies() { self.marking.points(check.check, check.is_required) } else { 0 }
     }
@@ -59,6 +55,20 @@ impl<'a> MarkedNodes<'a> {
     pub(super) fn is_complete(self) -> bool {
         self.nodes.iter().all(|node| node.is_complete(self.marking))
     }
+}
+
+/// The reports, with a mark on each kept result. The mark is in the title, because a platform may hide the output of a
+/// test that passed.
+pub(super) fn with_kept_results_marked(grades: &[Grade]) -> Vec<NodeReport> {
+    let mut reports = Vec::new();
+    for grade in grades {
+        let mut report = grade.report.clone();
+        for check in report.checks.iter_mut().filter(|check| grade.outdated.contains_key(&check.check)) {
+            check.title = format!("{} ({KEPT})", check.title);
+        }
+        reports.push(report);
+    }
+    reports
 }
 
 /// Converts `points` out of `max` to a grade out of `scale`, rounded to two decimal places.

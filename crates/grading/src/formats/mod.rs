@@ -21,10 +21,7 @@ use labctl_core::output::is_stream;
 use serde_json::json;
 
 pub use self::files::GradeFiles;
-pub use self::marked::MarkedNodes;
-pub(crate) use self::record::read_grades;
-use crate::grade::{Grade, KEPT};
-use crate::verdict::NodeReport;
+use crate::grade::Grade;
 
 /// In a file name, this placeholder requests one file per node.
 const NODE_PLACEHOLDER: &str = "{node}";
@@ -34,46 +31,40 @@ const MAX_NAME_BYTES: usize = 150;
 /// A format that `--write` accepts.
 pub struct OutputFormat {
     pub name: &'static str,
-    pub write: fn(MarkedNodes<'_>) -> String,
+    kind: Kind,
+    /// Whether the format has a place for a grade's remarks. Other formats mark each kept result.
+    has_remarks: bool,
+    write: fn(&[Grade], &Marking) -> String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// The complete grades, from which grading can resume.
+    Record,
+    /// A table for the teacher.
+    Spreadsheet,
+    /// The results that students may read.
+    Feedback,
+    /// A grading platform's file, which contains one score.
+    Score,
 }
 
 /// All output formats.
 pub const OUTPUTS: &[OutputFormat] = &[
-    OutputFormat { name: "json", write: |marked| platforms::pretty(&json!(marked.nodes)) },
-    OutputFormat { name: "csv", write: |marked| spreadsheets::csv(&marked.grades(), marked.marking) },
-    OutputFormat { name: "markdown", write: |marked| markdown::markdown(&marked.grades(), marked.marking) },
-    OutputFormat { name: "junit", write: junit::junit },
-    OutputFormat { name: "gradescope", write: platforms::gradescope },
-    OutputFormat { name: "classroom50", write: platforms::classroom50 },
-    OutputFormat { name: "vpl", write: platforms::vpl },
-    OutputFormat { name: "gradebook", write: |marked| spreadsheets::gradebook(&marked.grades(), marked.marking) },
+    OutputFormat {
+        name: "json",
+        kind: Kind::Record,
+        has_remarks: true,
+        write: |grades, _| platforms::pretty(&json!(grades)),
+    },
+    OutputFormat { name: "csv", kind: Kind::Spreadsheet, has_remarks: false, write: spreadsheets::csv },
+    OutputFormat { name: "markdown", kind: Kind::Feedback, has_remarks: true, write: markdown::markdown },
+    OutputFormat { name: "junit", kind: Kind::Feedback, has_remarks: false, write: junit::junit },
+    OutputFormat { name: "gradescope", kind: Kind::Score, has_remarks: false, write: platforms::gradescope },
+    OutputFormat { name: "classroom50", kind: Kind::Score, has_remarks: false, write: platforms::classroom50 },
+    OutputFormat { name: "vpl", kind: Kind::Score, has_remarks: false, write: platforms::vpl },
+    OutputFormat { name: "gradebook", kind: Kind::Spreadsheet, has_remarks: true, write: spreadsheets::gradebook },
 ];
-
-impl OutputFormat {
-    /// Like [`Self::write`], but includes the grades' remarks if the format has a place for them, and otherwise marks
-    /// each kept result.
-    fn write_grades(&self, grades: &[Grade], marking: &Marking) -> String {
-        match self.name {
-            "json" => platforms::pretty(&json!(grades)),
-            "markdown" => markdown::markdown(grades, marking),
-            "gradebook" => spreadsheets::gradebook(grades, marking),
-            "csv" => spreadsheets::csv(grades, marking),
-            _ => {
-                let nodes: Vec<_> = grades.iter().map(with_kept_results_marked).collect();
-                (self.write)(MarkedNodes { nodes: &nodes, marking })
-            }
-        }
-    }
-}
-
-/// The mark is in the title, because a platform may hide the output of a test that passed.
-fn with_kept_results_marked(grade: &Grade) -> NodeReport {
-    let mut report = grade.report.clone();
-    for check in report.checks.iter_mut().filter(|check| grade.outdated.contains_key(&check.check)) {
-        check.title = format!("{} ({KEPT})", check.title);
-    }
-    report
-}
 
 /// A request of the form `FORMAT=FILE`.
 pub struct OutputFile {
@@ -109,25 +100,12 @@ impl OutputFile {
         self.resumable_path().is_some_and(|path| !is_stream(path))
     }
 
-    fn has_remarks(&self) -> bool {
-        matches!(self.format.name, "json" | "markdown" | "gradebook")
-    }
-
-    fn is_spreadsheet(&self) -> bool {
-        matches!(self.format.name, "csv" | "gradebook")
-    }
-
-    /// Whether this is a grading platform's file, which contains one score.
-    fn is_for_one_student(&self) -> bool {
-        matches!(self.format.name, "gradescope" | "classroom50" | "vpl")
-    }
-
     /// Checks that this output can contain the grades of a class.
     ///
     /// # Errors
     /// If it would add up the points of several students.
     pub fn check_class(&self, students: usize) -> anyhow::Result<()> {
-        if students > 1 && !self.is_per_node() && self.is_for_one_student() {
+        if students > 1 && !self.is_per_node() && self.format.kind == Kind::Score {
             bail!(
                 "--write {}={}: this file contains one score, but the class has {students} students; put \
                  {NODE_PLACEHOLDER} in the file name to get one file per student",
@@ -141,7 +119,7 @@ impl OutputFile {
     /// The path, if this is a single JSON file from which grading can resume.
     #[must_use]
     pub fn resumable_path(&self) -> Option<&Path> {
-        (self.format.name == "json" && !self.is_per_node()).then(|| Path::new(&self.path))
+        (self.format.kind == Kind::Record && !self.is_per_node()).then(|| Path::new(&self.path))
     }
 
     /// Whether writing this output would replace the existing file `input`.
@@ -152,20 +130,14 @@ impl OutputFile {
 
     /// The path and contents of each file to write.
     #[must_use]
-    pub fn render(&self, marked: MarkedNodes<'_>) -> Vec<(PathBuf, String)> {
-        self.render_grades(&marked.grades(), marked.marking)
-    }
-
-    /// Like [`Self::render`], but includes the grades' remarks.
-    #[must_use]
-    pub fn render_grades(&self, grades: &[Grade], marking: &Marking) -> Vec<(PathBuf, String)> {
+    pub fn render(&self, grades: &[Grade], marking: &Marking) -> Vec<(PathBuf, String)> {
         if !self.is_per_node() {
-            return vec![(PathBuf::from(&self.path), self.format.write_grades(grades, marking))];
+            return vec![(PathBuf::from(&self.path), (self.format.write)(grades, marking))];
         }
         let mut taken = BTreeSet::new();
         let files = grades.chunks(1).map(|grade| {
             let path = self.path.replace(NODE_PLACEHOLDER, &unique_file_name(&grade[0].report.node, &mut taken));
-            (PathBuf::from(path), self.format.write_grades(grade, marking))
+            (PathBuf::from(path), (self.format.write)(grade, marking))
         });
         files.collect()
     }

@@ -3,9 +3,11 @@
 use std::env;
 use std::fmt::Write as _;
 
+use labctl_core::config::Marking;
 use serde_json::{Value, json};
 
-use super::marked::{MarkedNodes, scaled};
+use super::marked::{MarkedNodes, scaled, with_kept_results_marked};
+use crate::grade::Grade;
 use crate::verdict::CheckReport;
 
 const INCOMPLETE: &str =
@@ -21,7 +23,8 @@ fn test_name(check: &CheckReport) -> String {
 }
 
 /// Gradescope's `results.json`. A check that was not judged has no status.
-pub(super) fn gradescope(marked: MarkedNodes<'_>) -> String {
+pub(super) fn gradescope(grades: &[Grade], marking: &Marking) -> String {
+    let marked = MarkedNodes { nodes: &with_kept_results_marked(grades), marking };
     let tests = marked.scored_checks().map(|(node, check, points)| {
         let mut test = json!({
             "name": test_name(check),
@@ -52,7 +55,8 @@ fn gradescope_score(marked: MarkedNodes<'_>) -> Value {
 }
 
 /// Classroom 50's `result.json`. Its runner identifies the submission in environment variables.
-pub(super) fn classroom50(marked: MarkedNodes<'_>) -> String {
+pub(super) fn classroom50(grades: &[Grade], marking: &Marking) -> String {
+    let marked = MarkedNodes { nodes: &with_kept_results_marked(grades), marking };
     let variable = |name: &str| env::var(name).unwrap_or_default();
     let tests = marked.scored_checks().map(|(node, check, points)| {
         json!({
@@ -82,7 +86,8 @@ pub(super) fn classroom50(marked: MarkedNodes<'_>) -> String {
 }
 
 /// Comments and a grade for VPL. VPL stores the grade as printed, so it is scaled to the activity's maximum here.
-pub(super) fn vpl(marked: MarkedNodes<'_>) -> String {
+pub(super) fn vpl(grades: &[Grade], marking: &Marking) -> String {
+    let marked = MarkedNodes { nodes: &with_kept_results_marked(grades), marking };
     let mut text = String::new();
     for (node, check, _) in marked.scored_checks() {
         let _ = writeln!(text, "Comment :=>>- {}: {}", check.title, check.verdict.word());

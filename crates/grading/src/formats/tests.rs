@@ -26,7 +26,8 @@ fn node(name: &str, failed: &[CheckName]) -> NodeReport {
 }
 
 fn render_with(format: &str, nodes: &[NodeReport], marking: &Marking) -> String {
-    (OUTPUTS.iter().find(|output| output.name == format).unwrap().write)(MarkedNodes { nodes, marking })
+    let grades: Vec<Grade> = nodes.iter().cloned().map(Grade::from).collect();
+    (OUTPUTS.iter().find(|output| output.name == format).unwrap().write)(&grades, marking)
 }
 
 fn render(format: &str, nodes: &[NodeReport]) -> String {
@@ -131,7 +132,7 @@ fn names_and_node_output_stay_text() {
 fn each_student_gets_a_separate_file() {
     let nodes = ["a/b", "A-b", ".."].map(|name| node(name, &[]));
     let output: OutputFile = "markdown=out/{node}/x".parse().unwrap();
-    let files = output.render(MarkedNodes { nodes: &nodes, marking: &Marking::default() });
+    let files = output.render(&nodes.map(Grade::from), &Marking::default());
     let paths: Vec<_> = files.iter().map(|(path, _)| path.to_str().unwrap()).collect();
     assert_eq!(paths, ["out/a-b/x", "out/A-b-2/x", "out/_../x"]);
 }
@@ -191,8 +192,8 @@ fn every_format_marks_kept_results() {
             "markdown" | "gradebook" => ("earlier result kept for 2 of", 1),
             _ => ("earlier result kept", 2),
         };
-        let kept = format.write_grades(&[partly_kept()], &marking);
-        let current = format.write_grades(&[partly_kept().report.into()], &marking);
+        let kept = (format.write)(&[partly_kept()], &marking);
+        let current = (format.write)(&[partly_kept().report.into()], &marking);
         assert_eq!([&kept, &current].map(|text| text.matches(mark).count()), [count, 0], "{}", format.name);
         if ["junit", "gradescope", "vpl"].contains(&format.name) {
             assert_eq!(kept.replace(" (earlier result kept)", ""), current);

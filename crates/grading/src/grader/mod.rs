@@ -23,8 +23,6 @@ use crate::finding::OUT_OF_TIME;
 use crate::grade::Grade;
 use crate::verdict::{CheckVerdict, NodeReport};
 
-const ONE_AT_A_TIME: Option<NonZeroU32> = Some(NonZeroU32::MIN);
-
 /// Runs checks on real nodes.
 pub struct Grader<'a> {
     /// The checks to run, or all checks if this is empty.
@@ -38,21 +36,11 @@ pub struct Grader<'a> {
 }
 
 impl Grader<'_> {
-    /// Checks one submission. [`Assignment::candidate`] describes `folder` and `mapping`. If neither the assignment nor
+    /// Prepares one submission. [`Assignment::candidate`] describes `folder` and `mapping`. If neither the assignment nor
     /// `mapping` describes the submission in `folder`, its mapping is discovered.
     ///
     /// # Errors
-    /// If discovery is incomplete, and in the cases of [`Assignment::candidate`] and [`Self::grade`].
-    pub async fn grade_submission(
-        &self,
-        assignment: &Assignment<'_>,
-        folder: Option<&Path>,
-        mapping: Option<&str>,
-    ) -> anyhow::Result<Grade> {
-        self.grade_concurrently(&self.submission(assignment, folder, mapping).await?, ONE_AT_A_TIME).await
-    }
-
-    /// The candidate that [`Self::grade_submission`] checks.
+    /// If discovery is incomplete, and in the cases of [`Assignment::candidate`].
     #[doc(hidden)]
     pub async fn submission(
         &self,
@@ -66,15 +54,10 @@ impl Grader<'_> {
         }
     }
 
-    /// Discovers and checks the nodes of the user's own Compose file.
+    /// Discovers the nodes of the user's own Compose file.
     ///
     /// # Errors
-    /// If the nodes do not start or discovery is incomplete, and in the cases of [`Self::grade`].
-    pub async fn grade_lab(&self, assignment: &Assignment<'_>, compose_file: &Path) -> anyhow::Result<Grade> {
-        self.grade_concurrently(&self.lab(assignment, compose_file).await?, ONE_AT_A_TIME).await
-    }
-
-    /// The candidate that [`Self::grade_lab`] checks.
+    /// If the nodes do not start or discovery is incomplete.
     #[doc(hidden)]
     pub async fn lab(&self, assignment: &Assignment<'_>, compose_file: &Path) -> anyhow::Result<Candidate> {
         self.discover(assignment, Lab { file: compose_file, folder: None }).await
@@ -88,28 +71,13 @@ impl Grader<'_> {
         assignment.discover(lab, scope, self.notify, &stop).await
     }
 
-    /// Checks one candidate.
+    /// Checks one candidate on up to `jobs` clusters at a time, or on as many as the machine has room for. After an
+    /// interruption, it returns the verdicts that were already decided.
     ///
     /// # Errors
-    /// If labctl is interrupted, or the backend is unavailable. A fault in the candidate is a verdict, not an error.
-    pub async fn grade(&self, candidate: &Candidate) -> anyhow::Result<NodeReport> {
-        Ok(self.grade_concurrently(candidate, ONE_AT_A_TIME).await?.report)
-    }
-
-    /// Like [`Self::grade`], with up to `jobs` clusters at a time, or as many as the machine has room for.
-    #[doc(hidden)]
-    pub async fn grade_concurrently(&self, candidate: &Candidate, jobs: Option<NonZeroU32>) -> anyhow::Result<Grade> {
-        let grade = self.grade_until_interrupted(candidate, jobs).await;
-        if self.cancel.is_cancelled() { Err(ClusterError::Interrupted.into()) } else { grade }
-    }
-
-    /// Like [`Self::grade_concurrently`], but returns the verdicts that were decided before an interruption.
-    #[doc(hidden)]
-    pub async fn grade_until_interrupted(
-        &self,
-        candidate: &Candidate,
-        jobs: Option<NonZeroU32>,
-    ) -> anyhow::Result<Grade> {
+    /// If the backend is unavailable, or an interruption leaves no result. A fault in the candidate is a verdict, not an
+    /// error.
+    pub async fn grade(&self, candidate: &Candidate, jobs: Option<NonZeroU32>) -> anyhow::Result<Grade> {
         let stop = self.stop_at_deadline();
         let _ends_the_timer = stop.clone().drop_guard();
         let selected: Vec<&Check> = self.checks().collect();
