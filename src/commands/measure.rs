@@ -5,7 +5,7 @@ use std::{env, fs};
 
 use anyhow::Context;
 use indicatif::ProgressBar;
-use labctl_measure::{Assessment, ConnectOptions, Database, Declarations, Error, Measurement, Sampler, Schedule};
+use labctl_measure::{Assessment, ConnectOptions, Database, Error, Measurement, Sampler, Schedule};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
@@ -24,12 +24,7 @@ pub(super) const DIRECTORY: &str = "measure";
 
 pub(super) async fn run(paths: &Paths, args: &Measure) -> anyhow::Result<Exit> {
     let schedule = Schedule::new(args.duration, args.rate)?;
-    let declared = Declarations {
-        patroni: args.patroni.as_ref().map(|url| url.0.clone()),
-        manual_restart: args.manual_restart,
-        min_replicas: args.min_replicas_to_write,
-    };
-    let database = labctl_measure::database_with(&args.url.0, &connect_options(args), &declared)?;
+    let database = labctl_measure::database(&args.url.0, &connect_options(args))?;
     if args.dry_run {
         let [once, per_write, per_poll] = database.statements();
         match args.format {
@@ -63,7 +58,7 @@ fn measure(
     if !args.check && sampler.measurement().cluster.policy.quorum == 0 {
         sampler.measurement().require_replica().with_context(|| database.address())?;
     }
-    Assessment::check_arguments_excluding(sampler.measurement(), &limits(args), &args.zone, &args.exclude)?;
+    Assessment::check_arguments(sampler.measurement(), &limits(args), &args.zone, &args.exclude)?;
     if !args.no_save {
         [&paths.data, &paths.report].into_iter().try_for_each(|root| check_writable(&root.join(DIRECTORY)))?;
     }
@@ -75,7 +70,7 @@ fn measure(
         outcome.with_context(|| database.address())?;
     }
 
-    let assessment = Assessment::excluding(&measurement, &limits(args), &args.zone, &args.exclude)?;
+    let assessment = Assessment::new(&measurement, &limits(args), &args.zone, &args.exclude)?;
     let verdict = assessment.current.verdict();
     let is_failed_check = args.check && matches!(verdict, Some(LimitVerdict::Fails(_)));
     let evidence = if is_failed_check { Ok(()) } else { measurement.require_replica() };
@@ -94,7 +89,14 @@ fn measure(
 
 fn connect_options(args: &Measure) -> ConnectOptions {
     let variables = env::vars_os().map(|(name, value)| (name.display().to_string(), value.display().to_string()));
-    ConnectOptions { environment: variables.collect_btree(), ca_file: args.cacert.clone(), wait: args.wait }
+    ConnectOptions {
+        environment: variables.collect_btree(),
+        ca_file: args.cacert.clone(),
+        wait: args.wait,
+        patroni: args.patroni.as_ref().map(|url| url.0.clone()),
+        manual_restart: args.manual_restart,
+        min_replicas: args.min_replicas_to_write,
+    }
 }
 
 fn limits(args: &Measure) -> Expect {

@@ -29,19 +29,13 @@ pub struct Assessment<'a> {
 }
 
 impl<'a> Assessment<'a> {
-    /// `zones` has the `NODE=ZONE` arguments of `--zone`.
+    /// `zones` has the `NODE=ZONE` arguments of `--zone`. `excluded` has those of `--exclude`: standbys, `role=NAME` and
+    /// `database=NAME`.
     ///
     /// # Errors
-    /// If the zones are invalid or incomplete, or the number of working replicas is not supported.
-    pub fn new(measurement: &'a Measurement, limits: &Expect, zones: &[String]) -> Result<Self, AdviceError> {
-        Self::excluding(measurement, limits, zones, &[])
-    }
-
-    /// Like [`Self::new`], with the arguments of `--exclude`: standbys, `role=NAME` and `database=NAME`.
-    ///
-    /// # Errors
-    /// As for [`Self::new`], or if the store cannot exclude anything.
-    pub fn excluding(
+    /// If the zones are invalid or incomplete, the number of working replicas is not supported, or the store cannot
+    /// exclude anything.
+    pub fn new(
         measurement: &'a Measurement,
         limits: &Expect,
         zones: &[String],
@@ -57,7 +51,7 @@ impl<'a> Assessment<'a> {
     /// Assesses a question that was derived from [`Measurement::question`].
     ///
     /// # Errors
-    /// As for [`Self::excluding`].
+    /// As for [`Self::new`].
     pub fn of_question(
         measurement: &'a Measurement,
         mut question: Question,
@@ -170,15 +164,7 @@ impl<'a> Assessment<'a> {
     ///
     /// # Errors
     /// As for [`Self::new`].
-    pub fn check_arguments(measurement: &Measurement, limits: &Expect, zones: &[String]) -> Result<(), AdviceError> {
-        Self::check_arguments_excluding(measurement, limits, zones, &[])
-    }
-
-    /// Finds the errors of [`Self::excluding`] before any sample is taken.
-    ///
-    /// # Errors
-    /// As for [`Self::excluding`].
-    pub fn check_arguments_excluding(
+    pub fn check_arguments(
         measurement: &Measurement,
         limits: &Expect,
         zones: &[String],
@@ -186,7 +172,7 @@ impl<'a> Assessment<'a> {
     ) -> Result<(), AdviceError> {
         let acknowledged_ms = vec![Some(0.0); measurement.cluster.standbys.len()];
         let rounds = vec![Round { local_ms: 0.0, acknowledged_ms, resolution_ms: 0.0 }];
-        Assessment::excluding(&Measurement { rounds, ..measurement.clone() }, limits, zones, excluded).map(drop)
+        Assessment::new(&Measurement { rounds, ..measurement.clone() }, limits, zones, excluded).map(drop)
     }
 }
 

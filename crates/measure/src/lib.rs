@@ -45,24 +45,18 @@ pub use evidence::STOPPED_EARLY;
 pub use measurement::{Cluster, Measurement, Policy, Round, Standby};
 pub use sampler::{MAX_DURATION, MAX_RATE, Sampler, Schedule};
 pub use saved::MEASUREMENT_FILE;
-pub use url::{ConnectOptions, Declarations};
+pub use url::ConnectOptions;
 
 /// Resolves a URL or a libpq connection string to a database, without connecting to it.
 ///
 /// # Errors
 /// If the URL or an option is invalid. The message never quotes the URL, which may contain a password.
 pub fn database(url: &str, options: &ConnectOptions) -> Result<Box<dyn Database>, Error> {
-    database_with(url, options, &Declarations::default())
-}
-
-/// Like [`database`], with what the user knows about the cluster.
-#[doc(hidden)]
-pub fn database_with(url: &str, options: &ConnectOptions, declared: &Declarations) -> Result<Box<dyn Database>, Error> {
     let url = url::Url::parse(url, options)?;
     match url.scheme.as_str() {
-        "postgres" | "postgresql" => Ok(Box::new(postgres::Hosts::new(url, options, declared)?)),
+        "postgres" | "postgresql" => Ok(Box::new(postgres::Hosts::new(url, options)?)),
         "redis" | "rediss" | "redis+unix" | "valkey" | "valkeys" | "valkey+unix" | "unix" => {
-            Ok(Box::new(redis::Settings::new(url, options, declared)?))
+            Ok(Box::new(redis::Settings::new(url, options)?))
         }
         _ => Err(Error::invalid(url::EXPECTED)),
     }

@@ -68,17 +68,8 @@ pub struct Sampler {
 }
 
 impl Sampler {
-    /// Connects and discovers the replicas, without writing anything.
-    ///
-    /// # Errors
-    /// If the connection fails, privileges are missing, or the server is not a primary with at least one replica.
-    pub fn connect(database: &dyn Database, cancel: CancellationToken) -> Result<Self, Error> {
-        let sampler = Self::open(database, cancel)?;
-        sampler.measurement.require_replica()?;
-        Ok(sampler)
-    }
-
-    /// Like [`Self::connect`], but accepts a primary without replicas, whose setting can still be checked.
+    /// Connects and discovers the replicas, without writing anything. A primary without replicas is accepted, because its
+    /// setting can still be checked.
     ///
     /// # Errors
     /// If the connection fails, privileges are missing, or the server is not a primary.

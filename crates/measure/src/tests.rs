@@ -92,8 +92,8 @@ fn a_dry_run_lists_the_requests_to_patroni() {
         (Some("http://ann:horse@db3"), "--patroni: remove the credentials"),
         (Some("ftp://db3"), "--patroni: expected the address"),
     ] {
-        let declared = Declarations { patroni: address.map(str::to_owned), ..Declarations::default() };
-        let last = match database_with("postgres://db1,db2", &options(&[]), &declared) {
+        let declared = ConnectOptions { patroni: address.map(str::to_owned), ..options(&[]) };
+        let last = match database("postgres://db1,db2", &declared) {
             Ok(database) => database.statements()[0].last().unwrap().clone(),
             Err(error) => error.to_string(),
         };
@@ -106,7 +106,7 @@ fn a_server_that_never_responds_times_out() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     for scheme in ["postgres", "redis"] {
         let url = format!("{scheme}://ann:x@{}?connect_timeout=1", listener.local_addr().unwrap());
-        let error = Sampler::connect(&*database(&url, &options(&[])).unwrap(), CancellationToken::new()).err().unwrap();
+        let error = Sampler::open(&*database(&url, &options(&[])).unwrap(), CancellationToken::new()).err().unwrap();
         assert!(error.to_string().contains("did not respond within 1 s; check the server, the firewall"), "{error}");
     }
 }

@@ -25,12 +25,6 @@ pub struct ConnectOptions {
     pub ca_file: Option<String>,
     /// The number of replicas for which a Redis application waits, which the server cannot report.
     pub wait: Option<u32>,
-}
-
-/// Facts about a cluster that its primary cannot report.
-#[doc(hidden)]
-#[derive(Clone, Default)]
-pub struct Declarations {
     /// The URL of Patroni's REST API.
     pub patroni: Option<String>,
     /// Whether a failed Redis primary is never restarted automatically.

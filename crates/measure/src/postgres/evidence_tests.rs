@@ -57,7 +57,7 @@ fn no_quorum_passes_a_latency_limit_if_replay_was_not_timed() {
         assert_eq!(verdicts(&durability), ["passes", "passes", "fails"]);
         assert_eq!(durability.advice.quorum, Some(1));
     }
-    let excluded = Assessment::excluding(&overridden, &p99(20.0), &[], &["role=app".to_owned()]).unwrap();
+    let excluded = Assessment::new(&overridden, &p99(20.0), &[], &["role=app".to_owned()]).unwrap();
     assert_eq!(outcome(&excluded), LOWERED);
 }
 

@@ -13,7 +13,7 @@ use super::pgpass;
 use crate::error::Error;
 use crate::tls::{SYSTEM_ROOTS, SslMode, Tls};
 use crate::transport::{Endpoint, connect_timeout};
-use crate::url::{ConnectOptions, Declarations, Url};
+use crate::url::{ConnectOptions, Url};
 
 /// Each supported parameter and its environment variable.
 const PARAMETERS: [(&str, &str); 19] = [
@@ -81,13 +81,13 @@ const SOCKET_DIRECTORIES: [&str; 2] = ["/var/run/postgresql", "/tmp"];
 pub(crate) struct Hosts(pub(super) Vec<Settings>);
 
 impl Hosts {
-    pub(crate) fn new(mut url: Url, options: &ConnectOptions, declared: &Declarations) -> Result<Self, Error> {
-        if declared.manual_restart || declared.min_replicas.is_some() {
+    pub(crate) fn new(mut url: Url, options: &ConnectOptions) -> Result<Self, Error> {
+        if options.manual_restart || options.min_replicas.is_some() {
             return Err(Error::invalid("--manual-restart and --min-replicas-to-write apply only to Redis and Valkey"));
         }
         translate_aliases(&mut url)?;
         add_defaults(&mut url, options);
-        let hosts = url.per_host()?.into_iter().map(|url| Settings::new(url, options, declared));
+        let hosts = url.per_host()?.into_iter().map(|url| Settings::new(url, options));
         hosts.collect::<Result<_, _>>().map(Self)
     }
 }
@@ -106,7 +106,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    fn new(mut url: Url, options: &ConnectOptions, declared: &Declarations) -> Result<Self, Error> {
+    fn new(mut url: Url, options: &ConnectOptions) -> Result<Self, Error> {
         remove_unused(&mut url);
         check_supported(&url, options)?;
         let port = url.port(5432)?;
@@ -128,7 +128,7 @@ impl Settings {
         if let Ok(Some(password)) = &password {
             login.password(password);
         }
-        let patroni = match &declared.patroni {
+        let patroni = match &options.patroni {
             Some(address) => Api::parse(address, options)?,
             None => Api::beside(&endpoint),
         };

@@ -69,7 +69,7 @@ pub(super) fn p99(ms: f64) -> Expect {
 }
 
 pub(super) fn assess<'a>(measurement: &'a Measurement, limits: &Expect) -> Assessment<'a> {
-    Assessment::new(measurement, limits, &[]).unwrap()
+    Assessment::new(measurement, limits, &[], &[]).unwrap()
 }
 
 /// The verdict, and the recommended setting without its name.
@@ -169,7 +169,7 @@ fn an_override_fails_until_it_is_removed_or_excluded() {
     assert_eq!(undo, "ALTER ROLE \"App\" SET synchronous_commit = 'OFF';");
     assert!(assessment.summary().contains("--exclude 'role=\"App\"' instead"));
     assert!(!assessment.to_text().contains("survives the loss"));
-    let excluding = Assessment::excluding(&measurement, &survive_one(), &[], &["role=App".to_owned()]).unwrap();
+    let excluding = Assessment::new(&measurement, &survive_one(), &[], &["role=App".to_owned()]).unwrap();
     assert!(excluding.current.passes());
 }
 
@@ -206,7 +206,7 @@ fn delayed_excluded_and_stalled_standbys_are_added_only_if_needed_and_able_to_co
     assert!(assess(&delayed("c, a", "remote_apply"), &survive_one()).current.is_blocked);
 
     let (measurement, excluded) = (named("ANY 1 (a, b, c, gone)"), ["c", "gone"].map(String::from));
-    let assessment = Assessment::excluding(&measurement, &survive_one(), &[], &excluded).unwrap();
+    let assessment = Assessment::new(&measurement, &survive_one(), &[], &excluded).unwrap();
     assert_eq!(outcome(&assessment), "fails: 'ANY 1 (a, b)'");
     assert!(assessment.to_text().contains("Removes c and gone."));
 }
@@ -354,10 +354,10 @@ fn a_standby_in_the_primarys_zone_does_not_protect_against_its_loss() {
     for (names, verdict) in [("", "fails"), ("ANY 1 (a, b, c)", "fails"), ("ANY 1 (b, c)", "passes")] {
         let measurement = named(names);
         assert_eq!(
-            outcome(&Assessment::new(&measurement, &limits, &zones).unwrap()),
+            outcome(&Assessment::new(&measurement, &limits, &zones, &[]).unwrap()),
             format!("{verdict}: 'ANY 1 (b, c)'")
         );
-        assert!(Assessment::check_arguments(&measurement, &limits, &zones[1..]).is_err());
+        assert!(Assessment::check_arguments(&measurement, &limits, &zones[1..], &[]).is_err());
     }
 }
 

@@ -29,7 +29,6 @@ use crate::measurement::Cluster;
 use crate::probe_user;
 use crate::tls::CLIENT_CERTIFICATE_ADVICE;
 use crate::transport::{Driver, Stream};
-use crate::url::Declarations;
 
 /// The time for a new connection and the message with which a full server closes it.
 const GREETING_WAIT: Duration = Duration::from_millis(500);
@@ -65,7 +64,8 @@ impl Database for Settings {
             grant: grant(self),
             address: self.address(),
             wait: self.wait,
-            declared: self.declared.clone(),
+            manual_restart: self.manual_restart,
+            declared_min_replicas: self.declared_min_replicas,
             server,
         };
         if let Some(select) = self.select() {
@@ -199,7 +199,8 @@ struct Session {
     grant: String,
     address: String,
     wait: u32,
-    declared: Declarations,
+    manual_restart: bool,
+    declared_min_replicas: Option<u32>,
     /// The output of `INFO server`.
     server: Info,
 }
@@ -208,7 +209,7 @@ impl Session {
     fn cluster(&self) -> Result<Cluster, Error> {
         let replication = self.request(&[Command::ReplicationInfo])?;
         let min_replicas = match replication.good_replicas() {
-            Some(_) => self.min_replicas()?.or(self.declared.min_replicas),
+            Some(_) => self.min_replicas()?.or(self.declared_min_replicas),
             None => Some(0),
         };
         let shard = self.shard()?;
@@ -216,7 +217,7 @@ impl Session {
             wait: self.wait,
             min_replicas,
             append_only: Some(self.request(&[Command::PersistenceInfo])?.is_append_only()),
-            manual_restart: self.declared.manual_restart,
+            manual_restart: self.manual_restart,
             shards: shard.as_ref().map(|shard| shard.primaries),
             unpromotable: shard.map(|shard| shard.unpromotable),
             acknowledging_clients: replication.acknowledging_clients(),

@@ -6,7 +6,7 @@ use super::commands::Command;
 use crate::error::Error;
 use crate::tls::{TLS_PARAMETERS, Tls};
 use crate::transport::{Endpoint, connect_timeout};
-use crate::url::{ConnectOptions, Declarations, Url};
+use crate::url::{ConnectOptions, Url};
 
 const PARAMETERS: [&str; 7] = ["host", "port", "user", "password", "dbname", "db", "connect_timeout"];
 
@@ -15,15 +15,16 @@ pub(crate) struct Settings {
     pub(super) tls: Option<Tls>,
     pub(super) timeout: Duration,
     pub(super) wait: u32,
-    pub(super) declared: Declarations,
+    pub(super) manual_restart: bool,
+    pub(super) declared_min_replicas: Option<u32>,
     pub(super) user: Option<String>,
     password: Option<String>,
     pub(super) database: u32,
 }
 
 impl Settings {
-    pub(crate) fn new(mut url: Url, options: &ConnectOptions, declared: &Declarations) -> Result<Self, Error> {
-        if declared.patroni.is_some() {
+    pub(crate) fn new(mut url: Url, options: &ConnectOptions) -> Result<Self, Error> {
+        if options.patroni.is_some() {
             return Err(Error::invalid("--patroni applies only to PostgreSQL"));
         }
         url.check_parameters(&[&PARAMETERS[..], &TLS_PARAMETERS].concat())?;
@@ -51,7 +52,8 @@ impl Settings {
             tls,
             timeout: connect_timeout(&url)?,
             wait: options.wait.unwrap_or(0),
-            declared: declared.clone(),
+            manual_restart: options.manual_restart,
+            declared_min_replicas: options.min_replicas,
             user: user.map(str::to_owned),
             password: password.map(str::to_owned),
             database: database.map_err(|_| Error::invalid("the database must be a number, as in redis://host/0"))?,

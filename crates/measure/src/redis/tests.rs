@@ -46,7 +46,8 @@ fn a_confirmed_write_must_be_on_a_replica_that_can_be_promoted() {
         (5, 1, 2, 2, false, &["WAIT 3 1000"]),
     ] {
         let measurement = shard(replicas, Some(flagged), wait);
-        let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(failed), may_pause), &[]).unwrap();
+        let assessment =
+            Assessment::new(&measurement, &surviving(Survive::Nodes(failed), may_pause), &[], &[]).unwrap();
         let text = assessment.summary();
         assert_eq!(assessment.current.passes(), expected.is_empty(), "{text}");
         for row in &assessment.advice.rows {
@@ -63,7 +64,7 @@ fn a_replica_that_fails_with_its_zone_is_not_counted_twice() {
     let measurement = shard(3, Some(1), 2);
     for (zones, passes) in [(["r:1=a", "r:2=b"], true), (["r:1=b", "r:2=a"], false)] {
         let zones = [zones[0], zones[1], "r:3=b", "leader=a"].map(str::to_owned);
-        let assessment = Assessment::new(&measurement, &surviving(Survive::Zone, true), &zones).unwrap();
+        let assessment = Assessment::new(&measurement, &surviving(Survive::Zone, true), &zones, &[]).unwrap();
         assert_eq!(assessment.current.passes(), passes, "{}", assessment.summary());
     }
 }
@@ -71,7 +72,7 @@ fn a_replica_that_fails_with_its_zone_is_not_counted_twice() {
 #[test]
 fn a_shard_whose_flags_were_not_recorded_is_inconclusive() {
     let measurement = shard(2, None, 1);
-    let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[]).unwrap();
+    let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[], &[]).unwrap();
     assert!(matches!(assessment.current.verdict(), Some(LimitVerdict::NotJudged(_))));
 }
 
@@ -87,13 +88,13 @@ fn a_client_that_acknowledges_at_either_end_of_the_run_withdraws_only_the_pass_o
         }
         let saved: Measurement = serde_json::from_str(&serde_json::to_string(&measurement).unwrap()).unwrap();
 
-        let assessment = Assessment::new(&saved, &surviving(Survive::Nodes(1), false), &[]).unwrap();
+        let assessment = Assessment::new(&saved, &surviving(Survive::Nodes(1), false), &[], &[]).unwrap();
         let text = assessment.summary();
         let verdict = if wait == 0 { "Recommended: change to W=1" } else { "is not known to meet" };
         assert!(text.contains(verdict) && text.contains(CAVEAT) && !text.contains("changed"), "{text}");
 
         let latency = Expect { median_ms: Some(50.0.try_into().unwrap()), ..Expect::default() };
-        assert!(Assessment::new(&saved, &latency, &[]).unwrap().current.passes());
+        assert!(Assessment::new(&saved, &latency, &[], &[]).unwrap().current.passes());
     }
 }
 
@@ -103,7 +104,8 @@ fn undo_restores_the_earlier_wait() {
         [(2, 2, 1, "Undo. Send WAIT 2 "), (4, 1, 2, "Undo. Send WAIT 1 "), (2, 0, 1, "Undo. Stop sending WAIT.")]
     {
         let measurement = shard(replicas, Some(0), wait);
-        let text = Assessment::new(&measurement, &surviving(Survive::Nodes(failed), false), &[]).unwrap().summary();
+        let text =
+            Assessment::new(&measurement, &surviving(Survive::Nodes(failed), false), &[], &[]).unwrap().summary();
         assert!(text.contains(&format!("WAIT {failed} 1000")) && text.contains(undo), "{text}");
         assert_eq!(text.contains("Stop sending"), wait == 0, "{text}");
     }
@@ -117,7 +119,7 @@ fn advice_names_the_command_that_accepts_a_flag() {
         description.min_replicas = None;
     }
     measurement.afterwards = Some(measurement.cluster.clone());
-    let text = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[]).unwrap().to_text();
+    let text = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[], &[]).unwrap().to_text();
     assert_eq!(text.matches("pass --manual-restart to `labctl measure`").count(), 2, "{text}");
     assert!(text.contains("`labctl measure` as --min-replicas-to-write"), "{text}");
 }

@@ -13,16 +13,16 @@ use std::time::Duration;
 
 use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Step;
-use labctl_measure::{
-    Assessment, ConnectOptions, Declarations, Error, MAX_RATE, Measurement, Sampler, Schedule, database, database_with,
-};
+use labctl_measure::{Assessment, ConnectOptions, Error, MAX_RATE, Measurement, Sampler, Schedule, database};
 use labctl_metrics::LimitVerdict;
 use tokio_util::sync::CancellationToken;
 
 fn connect(url: &str, variables: &[(&str, &str)]) -> Result<Sampler, Error> {
     let environment = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     let database = database(url, &ConnectOptions { environment, ..ConnectOptions::default() })?;
-    Sampler::connect(&*database, CancellationToken::new())
+    let sampler = Sampler::open(&*database, CancellationToken::new())?;
+    sampler.measurement().require_replica()?;
+    Ok(sampler)
 }
 
 /// Measures for `seconds`, and calls `after_round` with the number of completed rounds.
@@ -37,8 +37,8 @@ fn measure(url: &str) -> Measurement {
     measure_for(url, 0.05, |_| {}).unwrap()
 }
 
-fn measure_declared(url: &str, wait: Option<u32>, declared: &Declarations) -> Measurement {
-    let database = database_with(url, &ConnectOptions { wait, ..ConnectOptions::default() }, declared).unwrap();
+fn measure_declared(url: &str, wait: Option<u32>, declared: &ConnectOptions) -> Measurement {
+    let database = database(url, &ConnectOptions { wait, ..declared.clone() }).unwrap();
     let sampler = Sampler::open(&*database, CancellationToken::new()).unwrap();
     let (measurement, result) = sampler.run(Schedule::new(Duration::from_millis(1), 1).unwrap(), |_, _| {});
     result.map(|()| measurement).unwrap()
@@ -72,7 +72,7 @@ fn assert_refused(url: &str, cause: &str) -> String {
 }
 
 fn survive_one(measurement: &Measurement) -> Assessment<'_> {
-    Assessment::new(measurement, &Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() }, &[]).unwrap()
+    Assessment::new(measurement, &Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() }, &[], &[]).unwrap()
 }
 
 /// Asserts that the text for `--survive 1` contains every phrase.

@@ -7,7 +7,7 @@ use std::thread;
 use labctl_core::config::{Expect, Survive};
 use labctl_core::model::named_stream;
 use labctl_core::model::store::Step;
-use labctl_measure::{Assessment, Declarations, Measurement};
+use labctl_measure::{Assessment, ConnectOptions, Measurement};
 use labctl_metrics::LimitVerdict;
 use labctl_test_support::servers::{Patroni, Site};
 use rand::RngExt as _;
@@ -227,11 +227,11 @@ fn check(seed: u64) {
     if was_repaired {
         measurement = measure(&cluster.url("probe"));
     }
-    let declared = Declarations { patroni: Some(cluster.api_url(1)), ..Declarations::default() };
+    let declared = ConnectOptions { patroni: Some(cluster.api_url(1)), ..ConnectOptions::default() };
     let through_standby = measure_declared(&cluster.url("probe"), None, &declared);
     let limited = measure(&cluster.url("limited"));
     let may_pause = Expect { survive: Some(Survive::Nodes(1)), writes_may_pause: true, ..Expect::default() };
-    let lenient = Assessment::new(&measurement, &may_pause, &[]).unwrap().current.verdict().unwrap();
+    let lenient = Assessment::new(&measurement, &may_pause, &[], &[]).unwrap().current.verdict().unwrap();
 
     let outcomes = [kill_standby(&mut cluster), kill_primary(&mut cluster, &case)];
     let assessment = survive_one(&measurement);

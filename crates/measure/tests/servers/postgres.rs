@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 
-use labctl_measure::{ConnectOptions, Declarations, database_with};
+use labctl_measure::{ConnectOptions, database};
 use labctl_metrics::LimitVerdict;
 use labctl_test_support::require;
 use labctl_test_support::servers::{PASSWORD, Postgres, Site, free_port};
@@ -53,7 +53,7 @@ fn only_the_listed_statements_are_sent(site: &Site, primary: &Postgres<'_>) {
     let before = state();
     assert_at_least(&measure(&primary.url()), &[2.0, 20.0]);
     let (address, requests) = serve_another_cluster();
-    let declared = Declarations { patroni: Some(address), ..Declarations::default() };
+    let declared = ConnectOptions { patroni: Some(address), ..ConnectOptions::default() };
     let measurement = measure_declared(&primary.url(), None, &declared);
     assert_reports(&measurement, &["describes another cluster", "No change can be recommended"]);
     assert_eq!(state(), before);
@@ -62,7 +62,7 @@ fn only_the_listed_statements_are_sent(site: &Site, primary: &Postgres<'_>) {
     let logged = log.lines().filter_map(|line| line.strip_prefix("probe LOG:  statement: "));
     let mut logged: BTreeSet<_> = logged.flat_map(|batch| batch.split("; ")).map(|sql| format!("{sql};")).collect();
     logged.extend(requests.try_iter());
-    let listed = database_with(&primary.url(), &ConnectOptions::default(), &declared).unwrap().statements();
+    let listed = database(&primary.url(), &declared).unwrap().statements();
     assert_eq!(logged, listed.into_iter().flatten().collect());
 }
 
@@ -100,7 +100,8 @@ fn the_advice_for_an_https_api_works(site: &Site, primary: &Postgres<'_>) {
         (format!("{trusted}&sslcert={client}.crt&sslkey={client}.key"), "/patroni did not return a JSON object."),
     ] {
         let patroni = Some(format!("https://localhost:{port}?{parameters}"));
-        let measurement = measure_declared(&primary.url(), None, &Declarations { patroni, ..Declarations::default() });
+        let measurement =
+            measure_declared(&primary.url(), None, &ConnectOptions { patroni, ..ConnectOptions::default() });
         assert_reports(&measurement, &[expected]);
     }
 }

@@ -1,7 +1,7 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
-use labctl_measure::Declarations;
+use labctl_measure::ConnectOptions;
 use labctl_test_support::servers::{PASSWORD, Redis, Site, free_port};
 use labctl_test_support::wait::wait_until;
 
@@ -49,7 +49,11 @@ fn writes_that_fall_due_during_a_pause_count(primary: &Redis<'_>) {
 
 fn a_minimum_of_replicas_limits_the_failures(primary: &Redis<'_>) {
     let measure_with = |manual_restart, min_replicas| {
-        measure_declared(&primary.url(), Some(1), &Declarations { manual_restart, min_replicas, patroni: None })
+        measure_declared(
+            &primary.url(),
+            Some(1),
+            &ConnectOptions { manual_restart, min_replicas, ..ConnectOptions::default() },
+        )
     };
     assert_reports(&measure_with(false, None), &["is not known to meet", "without an append-only file"]);
     assert!(passes(&measure_with(true, None)));
@@ -75,7 +79,7 @@ fn a_client_without_a_port_affects_the_verdict_only_if_wait_counts_it() {
     let site = Site::default();
     let primary = Redis::start(&site, "");
     let _replicas = [primary.add_replica(0), primary.add_replica(0)];
-    let declared = Declarations { manual_restart: true, ..Declarations::default() };
+    let declared = ConnectOptions { manual_restart: true, ..ConnectOptions::default() };
     let await_online = |count: usize| {
         wait_until("the client", || primary.cli("INFO replication").matches("state=online").count() == count);
     };
@@ -166,7 +170,7 @@ fn a_cluster_primary_gets_a_key_in_its_own_slots() {
     assert_refused(&url, "owns no slots");
     primary.cli("CLUSTER ADDSLOTS 4711");
     wait_until("the cluster", || primary.cli("CLUSTER INFO").contains("cluster_state:ok"));
-    assert_eq!(measure_declared(&url, None, &Declarations::default()).rounds.len(), 1);
+    assert_eq!(measure_declared(&url, None, &ConnectOptions::default()).rounds.len(), 1);
     assert!(primary.cli("INFO commandstats").contains("cmdstat_set:calls=1,"));
 }
 
@@ -193,7 +197,7 @@ fn a_cluster_replica_that_cannot_be_promoted_does_not_protect_a_write() {
             && primary.cli("CLUSTER INFO").contains("cluster_state:ok")
     });
     let url = create_advised_user(&primary, &primary.url());
-    let measurement = measure_declared(&url, Some(1), &Declarations::default());
+    let measurement = measure_declared(&url, Some(1), &ConnectOptions::default());
     assert_reports(&measurement, &["does not meet", &format!("{}, which cannot be promoted", flagged.port)]);
 
     for command in commands(&survive_one(&measurement).advice.instructions.unwrap().apply) {
@@ -201,7 +205,7 @@ fn a_cluster_replica_that_cannot_be_promoted_does_not_protect_a_write() {
     }
     wait_until("the cleared flag", || !primary.cli("CLUSTER NODES").contains("nofailover"));
     // Only the doubt about an election with a single shard remains.
-    assert_reports(&measure_declared(&url, Some(1), &Declarations::default()), &["is not known to meet", "1 shard"]);
+    assert_reports(&measure_declared(&url, Some(1), &ConnectOptions::default()), &["is not known to meet", "1 shard"]);
 }
 
 #[test]

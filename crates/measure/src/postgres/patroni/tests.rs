@@ -151,7 +151,7 @@ fn an_answer_without_a_plan_names_the_slow_standby_and_the_flag_leads_to_its_tag
             assert!(summary.contains(expected), "{summary}");
         }
         for limits in [p99(20.0), survive_one()] {
-            let excluding = Assessment::excluding(&measurement, &limits, &[], &["c".to_owned()]).unwrap();
+            let excluding = Assessment::new(&measurement, &limits, &[], &["c".to_owned()]).unwrap();
             assert_eq!(outcome(&excluding), advice("true", 1));
             assert!(excluding.summary().contains("nosync: true to the Patroni configuration of c,"));
         }
@@ -164,7 +164,7 @@ fn a_standby_that_patroni_may_choose_in_the_primarys_zone_is_named() {
     let limits = Expect { survive: Some(Survive::Zone), ..Expect::default() };
     for (tags, passes) in [(json!({}), false), (json!({ "b": { "nosync": true } }), true)] {
         let measurement = synchronous("4.1.5", &tags);
-        let assessment = Assessment::new(&measurement, &limits, &zones).unwrap();
+        let assessment = Assessment::new(&measurement, &limits, &zones, &[]).unwrap();
         assert_eq!(assessment.current.passes(), passes);
         assert_eq!(assessment.summary().contains("primary's zone, by b."), !passes, "{}", assessment.summary());
     }
