@@ -23,9 +23,7 @@ pub use labctl_run::{catalog, load, sim, systems};
 
 /// The validated contents of `experiments.toml`, and the readers of other input files.
 pub mod config {
-    pub use labctl_advice::round_trips::{
-        MeasuredHost, RoundTimes, RoundTrips, RoundTripsProblem, read_round_trips, region_round_trips,
-    };
+    pub use labctl_advice::round_trips::{MeasuredHost, RoundTimes, RoundTripsProblem, region_round_trips};
     pub use labctl_core::config::{
         AfterLeaderDeath, Arrivals, Author, BackendChoice, CheckName, Clients, Coherence, Concurrency, Config,
         ConfigError, ConfigurableKind, Cover, CoverLine, CutFrom, Elapsed, Expect, Experiment, ExperimentName, Fault,

@@ -80,7 +80,7 @@ async fn replicate(
     let follower = follower(&app)?;
     let leader = leader_id(request.headers());
     let body: Replicate = request::parse(&app.body(request, MAX_REPLICATE_BYTES).await?)?;
-    Ok(Json(follower.replicate_from(leader, &key, &body)))
+    Ok(Json(follower.replicate(leader, &key, &body)))
 }
 
 /// Applies a batch in order. Each message is accepted or rejected independently.
@@ -98,7 +98,7 @@ fn apply_copy(follower: &Follower, leader: Option<u64>, copy: ReplicateCopy<'_>)
     if let Err(ApiError { body: ErrorBody { error, message, .. }, .. }) = request::check_key(&key) {
         return CopyAnswer { error: Some(error), message: Some(message), ..CopyAnswer::default() };
     }
-    let done = follower.replicate_from(leader, &key, &Replicate { value: value.into_owned(), version, catch_up });
+    let done = follower.replicate(leader, &key, &Replicate { value: value.into_owned(), version, catch_up });
     CopyAnswer { applied: Some(done.applied), version: Some(done.version), ..CopyAnswer::default() }
 }
 

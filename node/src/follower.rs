@@ -34,14 +34,11 @@ impl Follower {
 
     /// Applies or ignores a write according to the replication order. A catch-up write is applied only if it is newer
     /// than the stored version. The trace records arrivals in the order in which the store processed them.
-    pub fn replicate(&self, key: &str, body: &Replicate) -> Replicated {
-        self.replicate_from(None, key, body)
-    }
-
-    /// Like [`Self::replicate`], for a write from the leader process with this ID.
-    pub(crate) fn replicate_from(&self, leader: Option<u64>, key: &str, body: &Replicate) -> Replicated {
+    ///
+    /// `leader` is the ID of the leader process that sent the write, if it is known.
+    pub fn replicate(&self, leader: Option<u64>, key: &str, body: &Replicate) -> Replicated {
         let order = if body.catch_up { ReplicationOrder::Version } else { self.config.order };
-        let arrival = self.store.replicate_from(leader, key, &body.value, body.version, order, |arrival| {
+        let arrival = self.store.replicate(leader, key, &body.value, body.version, order, |arrival| {
             self.trace.push(Arrived {
                 version: arrival.version,
                 key: arrival.key,

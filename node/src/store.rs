@@ -73,20 +73,10 @@ impl Store {
     /// is held.
     ///
     /// A write without a version gets the key's stored version plus one, so it is applied in either order.
+    ///
+    /// A write from a later leader process is newer regardless of its version. A write without a leader ID belongs to the
+    /// latest leader.
     pub fn replicate(
-        &self,
-        key: &str,
-        value: &str,
-        version: Option<u64>,
-        order: ReplicationOrder,
-        observe: impl FnOnce(Received),
-    ) -> Received {
-        self.replicate_from(None, key, value, version, order, observe)
-    }
-
-    /// Like [`Self::replicate`], but a write from a later leader process is newer regardless of its version. A write
-    /// without a leader ID belongs to the latest leader.
-    pub(crate) fn replicate_from(
         &self,
         leader: Option<u64>,
         key: &str,

@@ -93,7 +93,7 @@ impl Transport for DirectTransport {
         key: &'a Arc<str>,
         body: &'a Arc<Replicate>,
     ) -> BoxFuture<'a, Result<Replicated, TransportError>> {
-        ready(self.call(follower, |node| node.replicate(key, body))).boxed()
+        ready(self.call(follower, |node| node.replicate(None, key, body))).boxed()
     }
 
     fn started_us(&self, follower: usize) -> BoxFuture<'_, Result<Option<u64>, TransportError>> {

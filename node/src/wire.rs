@@ -237,9 +237,6 @@ pub struct TraceQuery {
 }
 
 impl TraceQuery {
-    /// Selects all retained records, including pending ones.
-    pub const ALL: Self = Self { from: 0, ended: false };
-
     /// Returns the request path with its query string.
     pub fn path(self) -> String {
         format!("/debug/trace?from={}&ended={}", self.from, self.ended)

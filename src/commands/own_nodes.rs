@@ -3,11 +3,11 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{bail, ensure};
+use anyhow::{Context, bail, ensure};
 use labctl_core::input::text_of;
 use labctl_core::paths::list;
 use labctl_core::suggestion::Suggestion;
-use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located, NAME};
+use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located, NAME, Purpose};
 use tokio_util::sync::CancellationToken;
 
 use super::experiments::{FILE, is_configured, note_unused_mapping, parent_lab};
@@ -114,11 +114,12 @@ fn check_backend(file: &Path, backend: Option<BackendChoice>) -> anyhow::Result<
 /// Discovers the mapping of the nodes in a Compose file, and prints it.
 pub(super) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
     note_unused_mapping(file);
-    let found = match discovery::discover(file, hints, note_once, cancel).await {
+    let (found, leftover) = match discovery::discover(Purpose::Experiment, file, hints, note_once, cancel).await {
         Ok(found) => found,
         Err(DiscoveryError::Start { source, .. }) => return Err(source.context(file.display().to_string())),
         Err(incomplete) => bail!("{}: {incomplete}", file.display()),
     };
+    leftover.cluster.stop().await.with_context(|| file.display().to_string())?;
     note!("found in {}:\n  {}", file.display(), found.summary.join("\n  "));
     Ok(found)
 }

@@ -3,7 +3,7 @@
 use anyhow::{Context, bail};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::Hints;
-use labctl_run::probe::{Effect, Effects, Probed, Trial, Verdict, probe_session, test_effects};
+use labctl_run::probe::{Effect, Effects, PriorStarts, Probed, Trial, Verdict, probe_session, test_effects};
 use serde::Serialize;
 
 use super::nodes::choose_backend;
@@ -39,7 +39,7 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let system = system_of(experiment).with_context(|| format!("experiment {name}"))?;
     let backend = choose_backend(system.as_ref(), experiment, &system.nodes(experiment, quorum), None, &cancel).await?;
     note!("backend {}", backend.describe());
-    let trial = Trial::start(backend.as_ref(), &name, experiment, &cancel).await?;
+    let trial = Trial::start(&PriorStarts::default(), backend.as_ref(), &name, experiment, &cancel).await?;
     let mut probed = trial.finish(probe_session(trial.session.as_ref(), experiment, &trial.clock)).await?;
     if args.format == Format::Text {
         probed.steps.iter().flat_map(|(what, step)| lines(what, step)).for_each(|line| say!("{line}"));

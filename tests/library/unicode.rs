@@ -6,11 +6,12 @@ use std::str::FromStr;
 
 use labctl::clusters::Service;
 use labctl::commands::cli::definition;
-use labctl::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive, read_round_trips};
+use labctl::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive};
 use labctl::conformance::{OutputFile, Roster};
 use labctl::history::{check, jepsen};
 use labctl::model::{Distribution, NodeId, RunAs, Shard, StopSignal, parse_time, store::Store};
 use labctl::systems::KINDS;
+use labctl_advice::round_trips;
 use labctl_core::input::{decode_text, dotenv, excerpt, masked_listing, read_history, without_passwords};
 use labctl_network::proxy::Order;
 use labctl_test_support::unicode::for_each_variant;
@@ -108,7 +109,7 @@ fn round_trips() {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/advice/tests/corpus/round_trips");
     for file in fs::read_dir(corpus).unwrap() {
         let sample = decode_text(&fs::read(file.unwrap().path()).unwrap());
-        for_each_variant(&[&sample], |text| read_round_trips(text.as_bytes(), "a").map_err(|problem| problem.message));
+        for_each_variant(&[&sample], |text| round_trips::read(text.as_bytes(), "a").map_err(|problem| problem.message));
     }
 }
 
@@ -120,11 +121,11 @@ fn histories() {
         r#"{"type":"invoke","process":0,"f":"txn","value":[["r",1,null]]} {"type":"ok","process":0,"f":"txn","value":[["r",1,"a"]]}"#,
         "INFO [2020-01-01 00:00:00,1] jepsen.util - 0\t:invoke\t:read\tnil\nINFO [2020-01-01 00:00:01,1] jepsen.util - 0\t:ok\t:read\t12",
     ];
-    for_each_variant(&events, |text| jepsen::parse(text).map(|history| check(&history)));
-    let mut history = jepsen::parse(events[2]).unwrap();
+    for_each_variant(&events, |text| jepsen::parse(text, usize::MAX).map(|history| check(&history.unwrap())));
+    let mut history = jepsen::parse(events[2], usize::MAX).unwrap().unwrap();
     for_each_variant(&[r#"#a {"b\n" (-1 \c)}"#], |text| history.set_initial(text));
     let table = "session,op,key,value,start_us,end_us,outcome\n1,write,k,7,0,1,ok\n2,read,\"k\",7.0,2,3,ok\n";
-    for_each_file(table, |path| read_history(path).map(|history| check(&history)));
+    for_each_file(table, |path| read_history(path, usize::MAX).map(|history| check(&history)));
 }
 
 fn for_each_file<T>(sample: &str, read: impl Fn(&Path) -> T) {

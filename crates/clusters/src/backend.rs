@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::{Cluster, ClusterError, ClusterSpec, Notify};
+use super::{Cluster, ClusterError, ClusterSpec, Isolation, Notify};
 use labctl_core::config::SwarmSettings;
 use labctl_core::model::{ContainerSpec, NodeSpec};
 
@@ -120,6 +120,8 @@ pub struct BackendRequest<'a> {
     pub nodes: &'a [NodeSpec],
     /// `None` if the system cannot run in containers.
     pub containers: Option<&'a ContainerSpec>,
+    /// How far a run is separated from the user's Compose project.
+    pub isolation: Isolation,
     /// `None` for commands that contact the nodes from this machine, which a swarm does not support.
     pub swarm: Option<&'a SwarmSettings>,
     /// Checks that the system is installed locally. The error names the missing program and how to install it.

@@ -31,15 +31,15 @@ pub use backend::{
     Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, REPLACE_ADVICE, Refusal, UpCluster,
 };
 pub use compose::{
-    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectInputs, ProjectReader,
-    Service, TemporaryImages, built_images, check_builder, default_compose_file, images_built_from, is_invalid_project,
-    network_error, projects_left, remove_images,
+    BuiltImage, ComposeCluster, Deployment, ExistingProject, Isolation, OwnContainer, OwnImage, ProjectInputs,
+    ProjectReader, Service, TemporaryImages, built_images, check_builder, default_compose_file, images_built_from,
+    is_invalid_project, network_error, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;
 pub use folder::OwnedFolder;
 pub use image_limit::ImageLimit;
-pub use list::{BACKENDS, choose, choose_isolated, predict_backend};
+pub use list::{BACKENDS, choose, predict_backend};
 pub use owner::{Owner, OwnerStatus};
 pub use process::{Orphans, ProcessCluster, Supervision, end_orphans, supervise, supervise_session};
 use tokio_util::sync::CancellationToken;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
-use super::compose::{ComposeKind, Isolation};
+use super::compose::ComposeKind;
 use super::docker::set_variables;
 use super::host::Host;
 use super::{Cluster, ClusterError, ClusterSpec};
@@ -18,7 +18,7 @@ use labctl_core::model::{BackendFacts, Endpoints, Hosting, NodeAction, NodeId, N
 
 /// All backends, in the order in which `auto` tries those that are eligible.
 pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] = &[
-    (BackendChoice::Compose, &ComposeKind(Isolation::Partial)),
+    (BackendChoice::Compose, &ComposeKind),
     (BackendChoice::Process, &super::process::ProcessKind),
     (BackendChoice::Sim, &super::sim::SimKind),
     (BackendChoice::Swarm, &super::swarm::SwarmKind),
@@ -30,29 +30,6 @@ pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] = &[
 /// # Errors
 /// If the backend, a program or an image is unavailable.
 pub fn choose(
-    choice: BackendChoice,
-    hosting: &Hosting,
-    request: &BackendRequest<'_>,
-) -> Result<Arc<dyn Backend>, ClusterError> {
-    choose_among(BACKENDS, choice, hosting, request)
-}
-
-/// Like [`choose`], but a user's Compose project runs only its nodes and their dependencies.
-#[doc(hidden)]
-pub fn choose_isolated(
-    choice: BackendChoice,
-    hosting: &Hosting,
-    request: &BackendRequest<'_>,
-) -> Result<Arc<dyn Backend>, ClusterError> {
-    let mut backends = BACKENDS.to_vec();
-    for (_, kind) in backends.iter_mut().filter(|(choice, _)| *choice == BackendChoice::Compose) {
-        *kind = &ComposeKind(Isolation::Full);
-    }
-    choose_among(&backends, choice, hosting, request)
-}
-
-fn choose_among(
-    backends: &[Entry],
     choice: BackendChoice,
     hosting: &Hosting,
     request: &BackendRequest<'_>,
@@ -75,10 +52,10 @@ fn choose_among(
             ignored.join(", ")
         ));
     }
-    match backends.iter().find(|(named, _)| *named == choice) {
+    match BACKENDS.iter().find(|(named, _)| *named == choice) {
         Some(named) if !is_possible(named, hosting) => Err(ClusterError::Setup(impossible(named))),
         Some((_, kind)) => Ok(kind.prepare(request, None)?),
-        None => first_available(backends, Host::this(), hosting, request),
+        None => first_available(BACKENDS, Host::this(), hosting, request),
     }
 }
 
@@ -303,6 +280,7 @@ mod tests {
     ) -> String {
         let never = CancellationToken::new();
         let request = BackendRequest {
+            isolation: crate::Isolation::Partial,
             swarm: None,
             system: "lab",
             nodes: &[],

@@ -49,11 +49,6 @@ pub struct RunOutcome {
 }
 
 impl RunOutcome {
-    /// Acknowledged writes.
-    pub fn ok(&self) -> u64 {
-        self.latencies_us.len() as u64
-    }
-
     /// Simulates the point's run with this zero-based number.
     pub fn simulate(point: &Point, number: u64, cancel: &CancellationToken) -> Result<Self, SimError> {
         let experiment = point.run(number);

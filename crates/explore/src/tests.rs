@@ -74,7 +74,7 @@ fn replay_agrees_with_the_full_analysis() {
                 sorted.iter().map(|us| f64::from(*us) / 1000.0).collect()
             };
             assert_eq!(latencies, ok_latencies(&run).iter_ms().collect::<Vec<_>>(), "W = {w}");
-            assert_eq!(outcome.ok() + outcome.failed + outcome.unknown, 100);
+            assert_eq!(outcome.latencies_us.len() as u64 + outcome.failed + outcome.unknown, 100);
             let everywhere = lag.n - lag.never_everywhere.exact().unwrap();
             assert_eq!(outcome.lags_us.len() as u64, everywhere, "W = {w}");
             let mean_us = outcome.lags_us.iter().map(|us| f64::from(*us)).sum::<f64>() / everywhere as f64;

@@ -7,7 +7,7 @@ use anyhow::{bail, ensure};
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
-use labctl_run::discovery::{DiscoveryError, GuessedPort, Hints, SAVE_ADVICE, Scope, discover_for, find_lab};
+use labctl_run::discovery::{DiscoveryError, GuessedPort, Hints, Purpose, SAVE_ADVICE, Scope, discover, find_lab};
 use labctl_run::start::StartTimeout;
 use tokio_util::sync::CancellationToken;
 
@@ -66,7 +66,8 @@ impl Assignment<'_> {
     ) -> anyhow::Result<Candidate> {
         let mut candidate = self.unprepared(lab.folder, None)?;
         let file = lab.file.display();
-        let (found, leftover) = match discover_for(scope, lab.file, &Hints::default(), notify, stop).await {
+        let (found, leftover) = match discover(Purpose::Grading(scope), lab.file, &Hints::default(), notify, stop).await
+        {
             Ok(found) => found,
             Err(_) if stop.is_cancelled() => {
                 return Ok(Candidate { obstacle: Some(Finding::NotJudged(OUT_OF_TIME.to_owned())), ..candidate });

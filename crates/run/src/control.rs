@@ -11,8 +11,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::load::unmeasured::UnmeasuredWrites;
 use crate::nodes::choose_backend;
-use crate::probe::Trial;
 use crate::probe::observe::variant;
+use crate::probe::{PriorStarts, Trial};
 use crate::start::formation::RETRY_PAUSE;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
@@ -75,7 +75,7 @@ async fn find_fault(experiment: &Experiment, backend: &Arc<dyn Backend>, cancel:
 pub async fn replicate_once(backend: &dyn Backend, cancel: &CancellationToken) -> anyhow::Result<()> {
     let experiment = variant(&Experiment { followers: Followers::constant(1), ..Experiment::default() }, 1, Some(0))?;
     let name = "control".parse().map_err(anyhow::Error::msg)?;
-    let trial = Trial::start(backend, &name, &experiment, cancel).await?;
+    let trial = Trial::start(&PriorStarts::default(), backend, &name, &experiment, cancel).await?;
     trial.finish(write(&trial)).await?
 }
 

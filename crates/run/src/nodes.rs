@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::load::{Injector, RecordError};
 use labctl_clusters::network::proxied_links;
-use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, choose_isolated, end_orphans};
+use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Isolation, Orphans, choose, end_orphans};
 use labctl_core::config::{BackendChoice, Experiment, FaultAction, SwarmSettings};
 use labctl_core::model::{
     Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, SystemName, ignore_poison,
@@ -41,7 +41,7 @@ pub async fn choose_backend(
         notify(&warning);
     }
     let (hosting, nodes) = (system.hosting(experiment), nodes.to_vec());
-    let choose = if system.isolates_project() { choose_isolated } else { choose };
+    let isolation = if system.isolates_project() { Isolation::Full } else { Isolation::Partial };
     let has_proxies = !proxied_links(experiment, system.dialer(), system.capabilities().own_delays).is_empty();
     let (experiment, cancel) = (experiment.clone(), cancel.clone());
     let chosen = spawn_blocking(move || {
@@ -54,6 +54,7 @@ pub async fn choose_backend(
             system: experiment.system.name.as_str(),
             nodes: &nodes,
             containers,
+            isolation,
             swarm: swarm.as_ref(),
             presence: &|| check_presence(&experiment),
             tell: &notify,

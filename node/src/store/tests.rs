@@ -6,7 +6,7 @@ use proptest::prelude::*;
 fn arrive(store: &Store, version: Option<u64>, order: ReplicationOrder) -> Received {
     let value = format!("{version:?}");
     let mut observed = None;
-    let arrival = store.replicate("k", &value, version, order, |arrival| {
+    let arrival = store.replicate(None, "k", &value, version, order, |arrival| {
         observed = Some(arrival);
     });
     assert_eq!(observed, Some(arrival));
@@ -87,7 +87,7 @@ proptest! {
                 if expected {
                     *stored = version;
                 }
-                let arrival = store.replicate(&key, &version.to_string(), Some(version), order, |_| ());
+                let arrival = store.replicate(None, &key, &version.to_string(), Some(version), order, |_| ());
                 prop_assert_eq!((arrival.applied, arrival.held), (expected, *stored));
             }
             for (key, version) in model {
@@ -118,7 +118,7 @@ fn a_late_write_of_a_former_leader_is_ignored() {
     let mut applied = Vec::new();
     for (leader, version) in [(70, 5), (30, 1), (70, 6), (30, 1), (30, 2)] {
         let order = ReplicationOrder::Version;
-        applied.push(store.replicate_from(Some(leader), "k", "v", Some(version), order, |_| {}).applied);
+        applied.push(store.replicate(Some(leader), "k", "v", Some(version), order, |_| {}).applied);
     }
     assert_eq!(applied, [true, true, false, false, true]);
 }

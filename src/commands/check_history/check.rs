@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use labctl_core::input::{HistoryFileError, MAX_HISTORY_BYTES, MIB, excerpt, read_history_within};
+use labctl_core::input::{HistoryFileError, MAX_HISTORY_BYTES, MIB, excerpt, read_history};
 use labctl_history::{Analysis, Example, Guarantee, History, Options, Timeline, check_with, jepsen};
 use labctl_run::machine;
 use rustix::time::{ClockId, clock_gettime};
@@ -53,7 +53,7 @@ fn in_bytes(mib: u64) -> usize {
 
 fn load(file: &Path, args: &CheckHistory, memory_bytes: usize) -> anyhow::Result<History> {
     machine::check_file_memory(least_memory_needed(file))?;
-    let mut history = match read_history_within(file, memory_bytes) {
+    let mut history = match read_history(file, memory_bytes) {
         // The exit code depends on the I/O error, which the transparent wrapper would hide.
         Err(HistoryFileError::Io(error)) if error.kind() == ErrorKind::OutOfMemory => return Err(error.into()),
         result => result?,

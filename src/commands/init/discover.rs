@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
-use labctl_run::discovery::{Hints, compose_file_in, locate};
+use labctl_clusters::default_compose_file;
+use labctl_run::discovery::{Hints, locate};
 use labctl_run::mapping::{Description, Dump, RequestText, Start, concurrency_for};
 
 use super::ask::{delay_unit, delay_variables};
@@ -33,7 +34,7 @@ pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
         }
         None => match &locate(Path::new(".")).labs[..] {
             [lab] => Some(lab.clone()),
-            _ if names_services => compose_file_in(Path::new("")),
+            _ if names_services => default_compose_file(Path::new("")),
             _ => None,
         },
     };

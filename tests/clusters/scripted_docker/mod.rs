@@ -12,7 +12,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use labctl::clusters::{
-    Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, OwnImage, Owner, Programs, Unavailable,
+    Backend as _, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, OwnImage, Owner, Programs,
+    Unavailable,
 };
 use labctl::config::Experiment;
 use labctl::load::RecordError;
@@ -171,14 +172,15 @@ fn docker_inherits_only_the_variables_it_needs() {
 #[test]
 fn detached_cluster_has_fixed_ports_and_keeps_running() {
     let fake = Fake::new(&[ENGINE, RUNNING]);
-    let mut cluster = ComposeCluster::play(&deployment(&fake), spec(2));
-    assert_eq!(cluster.project(), "labctl-play");
+    let mut cluster = deployment(&fake).play(spec(2)).unwrap().cluster;
     cluster.up(&CancellationToken::new()).unwrap();
     cluster.detach();
     let services = &compose_file(&fake)["services"];
     let ports = ["leader", "f1", "f2"].map(|node| &services[node]["ports"][0]);
     assert_eq!(ports, ["127.0.0.1:8080:8000", "127.0.0.1:8081:8000", "127.0.0.1:8082:8000"]);
-    assert!(!fake.calls("labctl-play").iter().any(|call| call.contains(" down ")));
+    let calls = fake.calls("labctl-play");
+    assert!(calls.iter().any(|call| call.contains(" up ")) && !calls.iter().any(|call| call.contains(" down ")));
+    assert!(fake.calls("?").iter().any(|call| call.contains("labctl-play")));
 }
 
 #[test]

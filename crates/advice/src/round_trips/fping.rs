@@ -8,6 +8,7 @@ use super::document::{JsonDocument, Ms};
 use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTripsProblem, plausible, refuse};
 use super::hosts::{MeasuredHosts, Reading, check_size};
 use super::text::numbered;
+use crate::replica::Probe;
 use labctl_core::input::excerpt;
 
 /// Reads the output of `fping -C`, `fping -c` or `fping -e`. Returns `None` for any other text.
@@ -64,7 +65,7 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, R
     let mut targets = Targets::default();
     for document in documents.iter().filter(is_event) {
         let event: Event = document.read("fping")?;
-        if let Some(Probe { host, seq, rtt }) = event.resp.or(event.timeout) {
+        if let Some(ProbeEvent { host, seq, rtt }) = event.resp.or(event.timeout) {
             targets.named(&host, document.line).add_probe(seq, rtt.map(|Ms(ms)| ms), document.line);
         }
         if let Some(All { host, values }) = event.all {
@@ -82,15 +83,15 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, R
 /// One line of `fping -J`. Other kinds of event are ignored.
 #[derive(Deserialize)]
 struct Event {
-    resp: Option<Probe>,
-    timeout: Option<Probe>,
+    resp: Option<ProbeEvent>,
+    timeout: Option<ProbeEvent>,
     #[serde(rename = "vSum")]
     all: Option<All>,
     summary: Option<Counted>,
 }
 
 #[derive(Deserialize)]
-struct Probe {
+struct ProbeEvent {
     host: String,
     seq: Option<u64>,
     rtt: Option<Ms>,
@@ -225,11 +226,11 @@ impl Targets {
             hosts.host(&name, line)?.has_own_run = is_one_after_another;
             let listed = probes.len() as u64;
             for (sequence, ms) in probes {
-                hosts.add_probe(&name, ms, Some(sequence), line)?;
+                hosts.add_probe(&name, Probe::new(ms), Some(sequence), line)?;
             }
             // Older versions print nothing for a lost probe but count it.
             for _ in listed..sent {
-                hosts.add_probe(&name, None, None, line)?;
+                hosts.add_probe(&name, Probe::new(None), None, line)?;
             }
         }
         Ok(hosts.finish("fping", notes))

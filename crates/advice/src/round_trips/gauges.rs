@@ -47,7 +47,7 @@ impl Gauges {
             // Prometheus spreads the scrapes of different targets over the scrape interval.
             host.has_own_run = true;
             for probe in probes(&Vec::from_iter(steps.into_values())) {
-                hosts.add_bounded_probe(&name, probe, None, line)?;
+                hosts.add_probe(&name, probe, None, line)?;
             }
         }
         Ok(hosts.finish("Prometheus query", Vec::new()))

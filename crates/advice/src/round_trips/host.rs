@@ -8,17 +8,6 @@ const LONGEST_MS: f64 = 3_600_000.0;
 pub(super) const ONLY_EXTREMES: &str =
     "for some hosts, only the minimum and maximum are known; the average does not determine the median";
 
-/// The contents of a file of measured round trips.
-#[derive(Debug, Clone, PartialEq)]
-pub struct RoundTrips {
-    /// The name of the tool or format, such as "fping" or "Prometheus histogram".
-    pub form: &'static str,
-    /// Remarks on how the file was interpreted, such as its unit.
-    pub notes: Vec<String>,
-    /// One entry per host, in order of first appearance.
-    pub hosts: Vec<MeasuredHost>,
-}
-
 /// The round trips to one host.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MeasuredHost {

@@ -19,7 +19,8 @@ const MAX_NAME_BYTES: usize = 253;
 
 /// Everything that was read from one file.
 #[derive(Debug)]
-pub(crate) struct Reading {
+pub struct Reading {
+    /// The name of the tool or format, such as "fping" or "Prometheus histogram".
     pub(crate) form: &'static str,
     /// Clauses on how the file was interpreted.
     pub(crate) notes: Vec<String>,
@@ -139,19 +140,8 @@ impl MeasuredHosts {
         host.join(summary).ok_or_else(|| measured_twice(&host.name, line))
     }
 
-    /// Adds one probe, with `None` for a lost one. `tag` is its sequence number or timestamp, if the file has one.
+    /// Adds one probe. `tag` is its sequence number or timestamp, if the file has one.
     pub(super) fn add_probe(
-        &mut self,
-        name: &str,
-        ms: Option<f64>,
-        tag: Option<u64>,
-        line: usize,
-    ) -> Result<(), RoundTripsProblem> {
-        self.add_bounded_probe(name, Probe::new(ms), tag, line)
-    }
-
-    /// Like [`Self::add_probe`], for a probe that may be inexact or a repeat.
-    pub(super) fn add_bounded_probe(
         &mut self,
         name: &str,
         probe: Probe,

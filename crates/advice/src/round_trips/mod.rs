@@ -29,8 +29,9 @@ use labctl_core::input::{MIB, decode_text};
 
 pub use self::cloudping::region_round_trips;
 use self::host::refuse;
-pub use self::host::{MeasuredHost, RoundTimes, RoundTrips, RoundTripsProblem};
-pub(crate) use self::hosts::{Host, Reading, canonical};
+pub use self::host::{MeasuredHost, RoundTimes, RoundTripsProblem};
+pub use self::hosts::Reading;
+pub(crate) use self::hosts::{Host, canonical};
 use self::hosts::{MAX_SAMPLES, too_many};
 
 pub(crate) const MAX_FILE_BYTES: u64 = 64 * MIB;
@@ -45,13 +46,7 @@ const ACCEPTED: &str = "the output of ping, fping, `mtr --json`, `mtr --csv`, so
 ///
 /// # Errors
 /// If the file is too large, has an unknown format, is ambiguous or contains an implausible value.
-pub fn read_round_trips(content: &[u8], name: &str) -> Result<RoundTrips, RoundTripsProblem> {
-    let Reading { form, notes, hosts } = read(content, name)?;
-    Ok(RoundTrips { form, notes, hosts: hosts.into_iter().map(|host| host.measured).collect() })
-}
-
-/// Like [`read_round_trips`], but keeps the rounds and the identity of each host.
-pub(crate) fn read(content: &[u8], name: &str) -> Result<Reading, RoundTripsProblem> {
+pub fn read(content: &[u8], name: &str) -> Result<Reading, RoundTripsProblem> {
     check_content(content)?;
     let text = text::plain(&text_of(content));
     check_text(&text)?;

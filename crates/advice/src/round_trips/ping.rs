@@ -268,7 +268,7 @@ impl Run {
             }
         }
         for (sequence, probe) in probes {
-            hosts.add_bounded_probe(name, probe, Some(sequence), self.line)?;
+            hosts.add_probe(name, probe, Some(sequence), self.line)?;
         }
         // Rounds need the probes in the order sent, but `RoundTimes::Each` lists them in the order of the file.
         if let RoundTimes::Each(times) = &mut hosts.host(name, self.line)?.measured.times {

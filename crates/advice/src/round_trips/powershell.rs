@@ -5,6 +5,7 @@ use labctl_core::input::excerpt;
 use super::host::{RoundTripsProblem, plausible, refuse};
 use super::hosts::{MeasuredHosts, Reading};
 use super::text::{numbered, stem};
+use crate::replica::Probe;
 
 #[derive(Clone, Copy)]
 enum Version {
@@ -29,17 +30,17 @@ pub(super) fn read(text: &str, file: &str) -> Result<Option<Reading>, RoundTrips
             (_, ["Ping", "Source", "Address", "Latency", ..]) => version = Some(Version::Seven),
             (_, ["Source", "Destination", "IPV4Address", ..]) => version = Some(Version::Five),
             (_, [_, ":", "Testing", "connection", "to", "computer", name, ..]) => {
-                hosts.add_probe(name.trim_matches('\''), None, None, line)?
+                hosts.add_probe(name.trim_matches('\''), Probe::new(None), None, line)?
             }
             (Some(Version::Seven), [ping, _, address, ms, _, "Success"]) if is_integer(ping) => {
-                hosts.add_probe(destination, Some(time(ms)?), None, line)?;
+                hosts.add_probe(destination, Probe::new(Some(time(ms)?)), None, line)?;
                 hosts.host(destination, line)?.address = Some((*address).to_owned());
             }
             (Some(Version::Seven), [ping, _, _, ..]) if is_integer(ping) => {
-                hosts.add_probe(destination, None, None, line)?
+                hosts.add_probe(destination, Probe::new(None), None, line)?
             }
             (Some(Version::Five), [source, name, .., bytes, ms]) if is_integer(bytes) && *source != "PS" => {
-                hosts.add_probe(name, Some(time(ms)?), None, line)?
+                hosts.add_probe(name, Probe::new(Some(time(ms)?)), None, line)?
             }
             _ => {}
         }

@@ -1,10 +1,10 @@
 //! The error message for each kind of unusable input.
 
 use super::tests::sample;
-use super::{MAX_FILE_BYTES, MAX_LINE_BYTES, check_content, read_round_trips};
+use super::{MAX_FILE_BYTES, MAX_LINE_BYTES, check_content, read};
 
 fn refused(content: impl AsRef<[u8]>) -> String {
-    format!("line {}", read_round_trips(content.as_ref(), "db9.txt").unwrap_err())
+    format!("line {}", read(content.as_ref(), "db9.txt").unwrap_err())
 }
 
 #[test]

@@ -2,16 +2,16 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use super::{RoundTimes, RoundTrips, read_round_trips};
+use super::{Reading, RoundTimes, read};
 
 pub(crate) fn sample(file: &str) -> Vec<u8> {
     fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus/round_trips").join(file)).unwrap()
 }
 
 /// Formats one line per host: the counts of successful and lost probes, then each time or quantile.
-fn describe(found: &RoundTrips) -> String {
+fn describe(found: &Reading) -> String {
     let mut text = found.form.to_owned();
-    for host in &found.hosts {
+    for host in found.hosts.iter().map(|host| &host.measured) {
         let counts = if host.has_counts { format!("{}/{}", host.answered, host.lost) } else { "?".to_owned() };
         let disk = if host.has_disk { " with disk" } else { "" };
         let times = match &host.times {
@@ -24,7 +24,7 @@ fn describe(found: &RoundTrips) -> String {
 }
 
 fn read_text(text: &str) -> String {
-    describe(&read_round_trips(text.as_bytes(), "some/db9.txt").unwrap())
+    describe(&read(text.as_bytes(), "some/db9.txt").unwrap())
 }
 
 /// The sample files and their expected contents.
@@ -70,7 +70,7 @@ pub(crate) const SAMPLES: [(&str, &str); 24] = [
 #[test]
 fn each_sample_is_read_correctly() {
     for (file, expected) in SAMPLES {
-        assert_eq!(describe(&read_round_trips(&sample(file), file).unwrap()), expected, "{file}");
+        assert_eq!(describe(&read(&sample(file), file).unwrap()), expected, "{file}");
     }
     let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus/round_trips")).unwrap();
     assert_eq!(files.count(), SAMPLES.len());
@@ -91,7 +91,7 @@ fn a_file_is_read_however_it_was_saved() {
             text.trim_end().into(),
         ];
         for (index, content) in variants.iter().enumerate() {
-            assert_eq!(describe(&read_round_trips(content, file).unwrap()), expected, "{file}, variant {index}");
+            assert_eq!(describe(&read(content, file).unwrap()), expected, "{file}, variant {index}");
         }
     }
 }
@@ -188,7 +188,7 @@ fn a_table_may_have_any_columns() {
     ] {
         assert_eq!(read_text(text), "table\ndb2 1/0 1.84", "{text}");
     }
-    let notes = |text: &str| read_round_trips(text.as_bytes(), "").unwrap().notes;
+    let notes = |text: &str| read(text.as_bytes(), "").unwrap().notes;
     assert_eq!(
         notes("host,rtt_us\na,1\n"),
         ["`host` is read as the follower, and `rtt_us` as the round trip in microseconds"]

@@ -18,7 +18,7 @@ use crate::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource};
 
 #[derive(Debug)]
-pub(crate) struct ComposeKind(pub(crate) Isolation);
+pub(crate) struct ComposeKind;
 
 impl BackendKind for ComposeKind {
     fn name(&self) -> &'static str {
@@ -79,10 +79,10 @@ impl BackendKind for ComposeKind {
             own_image.get(&docker, notify, cancel).map_err(failed_build)?;
         }
         let (deployment, file) =
-            Deployment::prepare_with(docker, containers, nodes, own_image, self.0, notify, cancel)?;
+            Deployment::prepare_with(docker, containers, nodes, own_image, request.isolation, notify, cancel)?;
         let deployment = Deployment { reason, ..deployment };
         Ok(match file {
-            Some(file) if self.0 == Isolation::Full => Arc::new(IsolatedProject { deployment, file }),
+            Some(file) if request.isolation == Isolation::Full => Arc::new(IsolatedProject { deployment, file }),
             _ => Arc::new(deployment),
         })
     }
@@ -150,7 +150,7 @@ impl Backend for Deployment {
 
     fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
         let port = crate::up_port().map_err(|error| error.to_string())?;
-        let cluster = ComposeCluster::named(super::UP_PROJECT, self, spec, Some(port));
+        let cluster = ComposeCluster::named(orphans::UP_PROJECT, self, spec, Some(port));
         Ok(UpCluster { cluster: Box::new(cluster), outlives_labctl: true })
     }
 

@@ -53,17 +53,17 @@ pub use user_images::{TemporaryImages, built_images, check_builder, images_built
 pub use user_inputs::ProjectInputs;
 pub use user_services::Service;
 
-use self::orphans::{UP_PROJECT, WorkingDir};
+use self::orphans::WorkingDir;
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project, run_id};
 use self::restarts::Restarts;
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
-pub(crate) use self::user_file::Isolation;
+pub use self::user_file::Isolation;
 use self::user_file::{JoinedNetwork, ResolvedFile};
 use self::user_mounts::MountCopy;
 use self::user_run::{Additions, variables};
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
-use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, NodeFailure, Owner, port_after};
+use super::{Cluster, ClusterError, ClusterSpec, NodeFailure, Owner, port_after};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 
@@ -113,11 +113,6 @@ impl ComposeCluster {
     pub fn new(deployment: &Deployment, spec: ClusterSpec) -> Self {
         let name = format!("labctl-{}-w{}-{:08x}", spec.experiment, spec.quorum, run_id());
         Self::named(&name, deployment, spec, None)
-    }
-
-    /// Creates the cluster for `labctl up`, on consecutive ports from 8080.
-    pub fn play(deployment: &Deployment, spec: ClusterSpec) -> Self {
-        Self::named(UP_PROJECT, deployment, spec, Some(FIRST_PLAY_PORT))
     }
 
     fn named(name: &str, deployment: &Deployment, spec: ClusterSpec, first_port: Option<u16>) -> Self {

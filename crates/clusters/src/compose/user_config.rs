@@ -222,16 +222,6 @@ pub struct ProjectReader {
     pub(super) cancel: CancellationToken,
 }
 
-impl Service {
-    /// Resolves a project with `compose config`, which applies override files, `.env` and `env_file`. This blocks.
-    ///
-    /// # Errors
-    /// If Docker is unavailable, or the file is invalid.
-    pub fn resolve_all(file: &Path, cancel: &CancellationToken) -> Result<Vec<Self>, ClusterError> {
-        ProjectReader::for_running(file, &|_| {}, cancel)?.services(file, |_| true)
-    }
-}
-
 impl ProjectReader {
     /// Needs only the Compose program, and does not contact the engine.
     pub fn offline() -> Option<Self> {

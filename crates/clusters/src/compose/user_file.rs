@@ -27,7 +27,7 @@ pub(super) const DEFAULT_NETWORK: &str = "default";
 /// How far a run is separated from the user's own project. It always has its own names, ports, volumes and networks,
 /// and copies of the writable mounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Isolation {
+pub enum Isolation {
     /// Every service without a profile starts.
     Partial,
     /// Only the nodes and their dependencies start.

@@ -13,7 +13,7 @@ pub struct Service {
     pub name: String,
     /// A variable without a value has an empty string.
     pub environment: BTreeMap<String, String>,
-    /// The files in `env_file`. Empty after [`Self::resolve_all`], which adds their variables to `environment`.
+    /// The files in `env_file`. Empty after [`ProjectReader::services`](crate::ProjectReader::services), which adds their variables to `environment`.
     pub env_files: Vec<String>,
     /// The container ports in `ports`, followed by those in `expose`.
     pub ports: Vec<u16>,

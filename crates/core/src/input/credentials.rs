@@ -22,12 +22,8 @@ pub(crate) struct Credential {
 }
 
 /// The credentials in a well-formed `text`, in order. `label` is the name of the header, variable or option.
-pub(crate) fn credentials(label: &str, text: &str) -> Vec<Credential> {
-    credentials_named(is_secret_name, label, text)
-}
-
-/// Like [`credentials`], with the given test for the name of a credential.
-pub(crate) fn credentials_named(is_secret: fn(&str) -> bool, label: &str, text: &str) -> Vec<Credential> {
+/// `is_secret` tests whether a name is that of a credential.
+pub(crate) fn credentials(is_secret: fn(&str) -> bool, label: &str, text: &str) -> Vec<Credential> {
     let mut found = Vec::new();
     if is_secret(label) {
         found.push(Credential { name: label.to_owned(), range: after_scheme(text, 0)..text.len() });

@@ -37,15 +37,9 @@ pub enum HistoryFileError {
 /// Reads a history, detecting the format from the file's contents. The path `-` is standard input.
 ///
 /// # Errors
-/// If the file is unreadable, too large, empty or not a valid history.
-pub fn read_history(path: &Path) -> Result<History, HistoryFileError> {
-    read_history_within(path, usize::MAX)
-}
-
-/// Like [`read_history`], but fails with [`io::ErrorKind::OutOfMemory`] as soon as reading and checking the history
-/// would need more than `memory_bytes`.
-#[doc(hidden)]
-pub fn read_history_within(path: &Path, memory_bytes: usize) -> Result<History, HistoryFileError> {
+/// If the file is unreadable, too large, empty or not a valid history. The error is [`io::ErrorKind::OutOfMemory`] as
+/// soon as reading and checking the history would need more than `memory_bytes`.
+pub fn read_history(path: &Path, memory_bytes: usize) -> Result<History, HistoryFileError> {
     let mut file: Box<dyn Read> =
         if path == Path::new("-") { Box::new(io::stdin()) } else { Box::new(open(path, MAX_HISTORY_BYTES)?) };
     let mut preview = Vec::new();
@@ -79,7 +73,7 @@ fn read_events(source: Decoder<'_>, memory_bytes: usize) -> Result<History, Hist
     if !jepsen::is_history(&text) {
         return Err(HistoryFileError::UnknownFormat);
     }
-    jepsen::parse_within(&text, memory_bytes - text.len())?.ok_or_else(|| out_of_memory(memory_bytes))
+    jepsen::parse(&text, memory_bytes - text.len())?.ok_or_else(|| out_of_memory(memory_bytes))
 }
 
 fn out_of_memory(memory_bytes: usize) -> HistoryFileError {

@@ -19,7 +19,7 @@ mod table;
 mod tests;
 
 pub(crate) use command::hidden_arguments;
-pub(crate) use credentials::{Credential, MASK, credentials, credentials_named};
+pub(crate) use credentials::{Credential, MASK, credentials};
 pub use credentials::{is_secret_name, without_passwords};
 pub(crate) use decoder::Encoding;
 pub use decoder::{decode_text, encoding_warning, is_utf16, text_of};
@@ -27,7 +27,7 @@ pub use dotenv::dotenv;
 pub use excerpt::excerpt;
 pub use file::{MIB, read_file, read_limited};
 pub(crate) use harmless::{is_harmless, is_path, is_prose, may_name_credential};
-pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history, read_history_within};
+pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history};
 pub use listing::masked_listing;
 pub use number::{NumberError, NumberFormat};
 pub use table::{Header, Row, Rows, Table, TableError};

@@ -2,12 +2,11 @@
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
-use std::path::Path;
 
 use csv::{ReaderBuilder, StringRecord, Terminator};
 
 use super::decoder::Decoder;
-use super::file::{MIB, open};
+use super::file::MIB;
 
 /// Candidate separators, in order of preference. The comma is last because it also occurs inside names and numbers.
 const SEPARATORS: [u8; 4] = *b"\t;|,";
@@ -46,14 +45,6 @@ pub struct Header<C> {
 }
 
 impl<'a> Table<'a> {
-    /// Opens a file of at most `max_bytes`.
-    ///
-    /// # Errors
-    /// If the file is unreadable, too large or not text.
-    pub fn open(path: &Path, max_bytes: u64) -> Result<Self, TableError> {
-        Self::from_reader(open(path, max_bytes)?, max_bytes)
-    }
-
     /// Starts reading a stream of at most `max_bytes`.
     ///
     /// # Errors

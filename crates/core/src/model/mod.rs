@@ -56,7 +56,7 @@ pub use replication::{
 };
 pub use row_index::RowIndex;
 pub use shard::Shard;
-pub use store::{AskedQuorum, STORES, Store};
+pub use store::{STORES, Store};
 pub use system::yes;
 pub use system::{
     Capabilities, Dialer, FailoverFacts, FailoverKind, QuorumControl, RestartState, Settling, SystemFacts,

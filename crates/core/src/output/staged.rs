@@ -58,16 +58,6 @@ impl<'a> StagedFile<'a> {
         Ok(Self { path: path.to_owned(), content, method })
     }
 
-    /// Like [`Self::new`], for a path whose present file or link will be moved away before the commit.
-    ///
-    /// # Errors
-    /// If the directory is not writable, or there is no room for the content.
-    #[doc(hidden)]
-    pub fn after_move(path: &Path, content: &'a [u8]) -> Result<Self, OutputError> {
-        let method = write_next_to(path.to_owned(), content).map_err(|source| OutputError::io(path, source))?;
-        Ok(Self { path: path.to_owned(), content, method })
-    }
-
     /// Commits the files in order. After an error, it restores those that it has replaced.
     pub(super) fn commit_all(files: Vec<Self>) -> Result<(), OutputError> {
         let mut replaced = Vec::new();

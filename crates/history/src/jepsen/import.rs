@@ -20,18 +20,12 @@ const BYTES_PER_VALUE_BYTE: usize = 48;
 /// Parses events in EDN or JSON, which may be enclosed in a vector or list, or the lines of `history.txt` or of a log.
 ///
 /// As in Knossos, the order of the events defines real time, and `:time` is ignored. An invocation that never completes
-/// has an unknown outcome.
+/// has an unknown outcome. Returns `None` as soon as the history and its check would need more than `max_bytes` of
+/// memory.
 ///
 /// # Errors
 /// If the text is malformed, contradicts its own `:index`, or is not a history of registers.
-pub fn parse(text: &str) -> Result<History, InputError> {
-    // No history exceeds this limit.
-    parse_within(text, usize::MAX).map(Option::unwrap_or_default)
-}
-
-/// Like [`parse`], but returns `None` as soon as the history and its check would need more than `max_bytes` of memory.
-#[doc(hidden)]
-pub fn parse_within(text: &str, max_bytes: usize) -> Result<Option<History>, InputError> {
+pub fn parse(text: &str, max_bytes: usize) -> Result<Option<History>, InputError> {
     let events = Events::new(text);
     // Another model explains an error better than the first event that does not fit a register.
     import(events.clone(), max_bytes).map_err(|error| find_other_model(events).unwrap_or(error))

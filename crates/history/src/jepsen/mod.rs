@@ -11,4 +11,4 @@ mod models;
 
 pub use events::is_history;
 pub use export::write;
-pub use import::{parse, parse_within};
+pub use import::parse;

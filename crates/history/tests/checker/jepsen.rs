@@ -11,9 +11,13 @@ const HISTORY: &str = r#"; é
  {:type :invoke, :process 2, :f :read} {:type :ok, :process 2, :f :read, :value nil}
  {:type :invoke, :process 3, :f :write, :value 2}]"#;
 
+fn parse(text: &str) -> Result<labctl_history::History, labctl_history::InputError> {
+    jepsen::parse(text, usize::MAX).map(Option::unwrap)
+}
+
 #[test]
 fn pairs_events_and_skips_unrelated_data() {
-    let history = jepsen::parse(HISTORY).unwrap();
+    let history = parse(HISTORY).unwrap();
     let operations: Vec<_> = history.operations().map(|op| (op.line, op.value, op.start, op.outcome)).collect();
     let expected = [
         (2, Some("1"), 0, Outcome::Unknown),
@@ -38,7 +42,7 @@ fn a_keyword_may_have_spaces_only_in_an_unused_field() {
         (":process 0, :type :ok, :f :write it now, :value :not", false),
     ] {
         let text = format!("{{:process 0, :type :invoke, :f :write, :value :not}}\n{{{fields}}}");
-        match jepsen::parse(&text) {
+        match parse(&text) {
             Ok(history) => assert!(is_accepted && history.operations().count() == 1, "{fields}"),
             Err(error) => assert!(!is_accepted && error.message.starts_with("expected a map"), "{fields}: {error}"),
         }
@@ -48,15 +52,15 @@ fn a_keyword_may_have_spaces_only_in_an_unused_field() {
 #[test]
 fn truncation_is_detected_at_every_position() {
     for (end, _) in HISTORY.char_indices().skip_while(|(_, character)| *character != '#') {
-        assert!(jepsen::parse(&HISTORY[..end]).unwrap_err().message.contains("truncated"), "{end}");
+        assert!(parse(&HISTORY[..end]).unwrap_err().message.contains("truncated"), "{end}");
     }
-    assert!(jepsen::parse(&"[".repeat(100_000)).is_err());
+    assert!(parse(&"[".repeat(100_000)).is_err());
 }
 
 #[test]
 fn strings_survive_a_round_trip() {
     let line = r#"{:index 0, :process 0, :type :invoke, :f :write, :value ["k\t" "\\n\"\n"]}"#;
-    let history = jepsen::parse(line).unwrap();
+    let history = parse(line).unwrap();
     assert_eq!(history.operations().next().unwrap().value, Some("\\n\"\n"));
     let mut exported = Vec::new();
     jepsen::write(&history, &mut exported).unwrap();
@@ -87,7 +91,7 @@ fn unsupported_histories_are_refused_with_the_reason() {
         ("{:type :ok}", "needs :process"),
         ("{:type [}", "unexpected `}`"),
     ] {
-        let error = jepsen::parse(&format!("{{:process 0 :type :invoke :f :write :value 1}}\n{event}")).unwrap_err();
+        let error = parse(&format!("{{:process 0 :type :invoke :f :write :value 1}}\n{event}")).unwrap_err();
         assert!(error.line == 2 && error.message.contains(cause), "{event}: {error}");
     }
 }
@@ -103,7 +107,7 @@ fn sequential(operations: &[&str]) -> String {
 }
 
 fn is_linearizable(text: &str) -> bool {
-    check(&jepsen::parse(text).unwrap()).result(Guarantee::Linearizable).is_met()
+    check(&parse(text).unwrap()).result(Guarantee::Linearizable).is_met()
 }
 
 #[test]
@@ -128,16 +132,16 @@ fn values_are_compared_after_parsing() {
         let text = sequential(&[&format!("write {written}"), &format!("read nil => read {read}")]);
         assert_eq!(is_linearizable(&text), is_equal, "{written} and {read}");
         let mut exported = Vec::new();
-        jepsen::write(&jepsen::parse(&text).unwrap(), &mut exported).unwrap();
+        jepsen::write(&parse(&text).unwrap(), &mut exported).unwrap();
         assert_eq!(is_linearizable(str::from_utf8(&exported).unwrap()), is_equal, "exported {written} and {read}");
     }
     let deep = sequential(&[&format!("write {}{}", "[".repeat(5_000), "]".repeat(5_000))]);
-    assert!(jepsen::parse(&deep).unwrap_err().message.contains("nested"));
+    assert!(parse(&deep).unwrap_err().message.contains("nested"));
 }
 
 #[test]
 fn a_counterexample_distinguishes_a_string_from_a_number() {
-    let history = jepsen::parse(&sequential(&["write 2", "write 2", "read nil => read \"2\""])).unwrap();
+    let history = parse(&sequential(&["write 2", "write 2", "read nil => read \"2\""])).unwrap();
     let [result, ..] = check(&history).guarantees;
     let example = result.counterexample.unwrap();
     assert_eq!(example.operations[0].value.as_deref(), Some("\"2\""));
@@ -155,22 +159,22 @@ fn every_format_gives_the_same_operations() {
     let txt = "0\t:invoke\t:cas\t[:k [nil 2]]\n:nemesis\t:info\t:kill\t#<Object (\n0\t:info\t:cas\t:timeout\tno reply (\n\
         at Client.java\n1   :invoke :read   [:k nil]\n1\t:ok\t:read\t[:k 2]\n";
     let log: String = txt.lines().map(|line| format!("[12:00] INFO jepsen.util - {line}\nINFO other text\n")).collect();
-    let analysis = check(&jepsen::parse(edn).unwrap());
+    let analysis = check(&parse(edn).unwrap());
     assert_eq!((analysis.operations, analysis.unknown_writes, analysis.keys[0].linearizable), (2, 1, true));
     for text in [json, json.trim_matches(['[', ']']), txt, &log] {
         assert!(jepsen::is_history(text), "{text}");
-        assert_eq!(check(&jepsen::parse(text).unwrap()), analysis, "{text}");
+        assert_eq!(check(&parse(text).unwrap()), analysis, "{text}");
     }
     assert!(!jepsen::is_history("time,latency\n1,2\n"));
     for damaged in ["0 :ok :write", "0 :ok", "0 :okay :write 1"] {
-        assert_eq!(jepsen::parse(&format!("0 :invoke :write 1\n{damaged}")).unwrap_err().line, 2, "{damaged}");
+        assert_eq!(parse(&format!("0 :invoke :write 1\n{damaged}")).unwrap_err().line, 2, "{damaged}");
     }
 }
 
 #[test]
 fn keys_are_decided_once_per_file() {
     let keys = |operations: &[&str]| {
-        let analysis = check(&jepsen::parse(&sequential(operations))?);
+        let analysis = check(&parse(&sequential(operations))?);
         Ok::<_, labctl_history::InputError>(analysis.keys.into_iter().map(|key| key.key).collect::<Vec<_>>().join(" "))
     };
     assert_eq!(keys(&["cas [1 2]", "read nil => read 2"]).unwrap(), "register");
@@ -200,7 +204,7 @@ fn picture_has_lanes_neighbours_and_nemesis_events() {
         "9 :invoke :read nil\n9 :ok :read nil\n:nemesis :info :<partition> nil\n:nemesis :info :<partition> :done\n{}",
         sequential(&["write 1", "cas [1 2]", "cas [1 3]"])
     );
-    let analysis = check(&jepsen::parse(&text).unwrap());
+    let analysis = check(&parse(&text).unwrap());
     let svg = Timeline::new(analysis.guarantees[0].counterexample.as_ref().unwrap()).to_svg("title");
     for label in [">session 0<", ">session 9<", ">read (absent)<", ">3. cas 1 → 3<", ">&lt;partition&gt;<"] {
         assert_eq!(svg.matches(label).count(), 1, "{label}: {svg}");

@@ -153,7 +153,8 @@ fn jepsen_export_preserves_real_time_order() {
     for seed in 0..2_000 {
         let (history, mut edn) = (build(&random_history(seed)), Vec::new());
         jepsen::write(&history, &mut edn).unwrap();
-        let (before, after) = (check(&history), check(&jepsen::parse(str::from_utf8(&edn).unwrap()).unwrap()));
+        let (before, after) =
+            (check(&history), check(&jepsen::parse(str::from_utf8(&edn).unwrap(), usize::MAX).unwrap().unwrap()));
         assert_eq!((before.operations, before.unknown_writes), (after.operations, after.unknown_writes));
         for guarantee in [Guarantee::Linearizable, Guarantee::NoStaleReads] {
             assert_eq!(before.result(guarantee).violations, after.result(guarantee).violations, "seed {seed}");

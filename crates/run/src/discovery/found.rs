@@ -45,6 +45,14 @@ impl Discovered {
     }
 }
 
+/// What a discovered mapping is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    Experiment,
+    /// The conformance checks, which may need only a part of the mapping.
+    Grading(Scope),
+}
+
 /// The part of a mapping that the caller depends on.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -44,16 +44,6 @@ enum Kind {
     Unrelated,
 }
 
-/// The Compose file that Compose would use in `folder`, whatever its services are.
-pub fn compose_file_in(folder: &Path) -> Option<PathBuf> {
-    default_compose_file(folder)
-}
-
-/// The Compose file in `folder` that runs a leader and its followers, if there is exactly one.
-pub fn lab_in(folder: &Path) -> Option<PathBuf> {
-    <[PathBuf; 1]>::try_from(labs_below(folder, 0)).ok().map(|[file]| file)
-}
-
 /// The services and ports of the nodes, if their settings are enough to identify them.
 pub fn nodes_in(file: &Path) -> Option<Compose> {
     let services = match ProjectReader::offline() {
@@ -65,17 +55,12 @@ pub fn nodes_in(file: &Path) -> Option<Compose> {
     Some(Nodes::find(&services, &Hints::default()).ok()?.compose(&file.to_string_lossy()))
 }
 
-/// Like [`lab_in`], but also searches subdirectories. The file that is closest to `folder` wins.
+/// The Compose file in or below `folder` that runs a leader and its followers. The file that is closest to `folder` wins.
 ///
 /// # Errors
 /// [`DiscoveryError::Incomplete`] if there is no such file, or several are equally close.
 pub fn find_lab(folder: &Path) -> Result<PathBuf, DiscoveryError> {
     Ok(search(folder, MAX_DEPTH, |_| true).into_lab(folder)?)
-}
-
-/// The labs on the highest level that has any, at most `depth` levels below `folder`. Symbolic links are not followed.
-pub fn labs_below(folder: &Path, depth: usize) -> Vec<PathBuf> {
-    search(folder, depth, |_| true).labs
 }
 
 /// Searches the user's own directory. Other repositories below it are not part of their project, and neither are the
@@ -290,7 +275,6 @@ mod tests {
         assert_eq!(find_lab(root).unwrap(), root.join("labs/lab4/docker-compose.cluster.yml"));
         add("labs/lab4/docker-compose.yml", lab);
         assert_eq!(find_lab(root).unwrap(), root.join("labs/lab4/docker-compose.yml"));
-        assert_eq!(lab_in(root), None);
         // A lab with a syntax error is still a lab.
         add("labs/lab4-old/compose.yml", "leader: {build: ., followers: [");
         assert!(find_lab(root).unwrap_err().to_string().starts_with("cannot tell which Compose file"));

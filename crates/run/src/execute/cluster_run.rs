@@ -35,7 +35,7 @@ pub trait RunObserver: Progress {
 
 /// A run at one quorum on real nodes.
 #[derive(Clone, Copy)]
-pub struct ClusterRun<'a> {
+pub(super) struct ClusterRun<'a> {
     pub name: &'a ExperimentName,
     /// The experiment at this quorum; see [`Experiment::at`].
     pub experiment: &'a Experiment,
@@ -54,21 +54,12 @@ pub struct ClusterRun<'a> {
 
 impl ClusterRun<'_> {
     /// Runs the workload and returns the data to save. The nodes are stopped even if the run fails. This needs a
-    /// multi-threaded Tokio runtime, and blocks its thread during the workload.
+    /// multi-threaded Tokio runtime, and blocks its thread during the workload. With `removals`, it returns without
+    /// waiting for the nodes to stop.
     ///
     /// # Errors
     /// Fails if a node does not start or exits, if a resource limit is reached, or on cancellation.
-    pub async fn run(
-        &self,
-        turn: Turn,
-        observer: &dyn RunObserver,
-        cancel: &CancellationToken,
-    ) -> anyhow::Result<RunData> {
-        self.run_with(None, turn, observer, cancel).await
-    }
-
-    /// Like [`Self::run`]. With `removals`, it returns without waiting for the nodes to stop.
-    pub(super) async fn run_with(
+    pub(super) async fn run(
         &self,
         removals: Option<&Removals>,
         turn: Turn,

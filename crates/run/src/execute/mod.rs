@@ -1,7 +1,7 @@
 //! Runs experiments: the loop behind `labctl run` and [`run_experiment`].
 //!
 //! A [`Plan`] says what to run. A [`Schedule`] expands plans into [`Round`]s, each with one run per quorum, and
-//! [`Schedule::run`] is the loop. For each run, a [`ClusterRun`] starts and stops the nodes, and a [`MeasuredRun`] records
+//! [`Schedule::run`] is the loop. For each run, a `ClusterRun` starts and stops the nodes, and a [`MeasuredRun`] records
 //! the workload. [`remote`] records it from a container on a swarm instead.
 //!
 //! # Threads
@@ -26,7 +26,7 @@ mod schedule;
 mod turns;
 mod watch;
 
-pub use cluster_run::{ClusterRun, RunObserver};
+pub use cluster_run::RunObserver;
 pub use local::{MeasuredRun, Measurement};
 pub use observer::{FinishedRun, Observer};
 pub use plan::{Plan, TestSuite};

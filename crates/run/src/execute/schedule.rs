@@ -288,7 +288,7 @@ impl<O: Observer> Attempt<'_, O> {
                 warn,
             };
             let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
-            let mut data = Handle::current().block_on(run.run_with(removals, turn, progress.as_ref(), &cancel))?;
+            let mut data = Handle::current().block_on(run.run(removals, turn, progress.as_ref(), &cancel))?;
             data.manifest.project = round.project(&data.manifest);
             if serves_tests {
                 Handle::current().block_on(round.pause_kept_nodes(&cancel))?;

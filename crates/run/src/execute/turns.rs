@@ -3,7 +3,6 @@
 use std::cell::Cell;
 use std::num::NonZeroU32;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -34,8 +33,6 @@ pub struct Turns {
     saved: Arc<watch::Sender<usize>>,
     /// The number of runs that have started their nodes or will never start them.
     started: Arc<watch::Sender<usize>>,
-    /// Whether a run has already warned about CPU load.
-    has_warned: Arc<AtomicBool>,
     pub(super) formation: Formation,
 }
 
@@ -46,7 +43,6 @@ impl Turns {
             measured: Arc::default(),
             saved: Arc::default(),
             started: Arc::default(),
-            has_warned: Arc::default(),
             formation: Formation::default(),
         }
     }
@@ -86,11 +82,6 @@ impl Turns {
 
     pub(super) fn has_measured(&self) -> bool {
         *self.measured.borrow() > 0
-    }
-
-    /// Whether this run should warn about CPU load. Runs that are all measured together share one warning.
-    pub fn should_warn_about_load(&self) -> bool {
-        !self.are_together() || !self.has_warned.swap(true, Ordering::Relaxed)
     }
 
     /// Records that the next run has been saved.

@@ -9,9 +9,8 @@ use super::observe::{
     AtFullQuorum, AtSmallQuorum, LONG_DELAY_MS, Mapped, Reply, SPREAD_MS, at_full_quorum, at_small_quorum, experiments,
     small_quorum, variant,
 };
-use super::trial::Trial;
+use super::trial::{PriorStarts, Trial};
 use super::writes::Writes;
-use crate::start::formation::Formation;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Followers, Hosting, Quorum};
@@ -96,10 +95,10 @@ pub async fn test_effects(
     let quorum = Quorum::constant(1);
     let sets_delay = !system.capabilities().own_delays || system.nodes(&short, quorum) != system.nodes(&long, quorum);
     let ([first, second], writes) = (experiments(experiment, sets_delay)?, Writes::default());
-    let formation = Formation::default();
-    let trial = Trial::start_knowing(false, &formation, backend, name, &first, cancel).await?;
+    let prior = PriorStarts::default();
+    let trial = Trial::start(&prior, backend, name, &first, cancel).await?;
     let small = trial.finish(at_small_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
-    let trial = Trial::start_knowing(true, &formation, backend, name, &second, cancel).await?;
+    let trial = Trial::start(&PriorStarts { has_started: true, ..prior }, backend, name, &second, cancel).await?;
     let full = trial.finish(at_full_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
     Ok(Effects::judge(experiment.followers, &small, &full, sets_delay))
 }

@@ -8,7 +8,7 @@ pub(crate) mod writes;
 use std::time::Duration;
 
 pub use self::effects::{Effect, Effects, Subject, Verdict, test_effects};
-pub use self::trial::Trial;
+pub use self::trial::{PriorStarts, Trial};
 use self::writes::planned;
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeId, TimeSpan, WriteOutcome};

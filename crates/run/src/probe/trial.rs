@@ -26,31 +26,28 @@ pub struct Trial {
     cancel: CancellationToken,
 }
 
+/// What is known from earlier starts of the same nodes.
+#[derive(Debug, Default)]
+pub struct PriorStarts {
+    /// Whether the nodes have started before, which excuses a timeout.
+    pub has_started: bool,
+    pub formation: Formation,
+}
+
 impl Trial {
     /// Starts the nodes at the experiment's first W.
     ///
     /// # Errors
     /// If a node does not start or respond. No node is left running.
     pub async fn start(
+        prior: &PriorStarts,
         backend: &dyn Backend,
         name: &ExperimentName,
         experiment: &Experiment,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        Self::start_knowing(false, &Formation::default(), backend, name, experiment, cancel).await
-    }
-
-    /// Like [`Self::start`]. `has_started` says that the same nodes have started before, which excuses a timeout.
-    #[doc(hidden)]
-    pub async fn start_knowing(
-        has_started: bool,
-        formation: &Formation,
-        backend: &dyn Backend,
-        name: &ExperimentName,
-        experiment: &Experiment,
-        cancel: &CancellationToken,
-    ) -> anyhow::Result<Self> {
-        let trial = Self::launch(has_started, backend, name, experiment, cancel).await?;
+        let PriorStarts { has_started, formation } = prior;
+        let trial = Self::launch(*has_started, backend, name, experiment, cancel).await?;
         trial.starting().form(formation).await;
         if trial.sends_impossible_quorum() {
             // An error would look like a refusal to start, which passes the test of an impossible W.

@@ -200,7 +200,7 @@ impl Client for DirectClient {
         let Some(Node::Follower(follower)) = self.nodes.get(&node) else {
             return Err(SessionError::new(node, "read repair", "the node is not a follower"));
         };
-        follower.replicate(key, body);
+        follower.replicate(None, key, body);
         Ok(())
     }
 

@@ -102,7 +102,7 @@ impl Transport for LossyNetwork {
         let reached = Reached::Write { key: key_owned, value, version: body.version.unwrap_or_default() };
         self.round_trip(follower, move |alive| {
             self.reached.lock().unwrap()[follower].push(reached);
-            alive.replicate(key, body)
+            alive.replicate(None, key, body)
         })
         .boxed()
     }

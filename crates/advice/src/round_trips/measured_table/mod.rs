@@ -89,9 +89,9 @@ impl Reader {
             self.columns.round.map(|column| BuildHasherDefault::<DefaultHasher>::new().hash_one(row.cell(column)));
         if ms == Some(0.0) && self.columns.statuses.is_empty() {
             self.hosts.host(name, row.line)?.add_gap(Gap::Zeros);
-            return self.hosts.add_bounded_probe(name, Probe::unknown(ms), tag, row.line);
+            return self.hosts.add_probe(name, Probe::unknown(ms), tag, row.line);
         }
-        self.hosts.add_probe(name, ms, tag, row.line)
+        self.hosts.add_probe(name, Probe::new(ms), tag, row.line)
     }
 
     fn succeeded(&mut self, row: &Row) -> Result<bool, RoundTripsProblem> {

@@ -118,7 +118,7 @@ fn add_probes(
     let empty = timeline.snapshots()..results.unwrap_or(0);
     let unknown = empty.map(|round| Probe { round, is_repeat: true, ..Probe::unknown(None) });
     for probe in timeline.probes(client).into_iter().chain(unknown) {
-        hosts.add_bounded_probe(label, probe, Some(probe.round as u64), client.line)?;
+        hosts.add_probe(label, probe, Some(probe.round as u64), client.line)?;
     }
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::input::{Credential, credentials};
+use crate::input::{Credential, credentials, is_secret_name};
 
 /// Shorter text beside a placeholder is punctuation, as in `{name}-{port}`.
 const MIN_FRAGMENT_BYTES: usize = 4;
@@ -11,7 +11,7 @@ const MIN_FRAGMENT_BYTES: usize = 4;
 /// variable or option.
 pub(super) fn written_credentials(label: &str, text: &str) -> Vec<Credential> {
     let mut found: Vec<Credential> = Vec::new();
-    for Credential { name, range } in credentials(label, text) {
+    for Credential { name, range } in credentials(is_secret_name, label, text) {
         let value = &text[range.clone()];
         let overlaps = found.last().is_some_and(|previous| previous.range.end > range.start);
         if overlaps || value.contains("{env:") {

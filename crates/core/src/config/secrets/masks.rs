@@ -9,7 +9,7 @@ use super::literals::literals;
 use super::texts::{Text, texts};
 use super::variables::{placeholders, variable_name};
 use super::{FINGERPRINT_DIGITS, Secrets, unescaped, unused_name};
-use crate::input::{MASK, credentials_named, hidden_arguments, is_harmless, is_prose, may_name_credential};
+use crate::input::{MASK, credentials, hidden_arguments, is_harmless, is_prose, may_name_credential};
 use crate::model::sha256;
 
 /// A part of a setting that a placeholder has replaced.
@@ -104,7 +104,7 @@ fn hidden_parts(setting: &[Text<'_>]) -> Vec<(usize, String, Range<usize>)> {
         [_, "request" | "text" | "json" | "form", ..] if keys[0] != "environment" => {
             for (index, Text { label, text, .. }) in setting.iter().enumerate() {
                 let mut end = 0;
-                for found in credentials_named(may_name_credential, label, text) {
+                for found in credentials(may_name_credential, label, text) {
                     let value = &text[found.range.clone()];
                     let is_stored_key = found.name == "key" && is_prose(value);
                     if found.range.start >= end && placeholders(value).is_empty() && !is_stored_key {

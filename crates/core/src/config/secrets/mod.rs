@@ -26,7 +26,7 @@ pub use self::redaction::Secrets;
 use self::texts::{Text, texts};
 pub use self::variables::{VariableError, variable_name};
 pub(super) use self::variables::{expand, ordinary_references, references};
-use crate::input::credentials;
+use crate::input::{credentials, is_secret_name};
 use crate::model::sha256;
 
 /// The number of hexadecimal digits in a fingerprint.
@@ -60,7 +60,7 @@ fn unescaped(written: &str) -> String {
 /// A hash that changes with the value of a variable, except for any password inside it. The salt is the variable's name
 /// and the masked settings, so that runs of one experiment can be compared, but those of different mappings cannot.
 pub(super) fn fingerprint(settings: &Map<String, Value>, name: &str, value: &str) -> String {
-    let passwords = credentials(name, value);
+    let passwords = credentials(is_secret_name, name, value);
     let mut bytes = format!("{}\0{name}\0", Value::from(settings.clone())).into_bytes();
     for (position, byte) in value.bytes().enumerate() {
         if !passwords.iter().any(|password| password.range.contains(&position)) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::spellings::Spellings;
-use crate::input::{MASK, credentials, is_path, is_prose, may_name_credential};
+use crate::input::{MASK, credentials, is_path, is_prose, is_secret_name, may_name_credential};
 
 /// The shortest value that is replaced wherever it occurs.
 const MIN_DISTINCTIVE_BYTES: usize = 6;
@@ -45,7 +45,7 @@ impl Secrets {
 
     /// Adds a value that the user keeps out of the configuration, but that need not be a credential.
     pub(in crate::config) fn add_private(&mut self, name: &str, value: &str) {
-        for credential in credentials(name, value) {
+        for credential in credentials(is_secret_name, name, value) {
             self.add_credential(&credential.name, &value[credential.range]);
         }
         if may_name_credential(name) || value.trim().contains('\n') {

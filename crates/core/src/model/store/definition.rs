@@ -88,19 +88,6 @@ impl StoreModel {
     pub fn instructions(&self, request: &SettingRequest<'_>) -> Option<Instructions> {
         (self.supports)(request.quorum, request.followers).then(|| (self.instructions)(request))
     }
-
-    /// The setting alone, for a network with round trips well below one second. Prefer [`Self::instructions`].
-    pub fn setting(&self, asked: &AskedQuorum<'_>) -> Option<String> {
-        let (quorum, followers) = (asked.quorum, asked.followers.len() as u32);
-        self.instructions(&SettingRequest {
-            quorum,
-            followers,
-            names: Some(asked.followers),
-            slowest_ms: 0.0,
-            typical_ms: 0.0,
-        })?
-        .setting
-    }
 }
 
 /// The premise of a store in which only some nodes may hold each partition.
@@ -114,14 +101,6 @@ pub(super) fn replication_factor_premise(nodes: u32) -> String {
 /// A setting together with the replication factor that the user must verify.
 pub(super) fn with_replication_factor(setting: &str, nodes: u32) -> String {
     format!("{setting} (only if the replication factor is {nodes})")
-}
-
-/// A write quorum over named followers.
-#[derive(Debug, Clone, Copy)]
-pub struct AskedQuorum<'a> {
-    pub quorum: u32,
-    /// The names by which the server knows the followers.
-    pub followers: &'a [String],
 }
 
 /// The quorum to configure, and the network that the setting must fit.

@@ -16,7 +16,7 @@ mod tests;
 
 use std::str::FromStr;
 
-pub use self::definition::{AskedQuorum, Instructions, SettingRequest, Step, StoreModel, Target};
+pub use self::definition::{Instructions, SettingRequest, Step, StoreModel, Target};
 pub use self::postgres::{check_standby_name, quote_standby_name};
 #[doc(hidden)]
 pub use self::redis::{info_field, info_replicas};

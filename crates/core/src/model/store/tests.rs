@@ -2,7 +2,9 @@ use super::*;
 
 fn setting(store: &str, quorum: u32, names: &[&str]) -> Option<String> {
     let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-    StoreModel::named(store).unwrap().setting(&AskedQuorum { quorum, followers: &names })
+    let followers = names.len() as u32;
+    let request = SettingRequest { quorum, followers, names: Some(&names), slowest_ms: 0.0, typical_ms: 0.0 };
+    StoreModel::named(store).unwrap().instructions(&request)?.setting
 }
 
 #[test]
