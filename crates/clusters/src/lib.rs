@@ -53,14 +53,14 @@ use labctl_core::model::{BackendFacts, Dialer, Endpoints, NodeAction, NodeId, No
 const PORT_TRIES: u32 = 5;
 
 /// The leader's default port for `labctl up`. The followers use the next ports.
-pub const FIRST_PLAY_PORT: u16 = 8080;
+pub const FIRST_UP_PORT: u16 = 8080;
 
-/// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or [`FIRST_PLAY_PORT`] if that is not set.
+/// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or [`FIRST_UP_PORT`] if that is not set.
 ///
 /// # Errors
 /// If the variable is not a port number.
 pub fn up_port() -> Result<u16, InvalidUpPort> {
-    let Some(value) = std::env::var_os("LABCTL_UP_PORT") else { return Ok(FIRST_PLAY_PORT) };
+    let Some(value) = std::env::var_os("LABCTL_UP_PORT") else { return Ok(FIRST_UP_PORT) };
     // The upper bound leaves room for the followers' ports.
     let port = value.to_str().and_then(|text| text.parse().ok()).filter(|port| (1..=65_000).contains(port));
     port.ok_or(InvalidUpPort(value))
