@@ -8,7 +8,7 @@ use super::deployment::{Deployment, current_folder};
 use super::inside::OwnContainer;
 use super::orphans::{self, Keep, WorkingDir};
 use super::own_image::OwnImage;
-use super::user_file::ResolvedFile;
+use super::user::file::ResolvedFile;
 use super::{ComposeCluster, Isolation, NAME};
 use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, Refusal, UpCluster};
 use crate::docker::{Docker, Programs, Unavailable, engine_variables, probe};

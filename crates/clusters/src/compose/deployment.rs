@@ -10,9 +10,9 @@ use super::Isolation;
 use super::inside::OwnContainer;
 use super::own_image::OwnImage;
 use super::pull::fetch;
-use super::user_file::ResolvedFile;
-use super::user_images::{BUILD_PROJECT, user_file_images};
-use super::user_run;
+use super::user;
+use super::user::file::ResolvedFile;
+use super::user::images::{BUILD_PROJECT, user_file_images};
 use crate::docker::{Docker, Programs};
 use crate::{ClusterError, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource, NodeId, NodeSpec, ProjectSpec};
@@ -69,7 +69,7 @@ impl Deployment {
             }
             ContainerSpec::Image(image) => fetch(&docker, image, notify, cancel)?,
             ContainerSpec::Project(project) => {
-                let variables = user_run::variables(project, nodes, None);
+                let variables = user::run::variables(project, nodes, None);
                 let mut file = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, isolation, cancel)?;
                 if let Some(container) = &inside {
                     file.check_build_contexts(container)?;
@@ -89,7 +89,7 @@ impl Deployment {
 pub fn is_invalid_project(project: &ProjectSpec, nodes: &[NodeSpec]) -> bool {
     let never = CancellationToken::new();
     let Ok(docker) = Docker::with_engine(Programs::default(), String::new(), &never) else { return false };
-    let variables = user_run::variables(project, nodes, None);
+    let variables = user::run::variables(project, nodes, None);
     let read = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, Isolation::Partial, &never);
     matches!(read, Err(ClusterError::Setup(_) | ClusterError::Utf16(_)))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::ComposeCluster;
-use super::user_file::JoinedNetwork;
+use super::user::file::JoinedNetwork;
 use crate::ClusterError;
 use crate::docker::Call;
 use crate::network::ProxyError;

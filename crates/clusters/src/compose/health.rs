@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::project::{Container, Project};
-use super::user_file::ResolvedFile;
+use super::user::file::ResolvedFile;
 use crate::ClusterError;
 use crate::error::plain_text;
 use labctl_core::collections::CollectBTree as _;
@@ -131,7 +131,7 @@ impl FailingCheck {
 mod tests {
     use std::collections::BTreeMap;
 
-    use super::super::user_file::tests::{file, project};
+    use super::super::user::file::tests::{file, project};
     use super::*;
     use labctl_core::model::NodeId;
 

@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 
 use super::bind_mount::{BindMount, mount_target};
 use super::run_file::escaped;
-use super::user_file::ResolvedFile;
-use super::user_hosts::words;
-use super::user_inputs::entries;
+use super::user::file::ResolvedFile;
+use super::user::hosts::words;
+use super::user::inputs::entries;
 use crate::ClusterError;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::MIB;
@@ -161,7 +161,7 @@ fn check_size(sources: &BTreeSet<PathBuf>, max_bytes: u64, max_files: usize) -> 
 
 #[cfg(test)]
 mod tests {
-    use super::super::user_file::tests::file;
+    use super::super::user::file::tests::file;
     use super::*;
 
     #[test]

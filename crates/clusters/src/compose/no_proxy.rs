@@ -11,7 +11,7 @@ use std::{env, fs};
 
 use serde_json::{Value, json};
 
-use super::user_hosts::host_names;
+use super::user::hosts::host_names;
 
 const PLAIN_HTTP_PROXIES: [&str; 4] = ["HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
 const HTTPS_PROXIES: [&str; 2] = ["HTTPS_PROXY", "https_proxy"];

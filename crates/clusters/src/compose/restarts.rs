@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::user_file::ResolvedFile;
+use super::user::file::ResolvedFile;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeId, ProjectSpec};
 

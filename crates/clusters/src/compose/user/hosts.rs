@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::user_services::Service;
+use super::services::Service;
 use labctl_core::collections::CollectBTree as _;
 
 /// A word of a variable or command, read as `HOST` or `HOST:PORT`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Address {
-    pub(super) host: String,
-    pub(super) port: Option<u16>,
+    pub(in crate::compose) host: String,
+    pub(in crate::compose) port: Option<u16>,
     /// False for a word such as `test` in `MODE=test`, which may equal a host name by chance.
     pub(super) is_certain: bool,
 }
@@ -31,7 +31,7 @@ pub(super) fn addresses(service: &Service) -> Vec<Address> {
 }
 
 /// The strings in a list, the keys of a table, or a single string.
-pub(super) fn words(value: &Value) -> Vec<String> {
+pub(in crate::compose) fn words(value: &Value) -> Vec<String> {
     match value {
         Value::Object(table) => table.keys().cloned().collect(),
         Value::Array(list) => list.iter().filter_map(|word| Some(word.as_str()?.to_owned())).collect(),
@@ -41,7 +41,7 @@ pub(super) fn words(value: &Value) -> Vec<String> {
 }
 
 /// The names and static addresses at which other services reach a service.
-pub(super) fn host_names(name: &str, service: &Value) -> BTreeSet<String> {
+pub(in crate::compose) fn host_names(name: &str, service: &Value) -> BTreeSet<String> {
     let networks = service["networks"].as_object().into_iter().flat_map(|networks| networks.values());
     let on_networks = networks.flat_map(|network| [&network["aliases"], &network["ipv4_address"]]);
     let names = on_networks.chain([&service["container_name"], &service["hostname"]]).flat_map(words);

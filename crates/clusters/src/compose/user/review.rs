@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::Isolation;
-use super::inside::OwnContainer;
-use super::user_file::ResolvedFile;
-use super::user_hosts::host_names;
-use super::user_inputs::build_context;
+use super::file::ResolvedFile;
+use super::hosts::host_names;
+use super::inputs::build_context;
+use crate::compose::Isolation;
+use crate::compose::inside::OwnContainer;
 use crate::docker::Docker;
 use crate::{ClusterError, ImageLimit, Omissions};
 use labctl_core::collections::CollectBTree as _;
@@ -20,7 +20,7 @@ impl ResolvedFile {
     ///
     /// # Errors
     /// If a run would affect containers that labctl did not start, or its mounts are too large to copy.
-    pub(super) fn review(
+    pub(in crate::compose) fn review(
         &mut self,
         docker: &Docker,
         project: &ProjectSpec,
@@ -49,7 +49,7 @@ impl ResolvedFile {
     }
 
     /// Fails if labctl runs in its image, and a build needs a directory that is not mounted there.
-    pub(super) fn check_build_contexts(&self, container: &OwnContainer) -> Result<(), ClusterError> {
+    pub(in crate::compose) fn check_build_contexts(&self, container: &OwnContainer) -> Result<(), ClusterError> {
         let Some(limit) = ImageLimit::Path.if_in_image() else { return Ok(()) };
         for (service, settings) in self.services() {
             if build_context(settings).is_some_and(|context| container.host_path(&context).is_none()) {
@@ -60,14 +60,14 @@ impl ResolvedFile {
         Ok(())
     }
 
-    pub(super) fn omissions(&self) -> Option<Omissions> {
+    pub(in crate::compose) fn omissions(&self) -> Option<Omissions> {
         let services = self.left_out.keys().map(|name| format!("the service {name}"));
         let omitted: Vec<String> = services.chain(self.user_resources.external.iter().cloned()).collect();
         if omitted.is_empty() { None } else { Some(Omissions(omitted)) }
     }
 
     /// Why two fully isolated clusters of this project would still conflict, if they would.
-    pub(super) fn shared_resource(&self) -> Option<&'static str> {
+    pub(in crate::compose) fn shared_resource(&self) -> Option<&'static str> {
         let mut networks = self.content.get("networks").and_then(Value::as_object).into_iter().flatten();
         if networks.any(|(_, network)| !network["ipam"]["config"].is_null()) {
             Some("the Compose file has a fixed subnet")

@@ -23,18 +23,18 @@ use serde_json::{Map, Value, json};
 use tokio_util::sync::CancellationToken;
 
 use self::build_file::BuildFiles;
-pub(super) use self::builder::BUILD_PROJECT;
+pub(in crate::compose) use self::builder::BUILD_PROJECT;
 pub use self::builder::check_builder;
 use self::names::image_name;
 pub use self::names::{built_images, images_built_from, remove_images};
 use self::plan::Plan;
 pub use self::temporary::TemporaryImages;
 pub(crate) use self::temporary::remove_recorded_images;
-use super::project::Project;
-use super::pull::{fetch, fetch_for_platform};
-use super::user_config::own_config;
-use super::user_file::ResolvedFile;
-use super::user_inputs::build_context;
+use super::config::own_config;
+use super::file::ResolvedFile;
+use super::inputs::build_context;
+use crate::compose::project::Project;
+use crate::compose::pull::{fetch, fetch_for_platform};
 use crate::docker::Docker;
 use crate::{ClusterError, Notify};
 use labctl_core::collections::CollectBTree as _;
@@ -45,7 +45,7 @@ use labctl_text::shown_path;
 ///
 /// # Errors
 /// If a build or pull fails. The message ends with the builder's output.
-pub(super) fn user_file_images(
+pub(in crate::compose) fn user_file_images(
     docker: &Docker,
     file: &ResolvedFile,
     variables: &BTreeMap<String, String>,

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::bind_mount::BindMount;
 use crate::ClusterError;
+use crate::compose::bind_mount::BindMount;
 use crate::docker::Docker;
 use labctl_core::model::ProjectSpec;
 use labctl_core::paths::resolve;

@@ -8,9 +8,9 @@ use serde_json::Value;
 
 use super::dockerfile::Dockerfile;
 use super::names::shortest;
-use crate::compose::user_hosts::words;
-use crate::compose::user_inputs::build_context;
-use crate::compose::user_services::assignments;
+use crate::compose::user::hosts::words;
+use crate::compose::user::inputs::build_context;
+use crate::compose::user::services::assignments;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::text_of;
 

@@ -11,7 +11,7 @@ use super::names::{image_name, shortest};
 use super::plan::Plan;
 use super::recipe::{IMAGE_CONTEXT, Recipe};
 use crate::compose::run_file::escaped;
-use crate::compose::user_inputs::build_context;
+use crate::compose::user::inputs::build_context;
 use crate::folder::OwnedFolder;
 
 /// Settings that would create or replace images outside labctl's names.

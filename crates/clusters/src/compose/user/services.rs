@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::yaml;
+use crate::compose::yaml;
 use labctl_core::collections::CollectBTree as _;
 
 /// A service of a user's Compose file.
@@ -37,7 +37,7 @@ impl Service {
         Some(services.map(|(name, service)| Self::new(name, service)).collect())
     }
 
-    pub(super) fn new(name: &str, service: &Value) -> Self {
+    pub(in crate::compose) fn new(name: &str, service: &Value) -> Self {
         let ports = ["ports", "expose"].into_iter().filter_map(|key| service[key].as_array()).flatten();
         let env_files = match &service["env_file"] {
             Value::Null => Vec::new(),

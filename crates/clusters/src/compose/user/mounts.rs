@@ -13,12 +13,12 @@ use rustix::process::geteuid;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::bind_mount::BindMount;
-use super::mount_plan::MountPoint;
-use super::project::Project;
-use super::run_file::escaped;
-use super::user_file::ResolvedFile;
+use super::file::ResolvedFile;
 use crate::ClusterError;
+use crate::compose::bind_mount::BindMount;
+use crate::compose::mount_plan::MountPoint;
+use crate::compose::project::Project;
+use crate::compose::run_file::escaped;
 use crate::folder::OwnedFolder;
 use crate::host::Host;
 use labctl_text::shown_path;
@@ -30,7 +30,7 @@ const COPIER: &str = "labctl-copier";
 
 /// A directory to copy into a volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct MountCopy {
+pub(in crate::compose) struct MountCopy {
     source: PathBuf,
     /// The volume, which the [`COPIER`] mounts at `/NAME`.
     name: String,
@@ -40,7 +40,7 @@ pub(super) struct MountCopy {
 impl ResolvedFile {
     /// Makes the services mount copies. Single files are copied to `files` now, and directories by [`fill`]. The
     /// [`COPIER`] gets the image and the platform of the service `like`.
-    pub(super) fn replace_mounts(
+    pub(in crate::compose) fn replace_mounts(
         &mut self,
         files: &Path,
         like: &str,
@@ -139,7 +139,11 @@ fn allow_writes(copy: &Path, original: &fs::Metadata) -> io::Result<()> {
 }
 
 /// Creates the volumes and copies the directories into them.
-pub(super) fn fill(project: &Project, copies: &[MountCopy], cancel: &CancellationToken) -> Result<(), ClusterError> {
+pub(in crate::compose) fn fill(
+    project: &Project,
+    copies: &[MountCopy],
+    cancel: &CancellationToken,
+) -> Result<(), ClusterError> {
     if copies.is_empty() {
         return Ok(());
     }
@@ -209,7 +213,7 @@ fn mounts_ignore_owners() -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::user_file::tests::file;
+    use super::super::file::tests::file;
     use super::*;
 
     #[test]

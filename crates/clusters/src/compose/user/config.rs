@@ -8,11 +8,11 @@ use std::{env, fs};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::user_credentials::{env_files, secrets};
-use super::user_hosts::{addresses, host_names, is_generated_name};
-use super::user_inputs::{ProjectInputs, entries};
-use super::user_services::Service;
-use super::yaml;
+use super::credentials::{env_files, secrets};
+use super::hosts::{addresses, host_names, is_generated_name};
+use super::inputs::{ProjectInputs, entries};
+use super::services::Service;
+use crate::compose::yaml;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
 use crate::folder::OwnedFolder;
 use crate::{ClusterError, ImageLimit, Notify};
@@ -218,8 +218,8 @@ pub(super) fn missing_file(compose_file: &Path, why: &str) -> Option<String> {
 /// Reads users' projects without starting them. Every method blocks until Compose exits.
 #[doc(hidden)]
 pub struct ProjectReader {
-    pub(super) docker: Docker,
-    pub(super) cancel: CancellationToken,
+    pub(in crate::compose) docker: Docker,
+    pub(in crate::compose) cancel: CancellationToken,
 }
 
 impl ProjectReader {

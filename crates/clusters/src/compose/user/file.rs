@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
-use super::user_config::{ConfigError, config_call, interpolate_for, missing_file, read_project};
-use super::user_hosts::{addresses, host_names, words};
-use super::user_resources::UserResources;
-use super::user_secrets::take_secret_values;
-use super::user_services::Service;
+use super::config::{ConfigError, config_call, interpolate_for, missing_file, read_project};
+use super::hosts::{addresses, host_names, words};
+use super::resources::UserResources;
+use super::secrets::take_secret_values;
+use super::services::Service;
 use crate::ClusterError;
 use crate::docker::{Call, Docker};
 use labctl_core::collections::CollectBTree as _;
@@ -36,24 +36,24 @@ pub enum Isolation {
 
 /// A Compose file with its variables, anchors and relative paths resolved.
 #[derive(Debug, Clone)]
-pub(super) struct ResolvedFile {
-    pub(super) file: PathBuf,
-    pub(super) content: Map<String, Value>,
+pub(in crate::compose) struct ResolvedFile {
+    pub(in crate::compose) file: PathBuf,
+    pub(in crate::compose) content: Map<String, Value>,
     /// The services that were removed from `content`, although `docker compose up` would start them with the nodes.
     pub(super) left_out: Map<String, Value>,
     pub(super) user_resources: UserResources,
     /// The variables that Compose needs for the secrets and configs in `content`.
-    pub(super) secret_values: BTreeMap<String, String>,
+    pub(in crate::compose) secret_values: BTreeMap<String, String>,
 }
 
 /// A container's attachment to a network.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct JoinedNetwork {
-    pub(super) name: String,
+pub(in crate::compose) struct JoinedNetwork {
+    pub(in crate::compose) name: String,
     /// The container's DNS names on the network.
-    pub(super) aliases: Vec<String>,
+    pub(in crate::compose) aliases: Vec<String>,
     /// The static address from the Compose file.
-    pub(super) address: Option<String>,
+    pub(in crate::compose) address: Option<String>,
 }
 
 impl ResolvedFile {
@@ -61,7 +61,7 @@ impl ResolvedFile {
     ///
     /// # Errors
     /// [`ClusterError::Setup`] if the file is missing or invalid, or lacks a node's service.
-    pub(super) fn read(
+    pub(in crate::compose) fn read(
         docker: &Docker,
         project: &ProjectSpec,
         name: &str,
@@ -183,17 +183,17 @@ impl ResolvedFile {
         found
     }
 
-    pub(super) fn services(&self) -> impl Iterator<Item = (&str, &Value)> {
+    pub(in crate::compose) fn services(&self) -> impl Iterator<Item = (&str, &Value)> {
         let services = self.content.get("services").and_then(Value::as_object).into_iter().flatten();
         services.filter(|(_, service)| service.is_object()).map(|(name, service)| (name.as_str(), service))
     }
 
-    pub(super) fn services_mut(&mut self) -> impl Iterator<Item = (&str, &mut Value)> {
+    pub(in crate::compose) fn services_mut(&mut self) -> impl Iterator<Item = (&str, &mut Value)> {
         let services = self.content.get_mut("services").and_then(Value::as_object_mut).into_iter().flatten();
         services.filter(|(_, service)| service.is_object()).map(|(name, service)| (name.as_str(), service))
     }
 
-    pub(super) fn service(&self, name: &str) -> Option<&Value> {
+    pub(in crate::compose) fn service(&self, name: &str) -> Option<&Value> {
         self.services().find(|(service, _)| *service == name).map(|(_, service)| service)
     }
 
@@ -219,7 +219,7 @@ impl ResolvedFile {
     }
 
     /// The networks to which a service is attached when it runs in `project`.
-    pub(super) fn networks(&self, service: &str, project: &str) -> Vec<JoinedNetwork> {
+    pub(in crate::compose) fn networks(&self, service: &str, project: &str) -> Vec<JoinedNetwork> {
         let own = self.service(service);
         let joined = |key: &String| {
             let at = |place: &str| own?.get("networks")?.get(key)?.get(place);
@@ -268,7 +268,7 @@ fn invalid_file(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(in crate::compose) mod tests {
     use serde_json::json;
 
     use super::*;

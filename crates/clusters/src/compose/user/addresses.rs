@@ -5,9 +5,9 @@ use std::net::Ipv4Addr;
 
 use serde_json::{Value, json};
 
-use super::user_file::{ResolvedFile, network_keys};
-use super::user_hosts::{Address, addresses, host_names, is_generated_name, words};
-use super::user_services::Service;
+use super::file::{ResolvedFile, network_keys};
+use super::hosts::{Address, addresses, host_names, is_generated_name, words};
+use super::services::Service;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeSpec, ProjectSpec};
 
@@ -89,7 +89,7 @@ impl ResolvedFile {
 
 #[cfg(test)]
 mod tests {
-    use super::super::user_file::tests::{file, project};
+    use super::super::file::tests::{file, project};
     use super::*;
     use labctl_core::model::{Lifecycle, NodeId, NodeProgram, Readiness, Text};
 

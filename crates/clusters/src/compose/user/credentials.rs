@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::user_inputs::entries;
-use super::user_services::{Service, assignments};
+use super::inputs::entries;
+use super::services::{Service, assignments};
 use labctl_core::config::Secrets;
 use labctl_core::input::text_of;
 
@@ -17,7 +17,7 @@ pub(super) fn env_files(file: &Path, folder: &Path) -> Vec<PathBuf> {
 }
 
 /// `config` is the resolved configuration, or null if Compose rejected the project.
-pub(super) fn secrets(config: &Value, env_files: &[PathBuf]) -> Secrets {
+pub(in crate::compose) fn secrets(config: &Value, env_files: &[PathBuf]) -> Secrets {
     let names = config["services"].as_object().into_iter().flat_map(|services| services.keys());
     let hosts = entries(&config["services"]).flat_map(|service| [&service["container_name"], &service["hostname"]]);
     let services: Vec<&str> = names.map(String::as_str).chain(hosts.filter_map(Value::as_str)).collect();

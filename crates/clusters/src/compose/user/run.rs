@@ -5,8 +5,8 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
-use super::run_file::{ComposeSettings, Labels, escaped, logging};
-use super::user_file::{DEFAULT_NETWORK, ResolvedFile, network_keys};
+use super::file::{DEFAULT_NETWORK, ResolvedFile, network_keys};
+use crate::compose::run_file::{ComposeSettings, Labels, escaped, logging};
 use crate::network::ProxiedLink;
 use crate::{ClusterError, ClusterSpec};
 use labctl_core::collections::CollectBTree as _;
@@ -17,12 +17,12 @@ use labctl_text::shown_path;
 const FOLDER: &str = "/tmp";
 
 /// The settings that a run adds to the user's file.
-pub(super) struct Additions<'a> {
-    pub(super) run: ComposeSettings<'a>,
+pub(in crate::compose) struct Additions<'a> {
+    pub(in crate::compose) run: ComposeSettings<'a>,
     /// Maps nodes to services.
-    pub(super) project: &'a ProjectSpec,
+    pub(in crate::compose) project: &'a ProjectSpec,
     /// The image of each service.
-    pub(super) images: &'a BTreeMap<String, String>,
+    pub(in crate::compose) images: &'a BTreeMap<String, String>,
 }
 
 impl ResolvedFile {
@@ -30,7 +30,7 @@ impl ResolvedFile {
     ///
     /// # Errors
     /// If the file cannot be written, or one of the user's services has the name of a proxy.
-    pub(super) fn write(&self, target: &Path, additions: &Additions<'_>) -> Result<(), ClusterError> {
+    pub(in crate::compose) fn write(&self, target: &Path, additions: &Additions<'_>) -> Result<(), ClusterError> {
         additions.run.write(target, Value::Object(self.changed(additions)?))
     }
 
@@ -132,7 +132,7 @@ impl Additions<'_> {
 }
 
 /// The variables available for interpolation: those that all nodes share, expanded from the leader's point of view.
-pub(super) fn variables(
+pub(in crate::compose) fn variables(
     project: &ProjectSpec,
     nodes: &[NodeSpec],
     cluster: Option<&ClusterSpec>,

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::bind_mount::BindMount;
-use super::yaml;
+use crate::compose::bind_mount::BindMount;
+use crate::compose::yaml;
 use labctl_core::input::text_of;
 
 /// Ends a chain of Compose files that include each other.
@@ -64,7 +64,12 @@ impl Scope<'_> {
 
 impl ProjectInputs {
     /// `config` is the output of `compose config` for `compose_files`, in the project directory `folder`.
-    pub(super) fn new(config: &Value, compose_files: &[PathBuf], folder: &Path, interpolate: Interpolate<'_>) -> Self {
+    pub(in crate::compose) fn new(
+        config: &Value,
+        compose_files: &[PathBuf],
+        folder: &Path,
+        interpolate: Interpolate<'_>,
+    ) -> Self {
         let mut inputs = Self::default();
         for service in entries(&config["services"]) {
             if let Some(context) = build_context(service) {
@@ -104,7 +109,7 @@ impl ProjectInputs {
 }
 
 /// The items of a list, or the values of a table.
-pub(super) fn entries(value: &Value) -> impl Iterator<Item = &Value> {
+pub(in crate::compose) fn entries(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten().chain(value.as_object().into_iter().flat_map(|table| table.values()))
 }
 
