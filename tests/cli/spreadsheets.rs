@@ -112,8 +112,11 @@ fn changes_that_cannot_be_undone_are_named() {
     let text = lab.read("data/W1/arrivals.csv");
     let header = text.lines().next().unwrap();
     let utf_16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let saved = RunData::load(&lab.path("data/W1")).unwrap();
+    fs::write(lab.path("data/W1/arrivals.csv"), utf_16).unwrap();
+    assert!(RunData::load(&lab.path("data/W1")).unwrap() == saved);
     for (content, cause) in [
-        (utf_16, "arrivals.csv:1: the file is UTF-16"),
+        ([header.as_bytes(), b"\nf1,1,cl\xe9"].concat(), "arrivals.csv:2: the file is not UTF-8 text"),
         (format!("sep=,\n{text}").into(), "remove the `sep=` line"),
         (text.replace("true", "WAHR").into(), "arrivals.csv:2: expected `true` or `false`, not `WAHR`"),
         (format!("{header}\nf1,1,k0,true,1.23E+06,false\n").into(), "`at_us`: 1.23E+06 is not a plain whole number"),

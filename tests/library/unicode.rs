@@ -12,7 +12,7 @@ use labctl::history::{check, jepsen};
 use labctl::model::{Distribution, NodeId, RunAs, Shard, StopSignal, parse_time, store::Store};
 use labctl::systems::KINDS;
 use labctl_advice::round_trips;
-use labctl_core::input::{decode_text, dotenv, excerpt, masked_listing, read_history, without_passwords};
+use labctl_core::input::{dotenv, excerpt, masked_listing, read_history, text_of, without_passwords};
 use labctl_network::proxy::Order;
 use labctl_test_support::unicode::for_each_variant;
 use labnode::config::{BaseUrl, NodeConfig};
@@ -108,7 +108,7 @@ fn command_lines() {
 fn round_trips() {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/advice/tests/corpus/round_trips");
     for file in fs::read_dir(corpus).unwrap() {
-        let sample = decode_text(&fs::read(file.unwrap().path()).unwrap());
+        let sample = text_of(&file.unwrap().path());
         for_each_variant(&[&sample], |text| round_trips::read(text.as_bytes(), "a").map_err(|problem| problem.message));
     }
 }

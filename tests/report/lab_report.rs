@@ -107,7 +107,7 @@ fn broken_templates_are_explained() {
         ("outline.md", b"## A\n:: figure latensy", "`:: figure latensy`: expected results, latency"),
         ("outline.md", b"## A\n| a | b |\n| 1 |", "must have 2 cells"),
         ("outline.md", b"Hello", "must start with a `## Heading`"),
-        ("outline.md", b"\xff\xfe#\0", "UTF-8"),
+        ("outline.md", b"## A\ncaf\xe9", "line 2: the file is not UTF-8 text"),
         ("outline.md", &vec![b'x'; 2 << 20], "at most 1 MiB"),
         ("raport.html", b"", "expected at least one of report.html"),
     ];

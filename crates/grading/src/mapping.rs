@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::bail;
 use labctl_core::config::{Config, ConfigError, SystemConfig};
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::{MIB, read_text};
 use labctl_run::systems::KINDS;
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ impl Mapping {
     /// Reads the `[system.NAME]` table of a file, and discards everything else. The settings that are rules of the
     /// assignment, rather than part of the node's interface, cannot be more lenient than those of `assignment`.
     pub(crate) fn read(file: &Path, assignment: &SystemConfig) -> anyhow::Result<Self> {
-        let mut document: toml::Table = toml::from_slice(&read_file(file, MIB)?)?;
+        let mut document: toml::Table = toml::from_str(&read_text(file, MIB)?)?;
         document.retain(|key, _| key == "system");
         let submitted = parse(&document, file)?;
         let mut notes = Vec::new();

@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use labctl_core::input::read_file;
+use labctl_core::input::read_text;
 use labctl_core::model::store::StoreModel;
 use labctl_report::files::write_all;
 use serde::{Deserialize, Serialize};
@@ -51,8 +51,8 @@ impl Measurement {
     pub fn load(directory: &Path) -> Result<Self, Error> {
         let path = directory.join(MEASUREMENT_FILE);
         let invalid = |problem: String| Error::Invalid(format!("{}: {problem}", path.display()));
-        let content = read_file(&path, MAX_BYTES).map_err(|error| invalid(error.to_string()))?;
-        let Versioned::<Self> { schema, measurement } = serde_json::from_slice(&content).map_err(|error| {
+        let content = read_text(&path, MAX_BYTES).map_err(|error| invalid(error.to_string()))?;
+        let Versioned::<Self> { schema, measurement } = serde_json::from_str(&content).map_err(|error| {
             invalid(format!("the file is damaged at line {}, column {}; measure again", error.line(), error.column()))
         })?;
         if schema != SCHEMA || StoreModel::named(&measurement.cluster.store).is_none() {

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context;
+use labctl_core::input::decode;
 
 use crate::catalog;
 use crate::commands::cli::ExperimentSelection;
@@ -27,8 +28,8 @@ pub(super) fn append(file: &Path, entries: Vec<Section<'_>>) -> anyhow::Result<(
     let defined = Config::read(file, &KINDS)?.experiments;
     let (kept, added): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| defined.contains_key(&entry.name));
     let addition: String = added.iter().flat_map(|entry| ["\n", entry.text, "\n"]).collect();
-    let mut content = fs::read(file).with_context(|| format!("{}: cannot read", file.display()))?;
-    content.extend(addition.bytes());
+    let saved = fs::read(file).with_context(|| format!("{}: cannot read", file.display()))?;
+    let content = (decode(&saved)?.into_owned() + &addition).into_bytes();
     Config::from_bytes(content.clone(), file, &KINDS)
         .context("nothing was copied, because the result would be invalid")?;
     write_file(file, &content)?;

@@ -1,10 +1,9 @@
 //! `labctl run --list`: one line per experiment.
 
-use std::collections::BTreeSet;
-use std::fs;
-
+use labctl_core::input::text_of;
 use labctl_text::truncated;
 use serde_json::json;
+use std::collections::BTreeSet;
 
 use crate::catalog;
 use crate::commands::cli::{Format, Paths};
@@ -20,7 +19,7 @@ pub(super) fn print(config: &Config, paths: &Paths, format: Format) -> serde_jso
     let mut rows = Vec::new();
     if paths.config.exists() {
         // A pipe cannot be read a second time.
-        let text = paths.config.is_file().then(|| fs::read_to_string(&paths.config).ok()).flatten().unwrap_or_default();
+        let text = text_of(&paths.config);
         let sections = sections(&text);
         rows.extend(
             config.experiments.iter().map(|(name, settings)| (name.clone(), purpose(name, settings, &sections))),

@@ -1,8 +1,8 @@
 //! Points out what `labctl run` ignores in Compose files: an edit of the repository's own, a user's project, or its values.
 
-use std::fs;
 use std::path::Path;
 
+use labctl_core::input::{MIB, read_text, text_of};
 use labctl_core::model::{SystemName, sha256};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{self, ComposeValues};
@@ -25,7 +25,7 @@ const UNEDITED: [&str; 3] = [
 pub(super) fn edit(paths: &Paths, plans: &[Plan]) -> Option<String> {
     let file = paths.config.with_file_name("docker-compose.yml");
     let uses_labnode = plans.iter().any(|plan| plan.experiment.system.kind.as_str() == SystemName::LABNODE);
-    if !uses_labnode || !is_edited(&fs::read_to_string(&file).ok()?) {
+    if !uses_labnode || !is_edited(&read_text(&file, MIB).ok()?) {
         return None;
     }
     Some(format!(
@@ -38,8 +38,7 @@ pub(super) fn edit(paths: &Paths, plans: &[Plan]) -> Option<String> {
 /// Says that the configuration's default experiment, `lab`, measures labnode although the user has nodes of their own.
 pub(super) fn own_project(paths: &Paths, lab: Option<&Plan>) -> Option<String> {
     let uses_labnode = lab.is_some_and(|plan| plan.experiment.system.kind.as_str() == SystemName::LABNODE);
-    let is_checkout =
-        fs::read_to_string(paths.config.with_file_name("docker-compose.yml")).is_ok_and(|text| text.contains(MARKER));
+    let is_checkout = text_of(&paths.config.with_file_name("docker-compose.yml")).contains(MARKER);
     if !uses_labnode || is_checkout || !paths.config.exists() {
         return None;
     }
@@ -71,7 +70,7 @@ fn is_edited(text: &str) -> bool {
 
 /// Ignores comments, line endings and other white space.
 fn checksum(text: &str) -> String {
-    let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.trim_start().starts_with('#'));
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     sha256(lines.flat_map(str::split_whitespace).collect::<String>().as_bytes())
 }
 
@@ -84,7 +83,7 @@ mod tests {
         let text = include_str!("../../../docker-compose.yml");
         assert!(text.contains(MARKER));
         assert_eq!(checksum(text), UNEDITED[0], "update UNEDITED after a change of docker-compose.yml");
-        assert!(!is_edited(&format!("\u{feff}# Saved on Windows\n{text}").replace('\n', "\r\n")));
+        assert!(!is_edited(&format!("# Saved on Windows\n{text}").replace('\n', "\r\n")));
         assert!(is_edited(&text.replace("${MAX_DELAY_MS:-1000}", "200")));
     }
 }

@@ -24,8 +24,8 @@ mod prometheus;
 mod rounds;
 mod text;
 
-use labctl_core::config::saved_text::{decode, refuse_pointer};
-use labctl_core::input::{MIB, decode_text};
+use labctl_core::config::saved_text::refuse_pointer;
+use labctl_core::input::{MIB, NotText, decode, decode_lossy, with_line_feeds};
 
 pub use self::cloudping::region_round_trips;
 use self::host::refuse;
@@ -48,8 +48,13 @@ const ACCEPTED: &str = "the output of ping, fping, `mtr --json`, `mtr --csv`, so
 /// If the file is too large, has an unknown format, is ambiguous or contains an implausible value.
 pub fn read(content: &[u8], name: &str) -> Result<Reading, RoundTripsProblem> {
     check_content(content)?;
-    let text = text::plain(&text_of(content));
+    let text = text::plain(&with_line_feeds(&decode_lossy(content)));
     check_text(&text)?;
+    if let Err(error) = decode(content)
+        && !may_ignore_encoding(&text)
+    {
+        return refuse(error.line, NotText::TABLE_MESSAGE);
+    }
     other_tools::reject(&text)?;
     let unresolved = probe_errors::unresolved_hosts(&text)?;
 
@@ -109,13 +114,17 @@ fn check_line(number: usize, bytes: usize) -> Result<(), RoundTripsProblem> {
     if number > MAX_SAMPLES { too_many(number, MAX_SAMPLES, "lines") } else { Ok(()) }
 }
 
-/// Windows saves ping's output in the console's code page, which is unknown. The ping reader needs only the ASCII
-/// characters. Any other file that is not Unicode is read as Windows-1252.
-fn text_of(content: &[u8]) -> String {
-    decode(content).unwrap_or_else(|_| {
-        let lossy = String::from_utf8_lossy(content);
-        if matches!(ping::read(&lossy, ""), Ok(Some(_))) { lossy.into_owned() } else { decode_text(content) }
-    })
+/// Windows saves ping's output in the console's code page, which is unknown. Its readers need only the ASCII characters,
+/// unless a host name has others.
+fn may_ignore_encoding(text: &str) -> bool {
+    let is_intact = |host: &Host| !host.measured.name.contains(char::REPLACEMENT_CHARACTER);
+    let unresolved = probe_errors::unresolved_hosts(text).unwrap_or_default();
+    match powershell::read(text, "").transpose().or_else(|| ping::read(text, "").transpose()) {
+        Some(Ok(reading)) => reading.hosts.iter().chain(&unresolved).all(is_intact),
+        // The reader's own error is more helpful.
+        Some(Err(_)) => true,
+        None => !unresolved.is_empty() && unresolved.iter().all(is_intact),
+    }
 }
 
 fn check_text(text: &str) -> Result<(), RoundTripsProblem> {

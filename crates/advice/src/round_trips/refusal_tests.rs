@@ -31,6 +31,18 @@ fn unrecognized_files() {
 }
 
 #[test]
+fn a_name_or_a_unit_in_another_encoding_is_refused() {
+    for (content, line) in [
+        (&b"host,rtt (\xb5s)\ndb2,950\n"[..], 1),
+        (b"host,rtt_ms\ndb2,1\nk\xf6ln,2\n", 3),
+        (b"PING k\xf6ln (10.0.0.2) 56(84) bytes of data.\n64 bytes from 10.0.0.2: icmp_seq=1 ttl=64 time=1.8 ms\n", 1),
+    ] {
+        let expected = format!("line {line}: the file is not UTF-8 text; save it as UTF-8 (\"CSV UTF-8\" in Excel)");
+        assert_eq!(refused(content), expected);
+    }
+}
+
+#[test]
 fn a_long_line_is_refused_before_decoding() {
     let mut content = [b"db2 : 1\n".to_vec(), vec![b'1'; MAX_LINE_BYTES as usize + 1]].concat();
     assert_eq!(check_content(&content).unwrap_err().to_string(), "2: the line is longer than the limit of 8 MiB");

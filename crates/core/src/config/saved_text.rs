@@ -1,34 +1,11 @@
-//! Handles the ways in which editors and other tools alter text files: encodings, Git LFS pointers, and the invisible
+//! Handles the ways in which editors and other tools alter text files: Git LFS pointers, and the invisible
 //! or look-alike characters that come from word processors and web pages.
-
-use crate::input::Encoding;
 
 /// Returns an error message if the content is a Git LFS pointer rather than the file itself.
 pub fn refuse_pointer(content: &[u8]) -> Option<&'static str> {
     // The Git LFS specification requires this first line.
     let is_pointer = content.starts_with(b"version https://git-lfs.github.com/spec/");
     is_pointer.then_some("this file is a Git LFS pointer; run `git lfs pull` to fetch its content")
-}
-
-/// Decodes UTF-8 or UTF-16, removes any byte-order mark and converts line endings to `\n`.
-///
-/// # Errors
-/// Returns the number of the first line that cannot be decoded, and a message.
-pub fn decode(content: &[u8]) -> Result<String, (usize, &'static str)> {
-    let text = match utf_16(content) {
-        Some(units) => String::from_utf16(&units).map_err(|_| (1, "invalid UTF-16; save the file as UTF-8"))?,
-        None => String::from_utf8(content.to_vec()).map_err(|error| {
-            let before = &content[..error.utf8_error().valid_up_to()];
-            (before.iter().filter(|byte| **byte == b'\n').count() + 1, "not UTF-8; save the file as UTF-8")
-        })?,
-    };
-    Ok(text.strip_prefix('\u{feff}').unwrap_or(&text).replace("\r\n", "\n").replace('\r', "\n"))
-}
-
-/// Returns the code units, or `None` if the content is not UTF-16.
-fn utf_16(content: &[u8]) -> Option<Vec<u16>> {
-    let Encoding::Utf16(unit) = Encoding::detect(content) else { return None };
-    Some(content.chunks(2).map(|pair| unit([pair[0], pair.get(1).copied().unwrap_or_default()])).collect())
 }
 
 /// Whether a character has no visible glyph.

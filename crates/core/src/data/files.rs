@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::DataError;
 use crate::config::refuse_pointer;
-use crate::input::{Encoding, MIB};
+use crate::input::{Decoder, MIB, NotText, decode};
 use crate::model::{Columns, Keys};
 
 /// The separators that spreadsheets use. No column name contains one.
@@ -49,9 +49,6 @@ fn open(path: &Path) -> Result<File, DataError> {
     let mut beginning = Vec::new();
     file.by_ref().take(POINTER_BYTES).read_to_end(&mut beginning).map_err(io)?;
     file.rewind().map_err(io)?;
-    if let Encoding::Utf16(_) = Encoding::detect(&beginning) {
-        return Err(invalid(path, 1, "the file is UTF-16; save it as UTF-8"));
-    }
     refuse_pointer(&beginning).map_or(Ok(file), |refusal| Err(invalid(path, 1, refusal)))
 }
 
@@ -68,17 +65,13 @@ pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, DataError
         return Err(invalid(path, 1, "the file is larger than the limit of 2 GiB"));
     }
     file.read_to_end(&mut bytes).map_err(DataError::io(path, "read"))?;
-    let text = str::from_utf8(&bytes).map_err(|error| {
-        let line = bytes[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count() + 1;
-        invalid(path, line as u64, "not UTF-8")
-    })?;
-    serde_json::from_str(text.trim_start_matches('\u{feff}'))
-        .map_err(|error| invalid(path, error.line().max(1) as u64, &error.to_string()))
+    let text = decode(&bytes).map_err(|error| invalid(path, error.line as u64, NotText::MESSAGE))?;
+    serde_json::from_str(&text).map_err(|error| invalid(path, error.line().max(1) as u64, &error.to_string()))
 }
 
 /// Stops the CSV reader before it buffers an endless row. The caller resets `remaining` after each row.
 struct RowLimit {
-    file: File,
+    file: Decoder<'static>,
     remaining: u64,
 }
 
@@ -98,8 +91,8 @@ pub(super) fn read_csv<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>
     mut problem: impl FnMut(&T) -> Option<String>,
 ) -> Result<(Rows, u64), DataError> {
     let error_at = |line: u64, message: String| invalid(path, line, &message);
-    let mut file = BufReader::new(RowLimit { file: open(path)?, remaining: MAX_ROW_BYTES });
-    let beginning = file.fill_buf().map_err(DataError::io(path, "read"))?;
+    let mut file = BufReader::new(RowLimit { file: Decoder::new(open(path)?, u64::MAX), remaining: MAX_ROW_BYTES });
+    let beginning = file.fill_buf().map_err(|error| error_at(1, error.to_string()))?;
     if beginning.starts_with(b"sep=") {
         return Err(invalid(path, 1, "the first line must name the columns; remove the `sep=` line"));
     }
@@ -179,7 +172,6 @@ fn describe(error: &csv::Error, headers: Option<&csv::StringRecord>) -> String {
         csv::ErrorKind::UnequalLengths { expected_len, len, .. } => {
             format!("expected {expected_len} fields, found {len}: the line is truncated or has a stray comma")
         }
-        csv::ErrorKind::Utf8 { .. } => "not UTF-8".to_owned(),
         _ => error.to_string(),
     }
 }

@@ -1,142 +1,138 @@
-//! Converts a stream of text to UTF-8 with `\n` line endings.
+//! Converts bytes to text. Text is UTF-8, unless a byte order mark says that it is UTF-16.
 
+use std::borrow::Cow;
 use std::io::{self, Cursor, Read};
 use std::path::Path;
 
+use encoding_rs::{DecoderResult, UTF_8};
+
 use super::file::{MIB, read_file, too_large};
 
-const CHUNK_BYTES: u64 = 64 * 1024;
+const CHUNK_BYTES: usize = 64 * 1024;
 
-/// The characters at 0x80 to 0x9f. All other bytes of Windows-1252 equal their code points.
-const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-
-#[derive(Clone, Copy)]
-pub(crate) enum Encoding {
-    /// Bytes that are not valid UTF-8 are read as Windows-1252, which Excel writes by default.
-    Utf8,
-    Utf16(fn([u8; 2]) -> u16),
+/// The place at which a file stops being text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {}", Self::MESSAGE)]
+pub struct NotText {
+    pub line: usize,
+    /// The byte offset in the result of [`decode_lossy`].
+    pub offset: usize,
 }
 
-impl Encoding {
-    /// Without a byte-order mark, UTF-16 is recognized by the zero byte in its first character.
-    pub(crate) fn detect(start: &[u8]) -> Self {
-        match start {
-            [0xff, 0xfe, ..] | [1..=255, 0, ..] => Self::Utf16(u16::from_le_bytes),
-            [0xfe, 0xff, ..] | [0, 1..=255, ..] => Self::Utf16(u16::from_be_bytes),
-            _ => Self::Utf8,
-        }
-    }
+impl NotText {
+    pub const MESSAGE: &str = "the file is not UTF-8 text; save it as UTF-8";
+    /// The message for a file that may come from a spreadsheet.
+    pub const TABLE_MESSAGE: &str = "the file is not UTF-8 text; save it as UTF-8 (\"CSV UTF-8\" in Excel)";
 
-    /// The length of `bytes` without a final character that may continue in the next chunk.
-    fn complete_len(self, bytes: &[u8]) -> usize {
-        let incomplete = match (self, bytes) {
-            (Self::Utf8, _) => bytes.iter().rev().take(3).position(|byte| *byte >= 0xc0).map_or(0, |index| index + 1),
-            (Self::Utf16(unit), [.., a, b]) if (0xd800..0xdc00).contains(&unit([*a, *b])) => 2,
-            (Self::Utf16(_), _) => 0,
-        };
-        bytes.len() - incomplete
-    }
-
-    fn decode(self, bytes: &[u8]) -> String {
-        if let Self::Utf16(unit) = self {
-            return String::from_utf16_lossy(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>());
-        }
-        let mut text = String::with_capacity(bytes.len());
-        for chunk in bytes.utf8_chunks() {
-            text.push_str(chunk.valid());
-            text.extend(chunk.invalid().iter().map(|byte| {
-                WINDOWS_1252.chars().nth(usize::from(byte.wrapping_sub(0x80))).unwrap_or(char::from(*byte))
-            }));
-        }
-        text
+    /// The error at the end of the text that could be decoded.
+    pub(super) fn after(text: &str) -> Self {
+        Self { line: 1 + with_line_feeds(text).matches('\n').count(), offset: text.len() }
     }
 }
 
-/// Decodes UTF-8, UTF-16 or Windows-1252 in the same way as a [`Table`](super::Table).
-pub fn decode_text(content: &[u8]) -> String {
-    // Reading from memory without a size limit cannot fail.
-    io::read_to_string(Decoder::new(content, u64::MAX)).unwrap_or_default()
-}
-
-/// A warning if the `content` of `file` is read as Windows-1252, which may be the wrong code page.
-#[doc(hidden)]
-pub fn encoding_warning(file: &Path, content: &[u8]) -> Option<String> {
-    if matches!(Encoding::detect(content), Encoding::Utf16(_)) {
-        return None;
+impl From<NotText> for io::Error {
+    fn from(error: NotText) -> Self {
+        Self::new(io::ErrorKind::InvalidData, error)
     }
-    let line = 1 + content.split(|byte| *byte == b'\n').position(|line| str::from_utf8(line).is_err())?;
-    Some(format!("{}:{line}: read as Windows-1252, which may garble letters; save the file as UTF-8", file.display()))
 }
 
-/// A file's text, or an empty string if it is not a readable, regular file of at most 1 MiB.
-#[doc(hidden)]
+/// Decodes the content of a file whose text matters.
+///
+/// # Errors
+/// If the content has an invalid byte or a zero character.
+pub fn decode(content: &[u8]) -> Result<Cow<'_, str>, NotText> {
+    let (text, _, is_malformed) = UTF_8.decode(content);
+    let invalid = if is_malformed { text.find(['\0', char::REPLACEMENT_CHARACTER]) } else { text.find('\0') };
+    match invalid {
+        Some(offset) => Err(NotText::after(&text[..offset])),
+        None => Ok(text),
+    }
+}
+
+/// Decodes content that is only searched. Each invalid sequence becomes U+FFFD.
+pub fn decode_lossy(content: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(content).0
+}
+
+/// Converts the line endings `\r\n` and `\r` to `\n`.
+pub fn with_line_feeds(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\r', "\n")
+}
+
+/// Reads a text file of at most `max_bytes`, with `\n` line endings.
+///
+/// # Errors
+/// If the file is unreadable, too large or not text.
+pub fn read_text(file: &Path, max_bytes: u64) -> io::Result<String> {
+    Ok(with_line_feeds(&decode(&read_file(file, max_bytes)?)?))
+}
+
+/// The text of a file that is only searched, or an empty string if it is not a readable, regular file of at most 1 MiB.
 pub fn text_of(file: &Path) -> String {
-    if file.is_file() { decode_text(&read_file(file, MIB).unwrap_or_default()) } else { String::new() }
+    if file.is_file() {
+        with_line_feeds(&decode_lossy(&read_file(file, MIB).unwrap_or_default()))
+    } else {
+        String::new()
+    }
 }
 
-/// Whether a small file is UTF-16 text, which other programs may not read.
-pub fn is_utf16(file: &Path) -> bool {
-    file.is_file() && matches!(Encoding::detect(&read_file(file, MIB).unwrap_or_default()), Encoding::Utf16(_))
+/// The error of a [`Decoder`], which follows all valid text. The caller therefore knows the line.
+#[derive(Debug, thiserror::Error)]
+#[error("{}", NotText::TABLE_MESSAGE)]
+struct InvalidByte;
+
+pub(super) fn is_invalid_byte(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|cause| cause.is::<InvalidByte>())
 }
 
-/// A reader that yields UTF-8 without a byte-order mark. Every line, including the last, ends with `\n`.
-pub(super) struct Decoder<'a> {
+/// A reader that yields UTF-8. Unlike `encoding_rs_io`, it fails at invalid UTF-16 instead of replacing it.
+pub(crate) struct Decoder<'a> {
     source: Box<dyn Read + 'a>,
     max_bytes: u64,
     bytes_read: u64,
-    encoding: Option<Encoding>,
-    undecoded: Vec<u8>,
+    decoder: encoding_rs::Decoder,
     decoded: Cursor<String>,
-    after_carriage_return: bool,
-    finished: bool,
+    is_finished: bool,
+    is_malformed: bool,
 }
 
 impl<'a> Decoder<'a> {
-    pub(super) fn new(source: impl Read + 'a, max_bytes: u64) -> Self {
+    pub(crate) fn new(source: impl Read + 'a, max_bytes: u64) -> Self {
         Self {
             source: Box::new(source),
             max_bytes,
             bytes_read: 0,
-            encoding: None,
-            undecoded: Vec::new(),
+            decoder: UTF_8.new_decoder(),
             decoded: Cursor::default(),
-            after_carriage_return: false,
-            finished: false,
+            is_finished: false,
+            is_malformed: false,
         }
     }
 
     fn next_chunk(&mut self) -> io::Result<String> {
-        let count = self.source.by_ref().take(CHUNK_BYTES).read_to_end(&mut self.undecoded)? as u64;
-        self.bytes_read += count;
+        let mut bytes = Vec::with_capacity(CHUNK_BYTES);
+        self.bytes_read += self.source.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut bytes)? as u64;
         if self.bytes_read > self.max_bytes {
             return Err(too_large(self.max_bytes));
         }
-        self.finished = count < CHUNK_BYTES;
-
-        let is_first = self.encoding.is_none();
-        let encoding = *self.encoding.get_or_insert_with(|| Encoding::detect(&self.undecoded));
-        let end = if self.finished { self.undecoded.len() } else { encoding.complete_len(&self.undecoded) };
-        let mut text = encoding.decode(self.undecoded.drain(..end).as_slice());
-
-        if (is_first && text.starts_with('\u{feff}')) || (self.after_carriage_return && text.starts_with('\n')) {
-            text.remove(0);
-        }
-        self.after_carriage_return = text.ends_with('\r');
-        if text.contains('\r') {
-            text = text.replace("\r\n", "\n").replace('\r', "\n");
-        }
-        if self.finished && !text.ends_with('\n') {
-            text.push('\n');
-        }
+        let is_last = bytes.len() < CHUNK_BYTES;
+        // Two bytes of UTF-16 need at most three in UTF-8.
+        let mut text = String::with_capacity(2 * CHUNK_BYTES);
+        let (result, _) = self.decoder.decode_to_string_without_replacement(&bytes, &mut text, is_last);
+        self.is_malformed = result != DecoderResult::InputEmpty;
+        self.is_finished = is_last || self.is_malformed;
         Ok(text)
     }
 }
 
 impl Read for Decoder<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while !self.finished && self.decoded.position() == self.decoded.get_ref().len() as u64 {
+        while !self.is_finished && self.decoded.position() == self.decoded.get_ref().len() as u64 {
             self.decoded = Cursor::new(self.next_chunk()?);
         }
-        self.decoded.read(buffer)
+        match self.decoded.read(buffer)? {
+            0 if self.is_malformed => Err(io::Error::new(io::ErrorKind::InvalidData, InvalidByte)),
+            count => Ok(count),
+        }
     }
 }

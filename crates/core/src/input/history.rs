@@ -5,8 +5,9 @@ use std::path::Path;
 
 use labctl_history::{Columns, History, HistoryBuilder, InputError, jepsen};
 
-use super::decoder::Decoder;
+use super::decoder::{NotText, decode_lossy, is_invalid_byte};
 use super::file::{MIB, open};
+use super::lines::Lines;
 use super::table::{Header, Row, Table, TableError};
 
 /// The size limit of a history file.
@@ -49,19 +50,25 @@ pub fn read_history(path: &Path, memory_bytes: usize) -> Result<History, History
         return Err(io::Error::new(io::ErrorKind::InvalidData, message).into());
     }
     let source = preview.as_slice().chain(file);
-    let history = if find_header(&mut Table::from_reader(preview.as_slice(), MAX_HISTORY_BYTES)?).is_some() {
-        read_table(Table::from_reader(source, MAX_HISTORY_BYTES)?, memory_bytes)?
-    } else {
-        read_events(Decoder::new(source, MAX_HISTORY_BYTES), memory_bytes)?
-    };
+    // The preview may end within a character.
+    let history =
+        if find_header(&mut Table::from_reader(decode_lossy(&preview).as_bytes(), MAX_HISTORY_BYTES)?).is_some() {
+            read_table(Table::from_reader(source, MAX_HISTORY_BYTES)?, memory_bytes)?
+        } else {
+            read_events(Lines::new(source, MAX_HISTORY_BYTES), memory_bytes)?
+        };
     if history.operations().len() == 0 { Err(HistoryFileError::Empty) } else { Ok(history) }
 }
 
-fn read_events(source: Decoder<'_>, memory_bytes: usize) -> Result<History, HistoryFileError> {
+fn read_events(source: Lines<'_>, memory_bytes: usize) -> Result<History, HistoryFileError> {
     // The buffer doubles as it grows.
     let mut source = source.take(memory_bytes as u64 / 2);
     let mut bytes = Vec::new();
-    source.read_to_end(&mut bytes)?;
+    if let Err(error) = source.read_to_end(&mut bytes) {
+        let error =
+            if is_invalid_byte(&error) { NotText::after(&String::from_utf8_lossy(&bytes)).into() } else { error };
+        return Err(error.into());
+    }
     if source.limit() == 0 {
         return Err(out_of_memory(memory_bytes));
     }

@@ -1,7 +1,7 @@
 //! Readers for the files that users supply.
 //!
 //! Such files come from editors, spreadsheets and terminals, so their encoding, line endings and separators vary. [`Table`]
-//! streams the rows of a delimited file, [`read_file`] loads any other file within a size limit, and [`excerpt()`] makes a
+//! streams the rows of a delimited file, [`read_text`] loads any other text within a size limit, and [`excerpt()`] makes a
 //! piece of the input safe to quote in an error message.
 
 mod command;
@@ -12,6 +12,7 @@ mod excerpt;
 mod file;
 mod harmless;
 mod history;
+mod lines;
 mod listing;
 mod number;
 mod table;
@@ -21,8 +22,8 @@ mod tests;
 pub(crate) use command::hidden_arguments;
 pub(crate) use credentials::{Credential, MASK, credentials};
 pub use credentials::{is_secret_name, without_passwords};
-pub(crate) use decoder::Encoding;
-pub use decoder::{decode_text, encoding_warning, is_utf16, text_of};
+pub(crate) use decoder::Decoder;
+pub use decoder::{NotText, decode, decode_lossy, read_text, text_of, with_line_feeds};
 pub use dotenv::dotenv;
 pub use excerpt::excerpt;
 pub use file::{MIB, read_file, read_limited};

@@ -5,8 +5,9 @@ use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use csv::{ReaderBuilder, StringRecord, Terminator};
 
-use super::decoder::Decoder;
+use super::decoder::{NotText, is_invalid_byte};
 use super::file::MIB;
+use super::lines::Lines;
 
 /// Candidate separators, in order of preference. The comma is last because it also occurs inside names and numbers.
 const SEPARATORS: [u8; 4] = *b"\t;|,";
@@ -24,12 +25,12 @@ pub enum TableError {
     Malformed { line: usize, message: &'static str },
 }
 
-/// A table in UTF-8, UTF-16 or Windows-1252, separated by commas, semicolons, tabs or `|`.
+/// A table in UTF-8 or UTF-16, separated by commas, semicolons, tabs or `|`.
 ///
 /// Call [`Table::find_header`] to skip any title lines, then [`Table::rows`]. Memory use is independent of the file size.
 pub struct Table<'a> {
     preview: Vec<String>,
-    rest: BufReader<Decoder<'a>>,
+    rest: BufReader<Lines<'a>>,
     /// The number of lines before the first row.
     skipped: usize,
     separator: Option<u8>,
@@ -50,7 +51,7 @@ impl<'a> Table<'a> {
     /// # Errors
     /// If the stream is unreadable, too large or not text.
     pub fn from_reader(source: impl Read + 'a, max_bytes: u64) -> Result<Self, TableError> {
-        let mut rest = BufReader::new(Decoder::new(source, max_bytes));
+        let mut rest = BufReader::new(Lines::new(source, max_bytes));
         let preview = read_preview(&mut rest)?;
         // Excel accepts a first line such as `sep=;`.
         let separator = preview.first().and_then(|line| match line.trim_matches(['"', '\n']).as_bytes() {
@@ -103,13 +104,16 @@ fn read_preview(source: &mut impl BufRead) -> Result<Vec<String>, TableError> {
     let (mut lines, mut total_bytes) = (Vec::new(), 0);
     while lines.len() < PREVIEW_LINES && total_bytes < MAX_ROW_BYTES {
         let mut bytes = Vec::new();
-        total_bytes += source.take(MAX_ROW_BYTES).read_until(b'\n', &mut bytes)? as u64;
+        let result = source.take(MAX_ROW_BYTES).read_until(b'\n', &mut bytes);
+        total_bytes += bytes.len() as u64;
         let malformed = |message| Err(TableError::Malformed { line: lines.len() + 1, message });
-        match bytes.last() {
-            None => break,
-            _ if bytes.contains(&0) => return malformed("the file is not text; save the table as CSV"),
-            Some(b'\n') => lines.push(String::from_utf8_lossy(&bytes).into_owned()),
-            Some(_) => return malformed("the line is longer than the limit of 1 MiB"),
+        match result.map(|_| bytes.last()) {
+            _ if bytes.contains(&0) => return malformed("the file is not text; save the table as CSV in UTF-8"),
+            Err(error) if is_invalid_byte(&error) => return malformed(NotText::TABLE_MESSAGE),
+            Err(error) => return Err(error.into()),
+            Ok(None) => break,
+            Ok(Some(b'\n')) => lines.push(String::from_utf8_lossy(&bytes).into_owned()),
+            Ok(Some(_)) => return malformed("the line is longer than the limit of 1 MiB"),
         }
     }
     Ok(lines)
@@ -171,7 +175,7 @@ impl Rows<'_> {
     /// Reads the next row into a reused buffer. Unlike the iterator, this does not allocate per row.
     ///
     /// # Errors
-    /// If the input is unreadable or too large, or a quote is never closed.
+    /// If the input is unreadable, too large or not text, or a quote is never closed.
     pub fn next_row(&mut self) -> Result<Option<&Row>, TableError> {
         while !self.failed && self.advance().inspect_err(|_| self.failed = true)? {
             if self.row.cells().any(|cell| !cell.is_empty()) {
@@ -205,6 +209,9 @@ impl Rows<'_> {
             Ok(true) if source.exhausted => malformed("a quoted cell has no closing quote"),
             Ok(found) => Ok(found),
             Err(error) => match error.into_kind() {
+                csv::ErrorKind::Io(error) if is_invalid_byte(&error) => {
+                    Err(TableError::Malformed { line: self.skipped + end as usize, message: NotText::TABLE_MESSAGE })
+                }
                 csv::ErrorKind::Io(error) => Err(error.into()),
                 _ => malformed("the row is not valid CSV"),
             },

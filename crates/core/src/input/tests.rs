@@ -21,11 +21,55 @@ fn encoding_separator_and_title_do_not_change_the_rows() {
     for content in [
         "Title; \"draft\nname,n\n\"Šö, A\",1\n".into(),
         "\u{feff}sep=;\r\nname;n\r\nŠö, A;1\r\n;\r\n".into(),
-        b"\r# name|n\r \x8a\xf6, A | 1".to_vec(),
+        "\r# name|n\r Šö, A | 1".into(),
         utf16("\u{feff}\nname\tn\nŠö, A\t1", u16::to_le_bytes),
-        utf16("\n\nŠö, A;1", u16::to_be_bytes),
+        utf16("\u{feff}\n\nŠö, A;1", u16::to_be_bytes),
     ] {
         assert_eq!(rows(&content[..]).unwrap(), ["3:Šö, A/1"], "{content:?}");
+    }
+}
+
+#[test]
+fn undecodable_bytes_are_refused_with_their_line() {
+    for lines in [0, 3, 200, 40_000] {
+        for ending in ["\n", "\r\n", "\r"] {
+            let valid = format!("a,1{ending}").repeat(lines);
+            let wide = utf16(&format!("\u{feff}{valid}b"), u16::to_le_bytes);
+            for content in [
+                [valid.as_bytes(), b"cl\xe9,2\n"].concat(),
+                [valid.as_bytes(), b"b,\xc3"].concat(),
+                [&wide[..], b"\x00\xd8,\x00"].concat(),
+                [&wide[..], b","].concat(),
+            ] {
+                let error = rows(&content[..]).unwrap_err().to_string();
+                assert_eq!(error, format!("line {}: {}", lines + 1, NotText::TABLE_MESSAGE));
+                assert_eq!(decode(&content).unwrap_err().line, lines + 1);
+            }
+        }
+    }
+    assert_eq!(rows("\u{fffd},1".as_bytes()).unwrap(), ["1:\u{fffd}/1"]);
+    assert_eq!(decode(&utf16("without a mark", u16::to_le_bytes)).unwrap_err().line, 1);
+}
+
+#[test]
+fn the_keys_of_a_history_are_never_garbled() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let read = |content: &[u8]| {
+        std::fs::write(&file, content).unwrap();
+        read_history(file.path(), usize::MAX)
+            .map(|history| history.operations().len())
+            .map_err(|error| error.to_string())
+    };
+    for content in [
+        &b"session,op,key,value,start_us,end_us,outcome\n1,write,cl\xe9,1,0,1,ok\n"[..],
+        b"{:process 0 :type :invoke :f :write :value 1}\n{:process 1 :type :invoke :f :write :value \"\xe9\"}",
+    ] {
+        assert!(read(content).unwrap_err().starts_with(&format!("line 2: {}", NotText::MESSAGE)));
+    }
+    // In one of these, the preview that shows the format ends within a character.
+    for prefix in ["", "a"] {
+        let event = format!("{{:process 0 :type :invoke :f :write :value \"{prefix}{}\"}}", "é".repeat(70_000));
+        assert_eq!(read(event.as_bytes()), Ok(1));
     }
 }
 
@@ -36,10 +80,10 @@ fn line_numbers_count_blank_lines_and_multiline_cells() {
 
 #[test]
 fn characters_and_line_endings_may_span_chunks() {
-    for padding in (32_762..32_769).chain(65_528..65_537) {
+    for padding in (8_184..8_193).chain(32_760..32_769).chain(65_528..65_537) {
         let first = "a".repeat(padding) + "\u{1d11e}";
         let text = format!("{first}\r\nb");
-        for content in [utf16(&text, u16::to_le_bytes), text.into_bytes()] {
+        for content in [utf16(&format!("\u{feff}{text}"), u16::to_le_bytes), text.into_bytes()] {
             assert!(rows(&content[..]).unwrap() == [format!("1:{first}"), "2:b".to_owned()], "{padding}");
         }
     }
@@ -92,7 +136,7 @@ proptest! {
     #[test]
     fn quoted_cells_round_trip(cell in "a[a-cé,;|\t\n\" ]{0,12}z", separator in "[,;|\t]", wide in any::<bool>()) {
         let text = format!("name{separator}n\n\"{}\"{separator}1\n", cell.replace('"', "\"\""));
-        let content = if wide { utf16(&text, u16::to_le_bytes) } else { text.into_bytes() };
+        let content = if wide { utf16(&format!("\u{feff}{text}"), u16::to_le_bytes) } else { text.into_bytes() };
         assert_eq!(rows(&content[..]).unwrap(), [format!("2:{cell}/1")]);
     }
 }

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
-use labctl_core::input::{MIB, Row, Table, encoding_warning, excerpt, read_file};
+use labctl_core::input::{MIB, Row, Table, excerpt, read_file};
 use labctl_text::escaped_name;
 
 use super::columns::Columns;
@@ -59,7 +59,6 @@ impl Roster {
             roster.read_directory(path)?;
         } else {
             let content = read_file(path, MAX_LIST_BYTES)?;
-            roster.warnings.extend(encoding_warning(path, &content));
             roster.read_table(Table::from_reader(&content[..], MAX_LIST_BYTES)?)?;
         }
         ensure!(

@@ -45,8 +45,7 @@ fn columns_are_found_by_their_headings() {
 fn names_survive_quoting_and_encoding() {
     let list = "student,folder\n\"Berg, Zo\u{eb}\",subs/anna\n\"Berg, \"\"O\"\"\",subs/omar\n";
     let utf16 = format!("\u{feff}{list}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let windows_1252 = list.chars().map(|c| c as u8).collect();
-    for bytes in [list.as_bytes().to_vec(), utf16, windows_1252] {
+    for bytes in [list.as_bytes().to_vec(), utf16] {
         assert_eq!(read(bytes).unwrap(), ["Berg, Zo\u{eb}=anna", "Berg, \"O\"=omar"]);
     }
 }
@@ -79,16 +78,9 @@ fn doubtful_rows_cause_a_warning() {
 }
 
 #[test]
-fn only_a_list_that_is_not_unicode_causes_a_warning_about_its_encoding() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let list = "student,url\nZo\u{eb},https://git.example/z\nRen\u{e9},https://git.example/r\n";
-    let utf16 = format!("\u{feff}{list}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    for (bytes, count) in [(list.as_bytes().to_vec(), 0), (utf16, 0), (list.chars().map(|c| c as u8).collect(), 1)] {
-        fs::write(&file, bytes).unwrap();
-        let warnings = Roster::read(file.path()).unwrap().warnings;
-        assert_eq!(warnings.len(), count, "{warnings:?}");
-        assert!(warnings.iter().all(|warning| warning.contains(":2: read as Windows-1252")), "{warnings:?}");
-    }
+fn a_list_that_is_not_unicode_is_refused() {
+    let error = read(b"student,url\nZo\xeb,https://git.example/z\n").unwrap_err().to_string();
+    assert_eq!(error, "line 2: the file is not UTF-8 text; save it as UTF-8 (\"CSV UTF-8\" in Excel)");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::Context;
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::{MIB, read_text};
 use labctl_core::model::sha256;
 use serde_json::{Value, json};
 
@@ -27,13 +27,11 @@ pub(super) fn text(grades: &[Grade]) -> String {
 
 /// Reads the grades that `--write json=FILE` saved. A file that does not exist yet contains none.
 pub(crate) fn read_grades(file: &Path) -> anyhow::Result<Vec<Grade>> {
-    let bytes = match read_file(file, MAX_FILE_BYTES) {
+    let json = match read_text(file, MAX_FILE_BYTES) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-        bytes => bytes?,
+        json => json?,
     };
-    // An editor may have added a byte order mark.
-    let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
-    let mut grades: Vec<Grade> = serde_json::from_slice(json).context("the file was not written by --write json")?;
+    let mut grades: Vec<Grade> = serde_json::from_str(&json).context("the file was not written by --write json")?;
     let folder = file.canonicalize().ok().and_then(|file| Some(file.parent()?.to_owned()));
     grades.iter_mut().for_each(|grade| grade.record_folder.0.clone_from(&folder));
     Ok(grades)

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use labctl_core::input::read_file;
+use labctl_core::input::{decode_lossy, read_file};
 
 const MAX_BYTES: u64 = 1 << 20;
 
@@ -16,11 +16,11 @@ pub(super) fn look_up(file: &str, key: [&str; 4]) -> Result<Option<String>, Stri
         return Err(format!("{file} was ignored, because it must be a regular file with permissions 0600"));
     }
     let content = read_file(Path::new(file), MAX_BYTES).map_err(unreadable)?;
-    Ok(find(&String::from_utf8_lossy(&content), key))
+    Ok(find(&decode_lossy(&content), key))
 }
 
 fn find(content: &str, key: [&str; 4]) -> Option<String> {
-    content.trim_start_matches('\u{feff}').lines().find_map(|mut line| {
+    content.lines().find_map(|mut line| {
         for expected in key {
             let (value, rest) = split_field(line);
             line = rest.filter(|_| line.starts_with("*:") || value == expected)?;

@@ -12,7 +12,7 @@ mod verifier;
 use std::path::Path;
 use std::sync::Arc;
 
-use labctl_core::input::read_file;
+use labctl_core::input::{decode_lossy, read_file};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -173,9 +173,9 @@ fn read_certificates(file: &str) -> Result<Vec<CertificateDer<'static>>, Error> 
     }
 }
 
-/// Reads a PEM file, without any byte order mark.
+/// Reads a PEM file, in which only the ASCII characters matter.
 fn read(file: &str) -> Result<Vec<u8>, Error> {
     let content = read_file(Path::new(file), MAX_PEM_BYTES);
     let content = content.map_err(|error| Error::Invalid(format!("cannot read {file}: {error}")))?;
-    Ok(content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&content).to_vec())
+    Ok(decode_lossy(&content).into_owned().into_bytes())
 }

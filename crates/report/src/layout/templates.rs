@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::input::read_text;
 use labctl_templates::BUILT_IN;
 use tera::{Kwargs, State, Tera, TeraResult, Value};
 
@@ -124,7 +125,5 @@ fn read(path: &Path) -> io::Result<String> {
     if !metadata.is_file() || metadata.len() > MAX_BYTES {
         return Err(io::Error::other("expected a regular file of at most 1 MiB"));
     }
-    let text = String::from_utf8(fs::read(path)?).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or_else(|| io::Error::other("the file must be saved as UTF-8"))?;
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
+    read_text(path, MAX_BYTES)
 }

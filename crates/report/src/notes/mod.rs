@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use labctl_core::input::{MIB, decode_text, encoding_warning};
+use labctl_core::input::{MIB, decode, with_line_feeds};
 use labctl_core::model::sha256;
 use labctl_text::without_colours;
 
@@ -39,7 +39,6 @@ const MAX_WARNINGS: usize = 20;
 pub struct Notes {
     path: PathBuf,
     source: String,
-    encoding_warning: Option<String>,
     project: Project,
     passages: Vec<Passage>,
     /// A word that cannot occur in the text or, by accident, in a report.
@@ -57,25 +56,19 @@ impl Notes {
         if path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
             return Ok(None);
         }
-        let (project, source, warning) =
+        let (project, source) =
             read_text(directory, from_report).map_err(|source| NotesError::Read { path: path.clone(), source })?;
-        Self::convert(path, source, warning, project).map(Some)
+        Self::convert(path, source, project).map(Some)
     }
 
-    fn convert(
-        path: PathBuf,
-        source: String,
-        warning: Option<String>,
-        mut project: Project,
-    ) -> Result<Self, NotesError> {
+    fn convert(path: PathBuf, source: String, mut project: Project) -> Result<Self, NotesError> {
         let (passages, mut warnings) = Converter::new(&path, &source, &mut project).run()?;
-        warnings.splice(..0, warning.clone());
         if warnings.len() > MAX_WARNINGS {
             let others = warnings.split_off(MAX_WARNINGS - 1).len();
             warnings.push(format!("{}: {others} more warnings", path.display()));
         }
         let marker = sha256(source.as_bytes());
-        Ok(Self { passages, marker, warnings, path, source, encoding_warning: warning, project })
+        Ok(Self { passages, marker, warnings, path, source, project })
     }
 
     /// Shows the report's own `figures` in place of their files, which are missing or from an earlier run. `optional` are the
@@ -107,8 +100,10 @@ impl Notes {
             }
         }
         let project = self.project.with_figures(shown);
-        Self::convert(self.path.clone(), self.source.clone(), self.encoding_warning.clone(), project).map_err(|error| {
-            ReportError::Io { path: self.path.clone(), action: "include the notes", source: io::Error::other(error) }
+        Self::convert(self.path.clone(), self.source.clone(), project).map_err(|error| ReportError::Io {
+            path: self.path.clone(),
+            action: "include the notes",
+            source: io::Error::other(error),
         })
     }
 
@@ -118,16 +113,13 @@ impl Notes {
     }
 }
 
-fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, String, Option<String>)> {
+fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, String)> {
     let project = Project::new(directory, from_report)?;
     let (_, bytes) = project.read(Path::new(Notes::FILE), MAX_BYTES)?;
-    let text = decode_text(&bytes);
-    if text.contains('\0') {
-        return Err(io::Error::other("the file is not plain text; save it as Markdown in UTF-8"));
-    }
+    let text = with_line_feeds(&decode(&bytes)?);
     // Listings are often pasted from a terminal.
     let source = file_names::enclose(&without_front_matter(without_colours(&text)));
-    Ok((project, source, encoding_warning(&directory.join(Notes::FILE), &bytes)))
+    Ok((project, source))
 }
 
 /// Blanks the YAML header that some editors add, which would otherwise be read as a heading.

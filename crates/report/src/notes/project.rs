@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use labctl_core::input::{MIB, decode_text, read_file};
+use labctl_core::input::{MIB, decode_lossy, read_file};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 
 use crate::layout::escape;
@@ -145,7 +145,7 @@ fn format(path: &Path, bytes: &[u8]) -> Option<&'static str> {
         [0x89, b'P', b'N', b'G', ..] => Some("png"),
         [0xff, 0xd8, 0xff, ..] => Some("jpeg"),
         [b'G', b'I', b'F', b'8', ..] => Some("gif"),
-        _ if is_named_svg && decode_text(bytes).contains("<svg") => Some("svg+xml"),
+        _ if is_named_svg && decode_lossy(bytes).contains("<svg") => Some("svg+xml"),
         _ => None,
     }
 }

@@ -9,6 +9,7 @@ use std::thread;
 use jaq_core::load::{Arena, File, Loader};
 use jaq_core::{Compiler, Ctx, Vars, data, load, unwrap_valr};
 use jaq_json::Val;
+use labctl_core::input::{decode, decode_lossy};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -209,11 +210,8 @@ impl Evaluator {
 
 /// Parses a body as JSON. Any other body becomes a string, without its trailing line break.
 pub(super) fn input(body: &[u8]) -> Val {
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-    serde_json::from_slice(body).unwrap_or_else(|_| {
-        let text = String::from_utf8_lossy(body);
-        Val::from(text.trim_end_matches(['\r', '\n']).to_owned())
-    })
+    let json = decode(body).ok().and_then(|text| serde_json::from_str(&text).ok());
+    json.unwrap_or_else(|| Val::from(decode_lossy(body).trim_end_matches(['\r', '\n']).to_owned()))
 }
 
 /// Converts a jq value to JSON. NaN and infinities become null.

@@ -1,12 +1,11 @@
 //! The listings that a report quotes: an excerpt of the user's Compose file, and one write with its response.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::sync::OnceLock;
 
 use crate::explained::Explained;
 use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
-use labctl_core::input::{masked_listing, without_passwords};
+use labctl_core::input::{MIB, masked_listing, read_text, without_passwords};
 use labctl_core::model::{ContainerSpec, Hosting, NodeId, ProjectSpec};
 
 /// The settings of a service that are quoted. Others, such as a command, can spread a credential over several lines.
@@ -52,13 +51,13 @@ impl Listings {
 
 /// Quotes the file as it is written, because Compose's resolved version contains the values from `.env`.
 fn compose_excerpt(project: &ProjectSpec) -> Option<String> {
-    let text = fs::read_to_string(&project.file).ok()?;
+    let text = read_text(&project.file, MIB).ok()?;
     excerpt(&text, &[NodeId::Leader, NodeId::Follower(0)].map(|node| project.service(node)))
 }
 
 /// Returns `None` unless the text defines every service in block style.
 fn excerpt(text: &str, services: &[String]) -> Option<String> {
-    let lines = text.trim_start_matches('\u{feff}').lines().map(without_comment);
+    let lines = text.lines().map(without_comment);
     let lines: Vec<&str> = lines.filter(|line| !line.is_empty()).collect();
     let all = entries(&lines).into_iter().find(|entry| key(entry[0]) == "services")?;
     let mut quoted = vec![all[0]];
@@ -105,7 +104,7 @@ fn without_comment(line: &str) -> &str {
 mod tests {
     use super::*;
 
-    const FILE: &str = "\u{feff}# Lab 4\r\nservices:\r\n  db:\r\n    image: postgres\r\n  leader:\r\n    build: . # mine\r\n    \
+    const FILE: &str = "# Lab 4\r\nservices:\r\n  db:\r\n    image: postgres\r\n  leader:\r\n    build: . # mine\r\n    \
         command:\r\n      - --password\r\n      - hunter2\r\n    environment:\r\n    - QUORUM=${W:-3}\r\n    \
         - API_TOKEN=hunter2\r\n\r\n  \"f1\":\r\n    environment:\r\n      TLS_KEY: |\r\n        hunter2\r\n      \
         DB: postgres://me:hunter2@db/x\r\nvolumes:\r\n  data:\r\n";

@@ -136,7 +136,7 @@ impl Stage {
 fn instructions(text: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut open = String::new();
-    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
+    for line in text.lines().map(str::trim) {
         if line.is_empty() || line.starts_with('#') {
             continue;
         }

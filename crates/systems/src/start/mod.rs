@@ -11,7 +11,6 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -25,6 +24,7 @@ use self::dockerfile::ImageProgram;
 use self::placeholders::{ALL, FollowerList, IDENTITY_PLACEHOLDERS, Roles};
 pub(crate) use self::template::{Template, read_text};
 use labctl_core::config::{Fields, Problems, Setting, Timeout, is_default, settings};
+use labctl_core::input::{self, MIB};
 use labctl_core::model::{Accepted, Endpoints};
 
 settings! {
@@ -96,7 +96,7 @@ impl StartSettings {
             return Ok((self.clone(), environment.clone()));
         };
         let refuse = |why: String| format!("{}: {why}", file.display());
-        let text = fs::read_to_string(base.join(file)).map_err(|error| refuse(error.to_string()))?;
+        let text = input::read_text(&base.join(file), MIB).map_err(|error| refuse(error.to_string()))?;
         let ImageProgram { command, environment: mut variables, folder } = ImageProgram::read(&text).map_err(refuse)?;
         let folder = file.parent().unwrap_or(Path::new("")).join(folder);
         variables.extend(environment.clone());

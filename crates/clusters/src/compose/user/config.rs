@@ -16,7 +16,7 @@ use crate::compose::yaml;
 use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
 use crate::folder::OwnedFolder;
 use crate::{ClusterError, ImageLimit, Notify};
-use labctl_core::input::{dotenv, is_utf16, text_of};
+use labctl_core::input::{MIB, dotenv, read_file, text_of};
 use labctl_text::shown_path;
 
 /// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
@@ -125,6 +125,11 @@ pub(super) fn read_project(call: &Call, file: &Path, cancel: &CancellationToken)
         return Err(ConfigError::Other(ClusterError::Utf16(shown_path(env_file))));
     }
     config
+}
+
+/// Each ASCII character has a zero byte in UTF-16.
+fn is_utf16(env_file: &Path) -> bool {
+    env_file.is_file() && read_file(env_file, MIB).is_ok_and(|content| content.contains(&0))
 }
 
 /// The configuration of all profiles under the project's own name, on which the names of its images depend. It has no

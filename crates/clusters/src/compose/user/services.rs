@@ -32,7 +32,7 @@ pub struct Service {
 impl Service {
     /// Parses a Compose file without Docker, and therefore without interpolation. Returns `None` for invalid YAML.
     pub fn parse_all(text: &str) -> Option<Vec<Self>> {
-        let content = yaml::parse(text.trim_start_matches('\u{feff}')).ok()?;
+        let content = yaml::parse(text).ok()?;
         let services = content["services"].as_object().into_iter().flatten();
         Some(services.map(|(name, service)| Self::new(name, service)).collect())
     }

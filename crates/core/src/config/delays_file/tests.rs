@@ -62,13 +62,9 @@ fn a_file_is_read_however_it_was_saved() {
     ] {
         assert_eq!(parsed(text), expected, "{text:?}");
         let marked = format!("\u{feff}{}", text.trim_start_matches('\u{feff}'));
-        for text in [marked.as_str(), &marked['\u{feff}'.len_utf8()..]] {
-            let units = || text.encode_utf16();
-            let (little, big): (Vec<u8>, Vec<u8>) =
-                (units().flat_map(u16::to_le_bytes).collect(), units().flat_map(u16::to_be_bytes).collect());
-            for bytes in [little, big] {
-                assert_eq!(read(&bytes).unwrap().delays.len(), 2, "{text:?}");
-            }
+        for order in [u16::to_le_bytes, u16::to_be_bytes] {
+            let bytes: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
+            assert_eq!(read(&bytes).unwrap().delays.len(), 2, "{text:?}");
         }
     }
     assert_eq!(parsed(",0\n0,12.5\n1,14\n"), (vec![12.5, 14.0], None));
@@ -91,4 +87,5 @@ fn errors_name_the_line_and_the_cause() {
         assert!(number == line && message.contains(cause), "{text:?}: {number}: {message}");
     }
     assert_eq!(read(b"rtt\n1\n\xe9\n").unwrap_err().0, 3);
+    assert_eq!(read(b"rtt (\xb5s)\n1\n").unwrap_err(), (1, crate::input::NotText::TABLE_MESSAGE.to_owned()));
 }

@@ -21,7 +21,7 @@ use super::system::SystemConfig;
 use super::system_tables::{SystemKinds, SystemTables};
 use super::workload::{Workload, WriteCount};
 use super::{checks, saved_text};
-use crate::input::{self, Encoding, MIB};
+use crate::input::{self, MIB, NotText};
 use crate::model::{ExperimentName, Followers, LinkOrder, SystemName};
 
 /// The newest `schema` of `experiments.toml` that this labctl reads.
@@ -111,19 +111,16 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, ConfigError> {
     input::read_file(path, MAX_CONFIG_BYTES).map_err(|source| ConfigError::Read { path: path.into(), source })
 }
 
-/// Decodes a file as UTF-8, which TOML requires.
 fn text(content: Vec<u8>) -> Result<String, Problem> {
     if let Some(refusal) = refuse_pointer(&content) {
         return Err(Problem::at(&String::from_utf8_lossy(&content), 0..0, refusal));
     }
-    if let Encoding::Utf16(_) = Encoding::detect(&content) {
-        let text = input::decode_text(&content);
-        return Err(Problem::at(&text, 0..0, "the file must be UTF-8 text, but it is UTF-16; save it as UTF-8"));
+    match input::decode(&content) {
+        Ok(text) => Ok(text.into_owned()),
+        Err(NotText { offset, .. }) => {
+            Err(Problem::at(&input::decode_lossy(&content), offset..offset, NotText::MESSAGE))
+        }
     }
-    String::from_utf8(content).map_err(|error| {
-        let (at, text) = (error.utf8_error().valid_up_to(), String::from_utf8_lossy(error.as_bytes()).into_owned());
-        Problem::at(&text, at..at, "the file must be UTF-8 text, but this byte is not valid UTF-8")
-    })
 }
 
 /// Explains a syntax error. Unlike the TOML parser, it recognizes look-alike characters, Markdown fences, numbers and

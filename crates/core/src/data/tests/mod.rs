@@ -309,7 +309,7 @@ fn distinguishes_missing_files_from_invalid_utf8() {
     fs::write(path.join("f1.json"), b"{\n\xff").unwrap();
     run().save(&path).unwrap();
     fs::write(path.join("f1.json"), b"{\n\xff").unwrap();
-    assert!(load_error(&path).ends_with("f1.json:2: not UTF-8"));
+    assert!(load_error(&path).ends_with("f1.json:2: the file is not UTF-8 text; save it as UTF-8"));
     fs::remove_file(path.join("f1.json")).unwrap();
     let error = RunData::load(&path).unwrap_err();
     assert!(matches!(error, DataError::Missing { .. }), "{error}");

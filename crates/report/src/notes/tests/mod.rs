@@ -287,7 +287,8 @@ fn files_beyond_the_limits_or_the_project_are_refused() {
     let lab = Lab::new();
     let error = |source: &[u8]| lab.read(source).unwrap_err().to_string();
     assert_contains(&error(&vec![b'a'; 1 + (1 << 20)]), &["report-notes.md: ", "1 MiB"]);
-    assert_contains(&error(b"PK\x03\x04\0\0"), &["not plain text"]);
+    assert_contains(&error(b"PK\x03\x04\0\0"), &["not UTF-8 text"]);
+    assert_contains(&error(b"## A\r\ncaf\xe9"), &["line 2: the file is not UTF-8 text; save it as UTF-8"]);
     fs::File::create(lab.path("big.png")).unwrap().set_len(25 * MIB + 1).unwrap();
     assert_contains(&error(b"\n![](big.png)"), &["report-notes.md:2: ", "big.png", "25 MiB"]);
     fs::File::create(lab.path("big.png")).unwrap().set_len(25 * MIB).unwrap();
@@ -298,7 +299,7 @@ fn files_beyond_the_limits_or_the_project_are_refused() {
 }
 
 #[test]
-fn the_encoding_changes_nothing_but_a_warning() {
+fn the_encoding_changes_nothing() {
     let lab = Lab::new();
     let clean = "## Café\n\n```\na\nb\n```\n![](gone.png)\n";
     let windows = clean.replace('\n', "\r\n");
@@ -307,9 +308,6 @@ fn the_encoding_changes_nothing_but_a_warning() {
     for bytes in [with_mark.into_bytes(), utf16] {
         assert_eq!(lab.render(bytes), lab.render(clean));
     }
-    let mut guessed = lab.render(windows.chars().map(|c| c as u8).collect::<Vec<_>>());
-    assert_contains(&guessed.warnings.remove(0), &[":1: read as Windows-1252", "save the file as UTF-8"]);
-    assert_eq!(guessed, lab.render(clean));
 }
 
 #[test]
