@@ -5,8 +5,9 @@
 use std::net::IpAddr;
 
 use tokio_rustls::rustls::pki_types::ServerName;
+use x509_cert::ext::pkix::name::GeneralName;
 
-use super::certificate::{AlternativeName, Certificate};
+use super::certificate::Certificate;
 
 /// The common name counts only if no alternative name is of the host's kind, DNS or IP.
 pub(super) fn matches_host(certificate: &Certificate<'_>, host: &ServerName<'_>) -> bool {
@@ -15,16 +16,18 @@ pub(super) fn matches_host(certificate: &Certificate<'_>, host: &ServerName<'_>)
         IpAddr::V4(address) => address.octets().to_vec(),
         IpAddr::V6(address) => address.octets().to_vec(),
     });
+    let Some(names) = certificate.alternative_names() else { return false };
     let mut uses_common_name = true;
-    for name in certificate.alternative_names() {
+    for name in names {
         match name {
-            AlternativeName::Dns(pattern) if matches_pattern(pattern, &text) => return true,
-            AlternativeName::Ip(octets) if address.as_deref() == Some(octets) => return true,
-            AlternativeName::Dns(_) => uses_common_name &= address.is_some(),
-            AlternativeName::Ip(_) => uses_common_name &= address.is_none(),
+            GeneralName::DnsName(pattern) if matches_pattern(pattern.as_bytes(), &text) => return true,
+            GeneralName::IpAddress(octets) if address.as_deref() == Some(octets.as_bytes()) => return true,
+            GeneralName::DnsName(_) => uses_common_name &= address.is_some(),
+            GeneralName::IpAddress(_) => uses_common_name &= address.is_none(),
+            _ => {}
         }
     }
-    uses_common_name && certificate.common_name().is_some_and(|name| matches_pattern(name.as_bytes(), &text))
+    uses_common_name && certificate.common_name().is_some_and(|name| matches_pattern(name, &text))
 }
 
 /// A leading `*` stands for exactly one label of a DNS name.

@@ -35,8 +35,8 @@ fn is_accepted(server: &[u8], ca: &[u8]) -> bool {
 
 /// Everything that the verifier and the channel binding read, whether or not the signature is valid.
 fn fields(certificate: &Certificate<'_>) -> impl PartialEq + use<> {
-    let now = jiff::Timestamp::UNIX_EPOCH + NOW;
-    let names = (certificate.common_name().map(str::to_owned), certificate.alternative_names().count());
+    let now = UnixTime::since_unix_epoch(NOW);
+    let names = (certificate.common_name().map(<[u8]>::to_vec), certificate.alternative_names());
     (names, certificate.is_ca(), certificate.path_length(), certificate.is_valid_at(now), certificate.channel_binding())
 }
 

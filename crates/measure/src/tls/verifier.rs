@@ -13,12 +13,12 @@
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use tokio_rustls::rustls::pki_types::{
-    CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime,
+    CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, TrustAnchor, UnixTime,
 };
 use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 use webpki::{EndEntityCert, KeyUsage, RawPublicKeyEntity, VerifiedPath, anchor_from_trusted_cert};
 
-use super::certificate::{Certificate, NAME_CONSTRAINTS};
+use super::certificate::Certificate;
 use super::names::matches_host;
 use super::refusal::Refusal;
 
@@ -48,15 +48,14 @@ impl Verifier {
         now: UnixTime,
     ) -> Result<bool, Refusal> {
         let certificate = parse(der)?;
-        let time = jiff::Timestamp::from_second(now.as_secs() as i64).map_err(|_| Refusal::Expired)?;
-        if !certificate.is_valid_at(time) {
+        if !certificate.is_valid_at(now) {
             return Err(Refusal::Expired);
         }
         if trusted.iter().any(|root| root.as_ref() == der.as_ref()) {
             return Ok(false);
         }
-        let anchors = Anchors { certificates: trusted.iter().flat_map(|root| parse(root)).collect(), time };
-        if certificate.is_version_1 {
+        let anchors = Anchors { certificates: trusted.iter().flat_map(|root| parse(root)).collect(), time: now };
+        if certificate.is_version_1() {
             return self.verify_version_1(&certificate, &anchors).map(|()| false);
         }
         let roots: Vec<_> = trusted.iter().flat_map(anchor_from_trusted_cert).collect();
@@ -72,9 +71,9 @@ impl Verifier {
         );
         match path {
             Ok(path) => {
-                let is_constrained = path.intermediate_certificates().any(|issuer| {
-                    parse(&issuer.der()).is_ok_and(|issuer| issuer.extension(NAME_CONSTRAINTS).is_some())
-                });
+                let is_constrained = path
+                    .intermediate_certificates()
+                    .any(|issuer| parse(&issuer.der()).is_ok_and(|issuer| issuer.has_name_constraints()));
                 Ok(is_constrained || path.anchor().name_constraints.is_some())
             }
             Err(webpki::Error::CaUsedAsEndEntity) if certificate.is_self_issued() => Err(Refusal::UnknownIssuer),
@@ -83,20 +82,21 @@ impl Verifier {
     }
 
     fn verify_version_1(&self, certificate: &Certificate<'_>, anchors: &Anchors<'_>) -> Result<(), Refusal> {
-        let Certificate { signature_algorithm, signed_data, signature, .. } = *certificate;
+        let (signed_data, signature) = (&certificate.signed_data, certificate.signature());
         let algorithms =
-            self.algorithms.all.iter().filter(|known| known.signature_alg_id().as_ref() == signature_algorithm);
+            self.algorithms.all.iter().filter(|known| certificate.is_signed_with(&known.signature_alg_id()));
         if algorithms.clone().next().is_none() {
             return Err(Refusal::UnsupportedSignature);
         }
         let mut result = Err(Refusal::UnknownIssuer);
-        for root in anchors.certificates.iter().filter(|root| root.subject == certificate.issuer) {
+        for root in anchors.certificates.iter().filter(|root| certificate.names_as_issuer(root)) {
             if result.is_err()
                 && algorithms.clone().any(|algorithm| has_signed(root, *algorithm, signed_data, signature))
             {
-                result = match root.extension(NAME_CONSTRAINTS) {
-                    Some(_) => Err(Refusal::NameConstraints),
-                    None => anchors.check(root, 0).map_err(Refusal::from),
+                result = if root.has_name_constraints() {
+                    Err(Refusal::NameConstraints)
+                } else {
+                    anchors.check(root, 0).map_err(Refusal::from)
                 };
             }
         }
@@ -107,7 +107,7 @@ impl Verifier {
 /// The certificates in the CA file.
 struct Anchors<'a> {
     certificates: Vec<Certificate<'a>>,
-    time: jiff::Timestamp,
+    time: UnixTime,
 }
 
 impl Anchors<'_> {
@@ -120,9 +120,7 @@ impl Anchors<'_> {
             }
             depth += usize::from(issuer.subject() != issuer.issuer());
         }
-        let (subject, key) = (path.anchor().subject.as_ref(), path.anchor().subject_public_key_info.as_ref());
-        let versions =
-            self.certificates.iter().filter(|root| root.subject == subject && root.public_key.ends_with(key));
+        let versions = self.certificates.iter().filter(|root| is_version_of(root, path.anchor()));
         versions.map(|root| self.check(root, depth)).reduce(Result::or).unwrap_or(Err(webpki::Error::UnknownIssuer))
     }
 
@@ -142,7 +140,7 @@ impl Anchors<'_> {
         if anchor.is_self_issued() || depth >= MAX_DEPTH {
             return Ok(());
         }
-        let issuers = self.certificates.iter().filter(|issuer| issuer.subject == anchor.issuer);
+        let issuers = self.certificates.iter().filter(|issuer| anchor.names_as_issuer(issuer));
         issuers.map(|issuer| self.check(issuer, depth + 1)).reduce(Result::or).unwrap_or(Ok(()))
     }
 }
@@ -193,6 +191,12 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
+/// Whether a certificate has the subject and the key of `anchor`.
+fn is_version_of(certificate: &Certificate<'_>, anchor: &TrustAnchor<'_>) -> bool {
+    anchor_from_trusted_cert(&certificate.der.into())
+        .is_ok_and(|own| own.subject == anchor.subject && own.subject_public_key_info == anchor.subject_public_key_info)
+}
+
 fn verify_name(der: &CertificateDer<'_>, is_constrained: bool, host: &ServerName<'_>) -> Result<(), Refusal> {
     if is_constrained {
         return Ok(EndEntityCert::try_from(der)?.verify_is_valid_for_subject_name(host)?);
@@ -206,7 +210,7 @@ fn has_signed(
     message: &[u8],
     signature: &[u8],
 ) -> bool {
-    let key = SubjectPublicKeyInfoDer::from(signer.public_key);
+    let key = SubjectPublicKeyInfoDer::from(signer.public_key.as_slice());
     RawPublicKeyEntity::try_from(&key).and_then(|key| key.verify_signature(algorithm, message, signature)).is_ok()
 }
 
