@@ -4,6 +4,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
 use labctl_text::escape_xml;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
 /// Converts prose to HTML. Non-breaking spaces keep numbers with their units, and W with its value.
 pub(crate) fn html(prose: &str) -> String {
@@ -70,17 +71,10 @@ fn convert(prose: &str, text: impl Fn(&str) -> String, code: impl Fn(&str) -> St
     converted + &text(rest)
 }
 
-const fn is_plain(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'.' | b'-' | b'_')
-}
-
 /// Percent-encodes a relative path.
 pub(crate) fn url(path: &Path) -> String {
-    let mut encoded = String::new();
-    for &byte in path.as_os_str().as_bytes() {
-        if is_plain(byte) { encoded.push(char::from(byte)) } else { encoded += &format!("%{byte:02X}") }
-    }
-    encoded
+    const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+    percent_encode(path.as_os_str().as_bytes(), ENCODED).to_string()
 }
 
 #[cfg(test)]
