@@ -23,7 +23,7 @@ fn any_name_of_a_directory_is_graded_and_escaped() {
     let ended = conformance(&lab, arguments);
     let book = lab.read("grades.csv");
     for name in [r"caf\xe9", r"caf\xe8", r"a\u{1b}[31m\nb"] {
-        assert!(book.contains(&format!("\n\"{name}\",fails,0,")), "{book}");
+        assert!(book.contains(&format!("\n{name},fails,0,")), "{book}");
     }
     assert!(![&book, &ended.stdout, &ended.stderr].iter().any(|text| text.contains('\x1b')), "{ended:?}");
     let resumed = conformance(&lab, &format!("{arguments} --resume"));

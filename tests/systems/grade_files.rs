@@ -31,7 +31,7 @@ fn course() -> Lab {
 /// The names in the grade book, without the line numbers of repeated names.
 fn students(lab: &Lab) -> Vec<String> {
     let book = lab.read("grades.csv");
-    let names = book.lines().skip(1).map(|row| row.split(['"', '(']).nth(1).unwrap());
+    let names = book.lines().skip(1).map(|row| row.split([',', '(']).next().unwrap());
     names.map(|name| name.trim().to_owned()).collect()
 }
 
@@ -276,7 +276,7 @@ fn totals(lab: &Lab, course: &str, options: &str) -> BTreeMap<String, (Option<u3
     for row in lab.read(&format!("{course}/grades.csv")).lines().skip(1) {
         let cells: Vec<&str> = row.split(',').collect();
         let max_points = if cells[2].is_empty() { None } else { cells[3].parse().ok() };
-        totals.insert(cells[0].replace('"', ""), (max_points, row.contains("earlier result kept")));
+        totals.insert(cells[0].to_owned(), (max_points, row.contains("earlier result kept")));
     }
     totals
 }

@@ -23,7 +23,7 @@ fn course() -> Lab {
 /// The student's total and maximum, and whether the notes mention a resubmission.
 fn row(lab: &Lab, student: &str) -> (String, bool) {
     let book = lab.read("grades.csv");
-    let row = book.lines().find(|row| row.starts_with(&format!("\"{student}\""))).unwrap();
+    let row = book.lines().find(|row| row.starts_with(&format!("{student},"))).unwrap();
     (row.split(',').skip(2).take(2).collect::<Vec<_>>().join("/"), row.contains(NOTE))
 }
 
@@ -139,7 +139,7 @@ fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_chang
         // This release selects files that the earlier one did not, so the grade awaits a regrading.
         let lab = course_of(release);
         let book = resume_after(&lab, "true");
-        assert!(book.contains("\"anna\",passes,10,10,100,\"earlier result kept"), "{book}");
+        assert!(book.replace('"', "").contains("\nanna,passes,10,10,100,earlier result kept"), "{book}");
         let book = resume_after(&lab, "echo >>app/node.py");
         assert!(book.contains("resubmission: `lab4/app/node.py` changed"), "{book}");
     }
@@ -147,14 +147,14 @@ fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_chang
     // Without those files, both releases select the same, and notes and results are not among them.
     let book =
         resume_after(&course_of("fda93041"), "rm -r app/env app/store; echo >plot.py; echo {} >app/results.json");
-    assert!(book.ends_with("\"anna\",passes,10,10,100,\"\"\n"), "{book}");
+    assert!(book.ends_with("\nanna,passes,10,10,100,\n"), "{book}");
 
     for release in [
         "4815bd4b", "d3793ed3", "8d39a5a8", "3ca2e2cc", "5e4ea658", "796527b4", "35cb2215", "fb77d306", "1a40e94c",
         "8e7dab1a", "6533f8b0", "a7671dea", "b9f4bca7", "bba31373", "0271917d", "4e3eed62", "dcf6fddd",
     ] {
         let book = resume_after(&course_of(release), "true");
-        assert!(book.ends_with("\"anna\",passes,10,10,100,\"\"\n"), "{release}: {book}");
+        assert!(book.ends_with("\nanna,passes,10,10,100,\n"), "{release}: {book}");
     }
 }
 

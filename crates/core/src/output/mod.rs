@@ -112,6 +112,16 @@ pub fn is_stream(path: &Path) -> bool {
         || fs::metadata(path).is_ok_and(|file| !file.is_file() && !file.is_dir())
 }
 
+/// Formats rows as CSV. A field is quoted only if it needs to be.
+pub fn csv_text(rows: impl IntoIterator<Item = impl IntoIterator<Item = impl AsRef<[u8]>>>) -> String {
+    let mut csv = csv::WriterBuilder::new().flexible(true).from_writer(Vec::new());
+    for row in rows {
+        // A flexible writer to memory cannot fail.
+        let _ = csv.write_record(row);
+    }
+    String::from_utf8_lossy(&csv.into_inner().unwrap_or_default()).into_owned()
+}
+
 /// Whether `path` is `-`, or another name of the file to which standard output is connected.
 pub fn is_standard_output(path: &Path) -> bool {
     if path == Path::new("-") {

@@ -1,9 +1,9 @@
 //! CSV files for the teacher. They include the reasons that are hidden from students.
 
-use std::fmt::Write as _;
 use std::slice;
 
 use labctl_core::config::Marking;
+use labctl_core::output::csv_text;
 use labctl_text::without_controls;
 
 use super::marked::{MarkedNodes, scaled};
@@ -11,7 +11,9 @@ use crate::grade::{Grade, KEPT};
 
 /// One row per node and check.
 pub(super) fn csv(grades: &[Grade], marking: &Marking) -> String {
-    let mut text = "node,check,required,verdict,failed,tried,seconds,points,most_points,reason\n".to_owned();
+    let header =
+        ["node", "check", "required", "verdict", "failed", "tried", "seconds", "points", "most_points", "reason"];
+    let mut rows = vec![header.map(str::to_owned)];
     for grade in grades {
         let marked = MarkedNodes { nodes: slice::from_ref(&grade.report), marking };
         for (node, check, max) in marked.checks() {
@@ -19,44 +21,44 @@ pub(super) fn csv(grades: &[Grade], marking: &Marking) -> String {
             if grade.outdated.contains_key(&check.check) {
                 reason.insert(0, KEPT.to_owned());
             }
-            let _ = writeln!(
-                text,
-                "{},{},{},{},{},{},{:.1},{},{max},{}",
+            rows.push([
                 text_cell(&node.node),
-                check.check,
-                check.is_required,
-                check.verdict.word(),
-                check.failed_seeds.len(),
-                check.seeds.len(),
-                check.seconds,
-                if check.passes() { max } else { 0 },
-                text_cell(&reason.join("; "))
-            );
+                check.check.to_string(),
+                check.is_required.to_string(),
+                check.verdict.word().to_owned(),
+                check.failed_seeds.len().to_string(),
+                check.seeds.len().to_string(),
+                format!("{:.1}", check.seconds),
+                if check.passes() { max } else { 0 }.to_string(),
+                max.to_string(),
+                text_cell(&reason.join("; ")),
+            ]);
         }
     }
-    text
+    csv_text(rows)
 }
 
 /// One row per student. The total is empty until grading is complete, so that it cannot be imported as a zero.
 pub(super) fn gradebook(grades: &[Grade], marking: &Marking) -> String {
-    let mut text = "student,verdict,total,max_points,percent,notes\n".to_owned();
+    let mut rows = vec![["student", "verdict", "total", "max_points", "percent", "notes"].map(str::to_owned)];
     for grade in grades {
         let node = &grade.report;
         let (points, max) = node.points(marking);
-        let mark = if node.is_complete(marking) {
-            format!("{},{points},{max},{}", node.verdict().word(), scaled(points, max, 100.0))
+        let (verdict, total, percent) = if node.is_complete(marking) {
+            (node.verdict().word(), points.to_string(), scaled(points, max, 100.0).to_string())
         } else {
-            format!("not judged,,{max},")
+            ("not judged", String::new(), String::new())
         };
-        let _ = writeln!(text, "{},{mark},{}", text_cell(&node.node), text_cell(&grade.summary(marking)));
+        let notes = text_cell(&grade.summary(marking));
+        rows.push([text_cell(&node.node), verdict.to_owned(), total, max.to_string(), percent, notes]);
     }
+    let text = csv_text(rows);
     // Excel needs a byte order mark to read accented names as UTF-8.
     if text.is_ascii() { text } else { format!("\u{feff}{text}") }
 }
 
-/// Quotes a cell. A leading apostrophe prevents a spreadsheet from evaluating it as a formula.
+/// A leading apostrophe prevents a spreadsheet from evaluating a cell as a formula.
 fn text_cell(text: &str) -> String {
     let text = without_controls(text);
-    let guard = if text.trim_start().starts_with(['=', '+', '-', '@']) { "'" } else { "" };
-    format!("\"{guard}{}\"", text.replace('"', "\"\""))
+    if text.trim_start().starts_with(['=', '+', '-', '@']) { format!("'{text}") } else { text }
 }

@@ -65,11 +65,11 @@ fn the_grade_book_has_one_row_per_student() {
         not_judged("eve".into(), String::new(), "clone failed\ndetails"),
     ];
     let expected = "\u{feff}student,verdict,total,max_points,percent,notes\n\
-                    \"Berg, Zo\u{eb}\",fails,98,100,98,\"impossible-quorum\"\n\
-                    \"'=1+1\",fails,65,100,65,\"not-early\"\n\
-                    \"eve\",not judged,,100,,\"clone failed\"\n";
+                    \"Berg, Zo\u{eb}\",fails,98,100,98,impossible-quorum\n\
+                    '=1+1,fails,65,100,65,not-early\n\
+                    eve,not judged,,100,,clone failed\n";
     assert_eq!(render("gradebook", &nodes), expected);
-    assert!(render("csv", &nodes).contains("\n\"'=1+1\",not-early,true,fails,2,3,0.0,0,20,"));
+    assert!(render("csv", &nodes).contains("\n'=1+1,not-early,true,fails,2,3,0.0,0,20,"));
 }
 
 #[test]
