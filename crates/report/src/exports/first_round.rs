@@ -3,8 +3,10 @@
 //! Add nothing here. A new result belongs in [`SummaryRow`](labctl_metrics::SummaryRow), which covers all rounds.
 
 use std::collections::BTreeMap;
+use std::iter::once;
 
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::output::csv_text;
 use labctl_metrics::ExperimentAnalysis;
 use labctl_metrics::metric::{
     ACKNOWLEDGED, BEHIND, DIVERGENT, FAILED, IN_GAPS, MEAN, MEDIAN, Metric, OVERHEAD_MEDIAN, OVERHEAD_P99, P95, P99,
@@ -73,14 +75,14 @@ const SUMMARY: &[(&str, Metric, Content)] = &[
 
 /// Returns the contents of `summary.csv`. An unavailable value is an empty field.
 pub(crate) fn summary_csv(report: &ExperimentAnalysis) -> String {
-    let names: Vec<&str> = SUMMARY.iter().map(|(name, ..)| *name).collect();
-    let mut csv = format!("quorum,{}\n", names.join(","));
+    let names = once("quorum").chain(SUMMARY.iter().map(|(name, ..)| *name));
+    let mut rows = vec![Vec::from_iter(names.map(str::to_owned))];
     for run in &report.runs {
         let fields = SUMMARY.iter().map(|(_, metric, content)| match *content {
             Content::Value(decimals) => field(metric.measure(run).value, decimals),
             Content::Prediction => field(metric.measure(run).predicted, 3),
         });
-        csv += &format!("{},{}\n", run.quorum, fields.collect::<Vec<_>>().join(","));
+        rows.push(once(run.quorum.to_string()).chain(fields).collect());
     }
-    csv
+    csv_text(rows)
 }

@@ -1,5 +1,6 @@
 //! Writes `metrics.csv`, which has every metric of every run.
 
+use labctl_core::output::csv_text;
 use labctl_metrics::metric::{METRICS, Metric, MetricValue, Range};
 use labctl_metrics::{ExperimentAnalysis, RunAnalysis};
 
@@ -11,26 +12,33 @@ pub(crate) fn field(value: Option<f64>, decimals: usize) -> String {
 
 /// Returns the contents of `metrics.csv`: one row per run, applicable metric and part, with later rounds last.
 pub(crate) fn metrics_csv(report: &ExperimentAnalysis) -> String {
-    let mut text = "experiment,round,w,part,metric,unit,value,low,high,range,predicted,samples,why_not\n".to_owned();
+    let header = "experiment,round,w,part,metric,unit,value,low,high,range,predicted,samples,why_not";
+    let mut records = vec![Vec::from_iter(header.split(',').map(str::to_owned))];
     for run in report.runs.iter().chain(&report.rounds) {
         for metric in METRICS {
             let parts = metric.parts_of.map(|parts_of| parts_of(run)).unwrap_or_default();
             let rows = std::iter::once((String::new(), metric.measure(run))).chain(parts);
             for (part, value) in rows.filter(|(_, value)| *value != MetricValue::default()) {
-                text.push_str(&row(report, run, metric, part, value));
+                records.push(row(report, run, metric, part, value));
             }
         }
     }
-    text
+    csv_text(records)
 }
 
-fn row(report: &ExperimentAnalysis, run: &RunAnalysis, metric: &Metric, part: String, result: MetricValue) -> String {
+fn row(
+    report: &ExperimentAnalysis,
+    run: &RunAnalysis,
+    metric: &Metric,
+    part: String,
+    result: MetricValue,
+) -> Vec<String> {
     let (low, high, kind) = match result.range {
         Some(Range::Interval(ends)) => (ends.lower, ends.upper, "interval"),
         Some(Range::Bounds(ends)) => (Some(ends.lower), Some(ends.upper), "bounds"),
         None => (None, None, ""),
     };
-    let fields = [
+    vec![
         report.experiment.to_string(),
         run.round.to_string(),
         run.quorum.to_string(),
@@ -43,7 +51,6 @@ fn row(report: &ExperimentAnalysis, run: &RunAnalysis, metric: &Metric, part: St
         kind.to_owned(),
         field(result.predicted, DECIMALS),
         result.samples.map(|samples| samples.to_string()).unwrap_or_default(),
-        result.why_not.map(|why| format!("\"{}\"", why.replace('"', "\"\""))).unwrap_or_default(),
-    ];
-    fields.join(",") + "\n"
+        result.why_not.unwrap_or_default(),
+    ]
 }

@@ -1,5 +1,6 @@
 //! Formats the summary as `answer.csv`.
 
+use labctl_core::output::csv_text;
 use labctl_metrics::metric::midpoint_if_narrow;
 use labctl_metrics::{JudgedQuorums, LatencySummary, LostWrites, Sourced, SummaryRow};
 
@@ -11,9 +12,9 @@ const MS_DECIMALS: usize = 5;
 /// Returns the contents of `answer.csv`. An unavailable value is an empty field.
 pub(crate) fn answer_csv(summary: &[SummaryRow], limits: &JudgedQuorums) -> String {
     let records: Vec<_> = summary.iter().map(|row| record(row, limits)).collect();
-    let header = records.first().map(|record| record.each_ref().map(|(name, _)| *name).join(","));
-    let lines = records.into_iter().map(|record| record.map(|(_, field)| field.unwrap_or_default()).join(","));
-    header.into_iter().chain(lines).map(|line| line + "\n").collect()
+    let header = records.first().map(|record| record.each_ref().map(|(name, _)| (*name).to_owned()));
+    let lines = records.into_iter().map(|record| record.map(|(_, field)| field.unwrap_or_default()));
+    csv_text(header.into_iter().chain(lines))
 }
 
 /// The column names and their order are public interface. Add new columns at the end.
