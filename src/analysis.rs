@@ -1,12 +1,13 @@
 //! The way from saved runs to a report, which the commands and other programs share.
 
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::data::{RunData, SavedExperiment};
-use labctl_metrics::ExperimentAnalysis;
+use labctl_core::data::{DataError, RunData, SavedExperiment};
+use labctl_metrics::{AnalyzedRuns, ExperimentAnalysis, RunAnalysis};
 use labctl_report::{Presentation, Rendered, ReportError};
 use labctl_run::systems::documented_guarantee;
 
-/// Analyzes an experiment, one run at a time, and compares it with the `others`. The limits of `configured` are checked.
+/// Analyzes an experiment, one run at a time, and compares it with the `others` that have all their files. The
+/// limits of `configured` are checked.
 ///
 /// # Errors
 /// If a run cannot be read, or if no run is usable.
@@ -15,12 +16,27 @@ pub fn analyze(
     others: &mut [SavedExperiment<'_>],
     configured: Option<&Experiment>,
 ) -> Result<ExperimentAnalysis, ReportError> {
-    let none_lost_from = saved.first_round.first().and_then(|run| documented_guarantee(&run.manifest.config));
-    let analysis = ExperimentAnalysis::new(saved, others, none_lost_from, configured)?;
-    if analysis.is_none() {
+    let runs = saved.read(|run| RunAnalysis::for_report(&run))?;
+    let Some(first) = runs.first().filter(|run| run.round == 1) else {
         saved.check_sound()?;
+        return Err(ReportError::NoRuns);
+    };
+    let mut compared = Vec::new();
+    for other in others {
+        match other.read(|run| RunAnalysis::for_comparison(&run, &first.manifest)) {
+            Err(DataError::Missing { .. }) => {}
+            runs => compared.push(runs?),
+        }
     }
-    analysis.ok_or(ReportError::NoRuns)
+    let input = AnalyzedRuns {
+        none_lost_from: documented_guarantee(&first.manifest.config),
+        runs,
+        others: compared,
+        left_out: saved.left_out.iter().cloned().chain(saved.skipped_runs()).collect(),
+        one_key: saved.one_key,
+        configured: configured.cloned(),
+    };
+    ExperimentAnalysis::new(input).ok_or(ReportError::NoRuns)
 }
 
 /// Renders the report on one experiment, and compares it with the experiments in `others`. For limits or a title, call

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use labctl::config::Experiment;
-use labctl::report::{self, Presentation};
+use labctl::report::Presentation;
 use labctl_test_support::require;
 use serde_json::Value;
 
@@ -97,7 +97,7 @@ fn the_page_fits_each_viewport_and_theme_without_network_requests() {
     let browser = require_browser();
     let runs = sample::runs("quorum", &Experiment::default());
     let others = [("versioned".parse().unwrap(), sample::runs("versioned", &Experiment::default()))];
-    let rendered = report::render(&runs, &others).unwrap();
+    let rendered = crate::altered::render(&runs, &others).unwrap();
     let (report, details) = (&rendered.html, &rendered.details_html);
     // Each case has the least number of figures and plot labels that the harness must find.
     for (page, width, is_dark, figures, labels) in [
@@ -123,7 +123,7 @@ fn the_page_fits_each_viewport_and_theme_without_network_requests() {
 fn reports_of_unusual_runs_fit_the_viewport() {
     let browser = require_browser();
     for (name, config) in sample::unusual() {
-        let rendered = report::render(&sample::runs("quorum", &config), &[]).unwrap();
+        let rendered = crate::altered::render(&sample::runs("quorum", &config), &[]).unwrap();
         // The pages share their styles, so one browser can check the sections of both.
         let (_, appendices) = rendered.details_html.split_once("<main>").unwrap();
         let (appendices, _) = appendices.split_once("</main>").unwrap();
@@ -141,7 +141,7 @@ fn the_lab_report_prints_on_at_most_eight_pages_without_local_paths() {
     let mut presentation = Presentation::default();
     presentation.locate(folder.path(), &folder.path().join("data"));
     let runs = sample::runs("quorum", &Experiment::default());
-    let html = crate::analysed::with_presentation(&runs, &presentation).unwrap().html;
+    let html = crate::altered::with_presentation(&runs, &presentation).unwrap().html;
     assert!(html.contains("href=\"data/W1/f1.json\""));
     fs::write(&page, html).unwrap();
     open(&require_browser(), folder.path(), &page, false, &format!("--print-to-pdf={}", pdf.display()));
@@ -169,7 +169,7 @@ fn wide_notes_fit_the_screen_and_the_printed_page() {
     let mut presentation = Presentation::default();
     presentation.notes = presentation.read_notes(folder.path()).unwrap();
     let runs = sample::runs("quorum", &Experiment::default());
-    let html = crate::analysed::with_presentation(&runs, &presentation).unwrap().html;
+    let html = crate::altered::with_presentation(&runs, &presentation).unwrap().html;
     assert_eq!(faults(&look(&require_browser(), &html, 390, false)), Vec::<String>::new());
 
     fs::write(&page, html).unwrap();

@@ -3,7 +3,6 @@
 use labctl::config::{Experiment, Pacing};
 use labctl::data::{BackendFacts, IntegrationTest, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
 use labctl::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
-use labctl::report;
 
 use crate::referee::tables;
 use crate::referee::text::section;
@@ -25,7 +24,7 @@ fn own_node_with(mut experiment: Experiment, order: ReplicationOrder) -> Vec<Run
 }
 
 pub(crate) fn render(runs: &[RunData], one_key: Option<OneKey>) -> String {
-    crate::analysed::with_one_key(runs, one_key).markdown
+    crate::altered::with_one_key(runs, one_key).markdown
 }
 
 /// Makes the followers beyond the first `kept(W)` end with the first write to each key.
@@ -175,11 +174,11 @@ fn the_terminal_says_how_to_declare_a_mechanism_and_the_report_then_names_it() {
     ];
     let runs = own_node(ReplicationOrder::Version);
     let hints = ["`--order version`", "`link = \"ordered\"`"];
-    assert_states(&report::render(&runs, &[]).unwrap().terminal, &hints, &[]);
+    assert_states(&crate::altered::render(&runs, &[]).unwrap().terminal, &hints, &[]);
     for (declare, mechanism) in declarations {
         let mut runs = runs.clone();
         runs.iter_mut().for_each(|run| declare(&mut run.manifest.config));
-        let rendered = report::render(&runs, &[]).unwrap();
+        let rendered = crate::altered::render(&runs, &[]).unwrap();
         assert_states(&rendered.markdown, &[&format!("Here, {mechanism} should give convergence at every W")], &[]);
         assert_states(&rendered.terminal, &[], &hints);
     }

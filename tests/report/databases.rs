@@ -1,7 +1,6 @@
 //! Statements that must also hold for a database, whose followers labctl can only poll.
 
 use labctl::data::{RunData, without_trace};
-use labctl::report;
 
 use crate::assumptions::{pages, simulated_lab};
 use crate::causes::assert_states;
@@ -66,7 +65,7 @@ fn model_columns_are_described_only_where_they_appear() {
 #[test]
 fn overhead_on_another_network_is_not_called_comparable() {
     let others = [("etcd".parse().unwrap(), saved_runs("etcd"))];
-    let text = report::render(&saved_runs("redis"), &others).unwrap().details_markdown;
+    let text = crate::altered::render(&saved_runs("redis"), &others).unwrap().details_markdown;
     assert_states(&text, &["The network differs", "a write can need more"], &["Overhead is comparable"]);
 }
 
@@ -75,6 +74,6 @@ fn experiments_are_compared_at_a_quorum_that_has_counts() {
     let ordered = "network.link = 'ordered'\nworkload.writes = 10";
     let crash = simulated_lab(&[0], &[ordered, "fault = [{ node = 'leader', kind = 'kill', at = 5 }]"]);
     let others: Vec<_> = (0..7).map(|number| (format!("crash{number}").parse().unwrap(), crash.clone())).collect();
-    let text = report::render(&simulated_lab(&[1], &[ordered]), &others).unwrap().details_markdown;
+    let text = crate::altered::render(&simulated_lab(&[1], &[ordered]), &others).unwrap().details_markdown;
     assert_states(&text, &["at W = 1, in one run each: 0 of 50", "The plot omits 1 experiment with"], &[]);
 }

@@ -18,7 +18,7 @@ pub(crate) fn with_quorums(quorums: &[i64]) -> Experiment {
 
 /// Renders a report and checks the invariants that every report must satisfy.
 pub(crate) fn render(runs: &[RunData]) -> Rendered {
-    check(runs, report::render(runs, &[]).unwrap())
+    check(runs, crate::altered::render(runs, &[]).unwrap())
 }
 
 fn check(runs: &[RunData], rendered: Rendered) -> Rendered {
@@ -94,7 +94,7 @@ fn renders_the_default_lab() {
 
 #[test]
 fn without_runs_there_is_no_report() {
-    assert!(matches!(report::render(&[], &[]), Err(report::ReportError::NoRuns)));
+    assert!(matches!(crate::altered::render(&[], &[]), Err(report::ReportError::NoRuns)));
 }
 
 #[test]
@@ -284,11 +284,10 @@ fn a_planned_leader_failure_causes_no_warning() {
 #[test]
 fn mixed_conditions_cause_a_warning() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 2]));
-    runs[1].manifest.seed = 7;
-    runs[1].manifest.backend.name = "process".to_owned();
+    runs[1].manifest.jobs = 2.try_into().ok();
     assert_eq!(
         warnings(&render(&runs)),
-        ["The runs were not made with the same seed and backend, so their results may not be comparable."]
+        ["The runs were not made with the same number of parallel runs, so their results may not be comparable."]
     );
 }
 
@@ -387,9 +386,9 @@ fn other_experiments_are_compared() {
     let quorum = sample::runs("quorum", &Experiment::default());
     let network = Network { order: ReplicationOrder::Version, ..Experiment::default().network };
     let versioned = sample::runs("versioned", &Experiment { network, ..Experiment::default() });
-    let rendered = report::render(&quorum, &[("versioned".parse().unwrap(), versioned)]).unwrap();
+    let rendered = crate::altered::render(&quorum, &[("versioned".parse().unwrap(), versioned)]).unwrap();
     assert!(html(&rendered).contains("Comparison with other experiments</h2>"));
     assert!(markdown(&rendered).contains("| versioned |"));
-    let alone = report::render(&quorum, &[]).unwrap();
+    let alone = crate::altered::render(&quorum, &[]).unwrap();
     assert!(!html(&alone).contains("Comparison with other experiments"));
 }

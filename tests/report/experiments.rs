@@ -3,7 +3,7 @@
 use std::panic::catch_unwind;
 
 use labctl::config::Experiment;
-use labctl::report::{self, Rendered};
+use labctl::report::Rendered;
 use labctl::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
@@ -17,7 +17,7 @@ pub(crate) fn simulated(name: &str, change: impl FnOnce(&mut Experiment)) -> Ren
     change(&mut experiment);
     let quorums = experiment.quorums.iter();
     let runs: Vec<_> = quorums.map(|w| simulate(&name, &experiment, *w, &CancellationToken::new()).unwrap()).collect();
-    report::render(&runs, &[]).unwrap()
+    crate::altered::render(&runs, &[]).unwrap()
 }
 
 #[track_caller]

@@ -22,7 +22,7 @@ fn with_template(name: &str, contents: &[u8]) -> Result<Rendered, ReportError> {
     fs::write(dir.path().join(name), contents).unwrap();
     let mut presentation = Presentation::default();
     presentation.templates = Templates::load(dir.path())?;
-    crate::analysed::with_presentation(&runs(), &presentation)
+    crate::altered::with_presentation(&runs(), &presentation)
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Plots call only real runs "measured".
 
 use labctl::data::RunData;
-use labctl::report;
 use labctl_advice::{MeasuredRun, advise, sources};
 
 use crate::assumptions::simulated_lab;
@@ -29,7 +28,7 @@ fn runs(name: &str, backend: &str) -> Vec<RunData> {
 
 /// The text of a report's pages and PNG files.
 fn text_beside(runs: &[RunData], other: Vec<RunData>) -> String {
-    format!("{:?}", report::render(runs, &[(other[0].manifest.experiment.clone(), other)]).unwrap())
+    format!("{:?}", crate::altered::render(runs, &[(other[0].manifest.experiment.clone(), other)]).unwrap())
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn log_runs(setting: &str, shift: usize) -> Vec<RunData> {
 
 /// Renders runs that have a saved result of `one-key`.
 fn render(runs: &[RunData]) -> Rendered {
-    crate::analysed::with_one_key(runs, Some(OneKey::Converged))
+    crate::altered::with_one_key(runs, Some(OneKey::Converged))
 }
 
 #[test]

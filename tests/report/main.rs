@@ -1,7 +1,7 @@
 //! End-to-end tests of report rendering.
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test may panic")]
 
-mod analysed;
+mod altered;
 mod assumptions;
 mod browser;
 mod causes;

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use labctl::config::{Experiment, ExperimentName};
 use labctl::data::RunData;
-use labctl::report::{self, Rendered};
+use labctl::report::Rendered;
 use labctl::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
@@ -12,7 +12,7 @@ use crate::schema::Schema;
 
 /// Renders the report of a shortened built-in experiment.
 pub(crate) fn rendered(name: &str) -> Rendered {
-    report::render(&simulated(name).1, &[]).unwrap()
+    crate::altered::render(&simulated(name).1, &[]).unwrap()
 }
 
 /// The report of `three-regions`, which two tests read.

@@ -3,7 +3,6 @@
 use labctl::config::SystemSettings;
 use labctl::data::{IntegrationTest, OneKey, RunData, TestOutcome};
 use labctl::model::{NodeId, ReplicationOrder, Settling, TimeSpan};
-use labctl::report;
 use serde_json::json;
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render};
@@ -65,7 +64,7 @@ fn the_wait_is_named_only_if_values_are_missing_for_an_unknown_cause() {
     const REMEDY: &str = "If the nodes sleep or retry for longer, increase `settle_quiet_s`";
     let mut missing = quiet_node("http");
     empty_followers(&mut missing, |_| 0);
-    let rendered = report::render(&missing, &[]).unwrap();
+    let rendered = crate::altered::render(&missing, &[]).unwrap();
     for text in [&rendered.terminal, &rendered.markdown] {
         assert_states(text, &["by cause: unknown (150)", WAIT, CAUSES, REMEDY], &[]);
     }

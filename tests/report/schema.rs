@@ -3,7 +3,6 @@
 use labctl::config::{Experiment, Network};
 use labctl::data::{GapFacts, GapKind, WriteOutcome};
 use labctl::model::{Micros, NodeId, ReplicationOrder, TimeSpan};
-use labctl::report;
 use serde_json::{Map, Value};
 
 use crate::sample;
@@ -130,7 +129,7 @@ fn every_kind_of_run_matches_the_schema() {
     let schema = Schema::committed();
     for (name, config) in sample::unusual() {
         let runs = sample::runs("quorum", &config);
-        let summary: Value = serde_json::from_str(&report::render(&runs, &[]).unwrap().json).unwrap();
+        let summary: Value = serde_json::from_str(&crate::altered::render(&runs, &[]).unwrap().json).unwrap();
         assert_eq!(schema.problems(&summary), Vec::<String>::new(), "{name}");
     }
 }
@@ -149,7 +148,7 @@ fn faults_and_other_experiments_match_the_schema() {
     }
     let network = Network { order: ReplicationOrder::Version, ..Experiment::default().network };
     let versioned = sample::runs("versioned", &Experiment { network, ..Experiment::default() });
-    let rendered = report::render(&runs, &[("versioned".parse().unwrap(), versioned)]).unwrap();
+    let rendered = crate::altered::render(&runs, &[("versioned".parse().unwrap(), versioned)]).unwrap();
     let summary: Value = serde_json::from_str(&rendered.json).unwrap();
     assert_ne!(summary["diagnoses"], Value::Array(Vec::new()));
     assert_ne!(summary["experiments"], Value::Array(Vec::new()));
@@ -168,7 +167,7 @@ fn runs_with_faults_match_the_schema() {
     runs[0].manifest.gaps =
         vec![GapFacts { start_us: Micros::new(-5), length_us: TimeSpan::new(200_000), kind: GapKind::Stalled }];
     runs[0].writes[40].outcome = WriteOutcome::Failed;
-    let summary: Value = serde_json::from_str(&report::render(&runs, &[]).unwrap().json).unwrap();
+    let summary: Value = serde_json::from_str(&crate::altered::render(&runs, &[]).unwrap().json).unwrap();
     assert!(summary["runs"][0]["faults"]["leader_loss"].is_object());
     assert_eq!(schema.problems(&summary), Vec::<String>::new());
 }
@@ -180,7 +179,7 @@ fn a_run_with_contradictory_files_matches_the_schema() {
     assert_eq!(sound[0].contradictions, []);
     let mut run = runs[0].clone();
     run.arrivals.edit().swap(3, 4);
-    let summary = report::render(&[run.without_contradicted()], &[]).unwrap().json;
+    let summary = crate::altered::render(&[run.without_contradicted()], &[]).unwrap().json;
     let summary: Value = serde_json::from_str(&summary).unwrap();
     assert_eq!(summary["runs"][0]["consistency"]["verdict"], "unknown");
     assert_eq!(summary["runs"][0]["summary"]["diverged"], Value::Null);
@@ -192,7 +191,7 @@ fn a_run_with_contradictory_files_matches_the_schema() {
 fn the_validator_rejects_invalid_values() {
     let schema = Schema::committed();
     let runs = sample::runs("quorum", &Experiment { quorums: vec![1.try_into().unwrap()], ..Experiment::default() });
-    let summary: Value = serde_json::from_str(&report::render(&runs, &[]).unwrap().json).unwrap();
+    let summary: Value = serde_json::from_str(&crate::altered::render(&runs, &[]).unwrap().json).unwrap();
     let spoil: [fn(&mut Value); 4] = [
         |summary| summary["answer"] = Value::from(3),
         |summary| summary["more"] = Value::Null,

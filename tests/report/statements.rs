@@ -3,7 +3,7 @@
 use labctl::config::Experiment;
 use labctl::data::WriteOutcome;
 use labctl::model::{CatchUp, LinkOrder, ReplicationOrder, Version, uniform_ms};
-use labctl::report::{self, Rendered};
+use labctl::report::Rendered;
 
 use crate::assumptions::simulated_lab;
 use crate::causes::assert_states;
@@ -18,7 +18,7 @@ fn row_locks_are_named_if_postgres_writers_share_keys() {
         experiment.workload.keys = keys.try_into().unwrap();
         let mut run = sample::without_trace(sample::runs("store", &experiment).remove(0));
         run.manifest.config.system.kind = kind.to_owned().try_into().unwrap();
-        let terminal = report::render(&[run], &[]).unwrap().terminal;
+        let terminal = crate::altered::render(&[run], &[]).unwrap().terminal;
         assert_eq!(terminal.contains("PostgreSQL holds a row lock"), is_named, "{terminal}");
     }
 }
@@ -63,7 +63,7 @@ fn a_random_successor_refers_to_the_same_leader_failure() {
         missing +=
             acknowledged.iter().filter(|row| is_missing(row.key.as_str(), row.version.map(Version::get))).count();
     }
-    let summary = report::render(&[run], &[]).unwrap().summary;
+    let summary = crate::altered::render(&[run], &[]).unwrap().summary;
     let random = summary[0].lost_with_random_successor.measured().unwrap();
     assert_eq!(random.writes.exact(), Some(missing as f64 / 5.0));
 }
@@ -79,16 +79,16 @@ fn a_loss_at_w_n_is_explained() {
 #[test]
 fn the_order_of_the_writes_does_not_affect_the_report() {
     let mut runs = sample::runs("quorum", &edge::with_quorums(&[1]));
-    let before = edge::markdown(&report::render(&runs, &[]).unwrap());
+    let before = edge::markdown(&crate::altered::render(&runs, &[]).unwrap());
     runs[0].writes.sort_by_key(|write| write.latency_us);
-    assert_eq!(edge::markdown(&report::render(&runs, &[]).unwrap()), before);
+    assert_eq!(edge::markdown(&crate::altered::render(&runs, &[]).unwrap()), before);
 }
 
 fn compose_listing(change: impl FnOnce(&mut Experiment)) -> String {
     let mut run = sample::runs("quorum", &edge::with_quorums(&[1])).remove(0);
     "compose".clone_into(&mut run.manifest.backend.name);
     change(&mut run.manifest.config);
-    let markdown = report::render(&[run], &[]).unwrap().markdown;
+    let markdown = crate::altered::render(&[run], &[]).unwrap().markdown;
     let (_, listing) = markdown.split_once("http://f5:8000\n").unwrap();
     listing.split("\n```").next().unwrap().to_owned()
 }
@@ -142,7 +142,7 @@ fn a_guaranteed_match_in_the_lab_is_called_eventual_consistency() {
     for (kind, is_named) in [("redis", false), ("adapter", false), ("labnode", true), ("http", true)] {
         let mut run = if kind == "labnode" { run.clone() } else { sample::without_trace(run.clone()) };
         run.manifest.config.system.kind = kind.to_owned().try_into().unwrap();
-        let text = report::render(&[run], &[]).unwrap().markdown;
+        let text = crate::altered::render(&[run], &[]).unwrap().markdown;
         assert_eq!(text.contains(TERM), is_named, "{text}");
     }
 }

@@ -3,7 +3,7 @@
 use labctl::config::{Experiment, Network};
 use labctl::data::{RunData, WriteOutcome};
 use labctl::model::{LinkOrder, TimeSpan};
-use labctl::report::{self, Rendered};
+use labctl::report::Rendered;
 use labctl_metrics::Sourced;
 
 use crate::networks::rendered;
@@ -52,7 +52,7 @@ fn the_summary_pools_the_writes_of_all_rounds() {
         run.writes.iter_mut().for_each(|write| write.latency_us = TimeSpan::new(ms * 1000));
         run.clone()
     };
-    let rendered = report::render(&[round(1, 1000), round(2, 2000), round(3, 6000)], &[]).unwrap();
+    let rendered = crate::altered::render(&[round(1, 1000), round(2, 2000), round(3, 6000)], &[]).unwrap();
     assert_eq!(rendered.answer.rows[0][1..6], ["3000", "2000", "6000", "6000", "3"]);
     assert!(rendered.answer.rows[0][6].ends_with("/150"));
     assert!(rendered.html.contains("mean: 3000 ms"), "the plot must agree with the table");
@@ -84,7 +84,7 @@ fn untraced() -> Vec<RunData> {
 fn a_loss_without_a_leader_failure_is_the_headline() {
     let mut runs = untraced();
     runs[0].settled.values_mut().for_each(|dump| dump.store.clear());
-    let headline = crate::analysed::with_guarantee(&runs).answer.sentence;
+    let headline = crate::altered::with_guarantee(&runs).answer.sentence;
     let expected = "Acknowledged writes were lost: 100 of 100 at W = 1. This contradicts the documented guarantee at \
                     W = 1. No acknowledged write was lost at W = 2.";
     assert!(headline.starts_with(expected), "{headline}");
@@ -95,7 +95,7 @@ fn a_best_effort_store_is_not_described_as_guaranteeing_durability() {
     for (kind, is_best_effort) in [("redis", true), ("postgres", false)] {
         let mut runs = untraced();
         runs.iter_mut().for_each(|run| run.manifest.config.system.kind = kind.to_owned().try_into().unwrap());
-        let text = crate::analysed::with_guarantee(&runs).markdown;
+        let text = crate::altered::with_guarantee(&runs).markdown;
         assert_eq!(text.contains("a failover or restart can still lose writes"), is_best_effort, "{kind}");
         assert_eq!(text.contains("a leader failure loses no acknowledged write"), !is_best_effort, "{kind}");
     }
@@ -114,6 +114,6 @@ fn a_difference_within_sampling_noise_is_not_called_a_rise() {
     let mut runs = sample::runs("quorum", &edge::with_quorums(&[1, 5]));
     let latencies: Vec<_> = runs[0].writes.iter().rev().map(|write| write.latency_us + TimeSpan::new(1000)).collect();
     runs[1].writes.iter_mut().zip(latencies).for_each(|(write, latency)| write.latency_us = latency);
-    let headline = report::render(&runs, &[]).unwrap().answer.sentence;
+    let headline = crate::altered::render(&runs, &[]).unwrap().answer.sentence;
     assert!(headline.contains("Mean write latency was "), "{headline}");
 }

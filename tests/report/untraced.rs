@@ -4,7 +4,7 @@
 use labctl::config::{Experiment, ExperimentName};
 use labctl::data::{FaultEvent, FaultRow, RunData};
 use labctl::model::{NodeId, TimeSpan};
-use labctl::report::{self, Rendered};
+use labctl::report::Rendered;
 use serde_json::Value;
 
 use crate::edge::markdown;
@@ -71,7 +71,8 @@ fn each_missing_result_is_explained() {
 fn results_that_need_no_trace_are_unchanged() {
     let config = Experiment::default();
     let (whole, own) = (sample::runs("store", &config), untraced(&config));
-    let (whole, own) = (json(&report::render(&whole, &[]).unwrap()), json(&report::render(&own, &[]).unwrap()));
+    let (whole, own) =
+        (json(&crate::altered::render(&whole, &[]).unwrap()), json(&crate::altered::render(&own, &[]).unwrap()));
     let numbers = [
         "quorum",
         "n",
@@ -153,7 +154,7 @@ fn systems_in_one_network_are_compared() {
     other.iter_mut().flat_map(|run| &mut run.writes).for_each(|row| row.latency_us += TimeSpan::new(3_000));
     let name: ExperimentName = "store".parse().unwrap();
     let others = [(name, other.clone())];
-    let rendered = report::render(&own, &others).unwrap();
+    let rendered = crate::altered::render(&own, &others).unwrap();
     let summary = json(&rendered);
     let systems = summary["systems"].as_array().unwrap();
     assert_eq!(systems.iter().map(|entry| entry["system"].as_str().unwrap()).collect::<Vec<_>>(), ["labnode", "store"]);
@@ -169,7 +170,7 @@ fn systems_in_one_network_are_compared() {
     // Neither a different network nor the same system is compared.
     other.iter_mut().for_each(|run| run.manifest.config.network.delay = labctl::model::uniform_ms(0, 500).unwrap());
     for others in [vec![("store".parse().unwrap(), other)], vec![("lab-again".parse().unwrap(), own.clone())]] {
-        let summary = json(&report::render(&own, &others).unwrap());
+        let summary = json(&crate::altered::render(&own, &others).unwrap());
         assert_eq!(summary["systems"], Value::Array(Vec::new()));
         assert_eq!(summary["findings"]["systems"], Value::Null);
     }

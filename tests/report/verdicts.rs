@@ -294,7 +294,7 @@ fn notes_in_the_assignments_outline_join_the_report() {
     let mut presentation = Presentation::default();
     presentation.notes = presentation.read_notes(dir.path()).unwrap();
     let runs = runs(1, |config| config.workload.writes = 20.try_into().unwrap());
-    let markdown = crate::analysed::with_presentation(&runs, &presentation).unwrap().markdown;
+    let markdown = crate::altered::with_presentation(&runs, &presentation).unwrap().markdown;
     for (number, (heading, place)) in (1..).zip(outline) {
         let (marks, _) = place.split_once(' ').unwrap();
         let (_, rest) = markdown.split_once(&format!("\n{place}\n")).expect(place);

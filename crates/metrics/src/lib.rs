@@ -1,7 +1,7 @@
 //! Computes latency, consistency, staleness and durability metrics from recorded runs.
 //!
-//! Start with [`ExperimentAnalysis`], which holds every result of a report. It reduces each run of a
-//! [`SavedExperiment`](labctl_core::data::SavedExperiment) to a [`RunAnalysis`], and combines those into findings and one
+//! Start with [`ExperimentAnalysis`], which holds every result of a report. Each run is first reduced to a [`RunAnalysis`],
+//! so that only one is in memory at a time. Those are combined into findings, and into one
 //! [`SummaryRow`] per write quorum. Each result of a row is [`Sourced`]: measured, estimated, documented or unavailable.
 //!
 //! [`Latency`] and [`Overhead`] describe write latency, and [`Prediction`] gives its theoretical value.
@@ -13,7 +13,7 @@
 //! otherwise bounded by polling the follower. Metrics based on arrivals are therefore [`Bounds`], which coincide when
 //! the value is exact.
 //!
-//! Apart from reading the runs, all functions are pure and deterministic. Inputs are in integer microseconds and results are in milliseconds, unless
+//! All functions are pure and deterministic. Inputs are in integer microseconds and results are in milliseconds, unless
 //! a name says otherwise. A metric that cannot be computed is `None`, never NaN.
 
 mod analysis;
@@ -45,8 +45,9 @@ mod fixture;
 mod tests;
 
 pub use analysis::{
-    Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis, FollowerOrder, LatencySummary,
-    LossScope, LostWrites, MatchCause, MeasuredFacts, Origin, Outlook, Sourced, SummaryRow, decline, tail_narrows,
+    AnalyzedRuns, Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis, FollowerOrder,
+    LatencySummary, LossScope, LostWrites, MatchCause, MeasuredFacts, Origin, Outlook, Sourced, SummaryRow, decline,
+    tail_narrows,
 };
 pub use arrivals::ArrivalFigures;
 pub use claims::{Claim, ClaimFinding, ClaimKind, Counterexample, Divergence, Evidence, Step, TailShape};

@@ -277,7 +277,7 @@ impl Case {
             }
             experiment.seed += 1;
         }
-        crate::analysed::with_one_key(&all, self.one_key)
+        crate::altered::with_one_key(&all, self.one_key)
     }
 }
 

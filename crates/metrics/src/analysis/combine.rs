@@ -1,23 +1,35 @@
-//! Analyzes the runs of an experiment one at a time, and combines them into an [`ExperimentAnalysis`].
+//! Combines the analyzed runs of an experiment into an [`ExperimentAnalysis`].
 
 use std::iter;
 
 use labctl_core::config::{Experiment, Pacing};
-use labctl_core::data::{DataError, LeftOut, Manifest, OneKey, RunData, SavedExperiment};
+use labctl_core::data::{LeftOut, OneKey};
 use labctl_core::model::ReplicationOrder;
 
 use super::limits::check_limits;
 use super::summary::summarize;
 use super::{Causes, ComparedExperiment, ExperimentAnalysis, decline, origin};
 use crate::{
-    AllRounds, Depth, Expected, ExperimentFigures, JudgedQuorums, LastAckTotals, LatencySamples, RunAnalysis,
-    SideBySide, SteadyLoad,
+    AllRounds, Expected, ExperimentFigures, JudgedQuorums, LastAckTotals, LatencySamples, RunAnalysis, SideBySide,
+    SteadyLoad,
 };
 
-/// Maximum number of simulations for an experiment that appears only in comparisons.
-const TRIALS_OF_OTHERS: u32 = 400;
+/// The input of an [`ExperimentAnalysis`].
+#[derive(Debug, Default)]
+pub struct AnalyzedRuns {
+    /// The runs of every round, from [`RunAnalysis::for_report`].
+    pub runs: Vec<RunAnalysis>,
+    /// The runs of each other experiment, from [`RunAnalysis::for_comparison`].
+    pub others: Vec<Vec<RunAnalysis>>,
+    pub left_out: Vec<LeftOut>,
+    pub one_key: Option<OneKey>,
+    /// The smallest W at which a system other than labnode is documented to lose no acknowledged write.
+    pub none_lost_from: Option<u32>,
+    /// The experiment as it is configured now, so that changing a limit needs no new run.
+    pub configured: Option<Experiment>,
+}
 
-/// The analyzed runs of one experiment.
+/// The runs of one experiment, by round.
 struct Rounds {
     first: ExperimentFigures,
     later: Vec<RunAnalysis>,
@@ -26,41 +38,22 @@ struct Rounds {
 }
 
 impl ExperimentAnalysis {
-    /// Analyzes `saved`, and compares it with the `others` that have all their files. Returns `None` if it has no usable run.
-    ///
-    /// `none_lost_from` is the smallest W at which a system other than labnode is documented to lose no acknowledged write.
-    /// `configured` is the experiment as it is configured now, so that changing a limit needs no new run.
-    pub fn new(
-        saved: &mut SavedExperiment<'_>,
-        others: &mut [SavedExperiment<'_>],
-        none_lost_from: Option<u32>,
-        configured: Option<&Experiment>,
-    ) -> Result<Option<Self>, DataError> {
-        let runs = saved.read(|run| RunAnalysis::of(&run, Depth::Report, trials(&run)))?;
-        let Some(mut own) = Rounds::new(runs) else { return Ok(None) };
-        let mut compared = Vec::new();
-        for other in others {
-            match other.read(|run| for_comparison(&run, &own.first.runs[0].manifest)) {
-                Err(DataError::Missing { .. }) => {}
-                runs => compared.extend(Rounds::new(runs?)),
-            }
-        }
-        let mut left_out = saved.left_out.clone();
-        left_out.extend(saved.skipped_runs());
-        left_out.append(&mut own.unreachable);
-
-        let mut analysis = Self::combine(&own, &compared, saved.one_key);
+    /// Returns `None` if the first round has no run.
+    pub fn new(input: AnalyzedRuns) -> Option<Self> {
+        let own = Rounds::new(input.runs)?;
+        let others: Vec<Rounds> = input.others.into_iter().filter_map(Rounds::new).collect();
+        let mut analysis = Self::combine(&own, &others, input.one_key);
         for run in analysis.runs.iter_mut().chain(&mut analysis.rounds) {
-            run.apply_guarantee(none_lost_from);
+            run.apply_guarantee(input.none_lost_from);
         }
-        analysis.none_lost_from = none_lost_from;
-        analysis.left_out = left_out;
-        analysis.configured = configured.cloned();
+        analysis.none_lost_from = input.none_lost_from;
+        analysis.left_out = [input.left_out, own.unreachable].concat();
         analysis.rows = summarize(&analysis);
-        if let Some(configured) = configured {
+        if let Some(configured) = &input.configured {
             analysis.limits = check_limits(&analysis, configured);
         }
-        Ok(Some(analysis))
+        analysis.configured = input.configured;
+        Some(analysis)
     }
 
     /// Draws the conclusions that depend on the runs alone.
@@ -147,19 +140,6 @@ impl Rounds {
 
 fn without_samples(run: &RunAnalysis) -> RunAnalysis {
     RunAnalysis { pairable: None, samples: LatencySamples::default(), ..run.clone() }
-}
-
-/// The model is simulated only for the first round, because its predictions apply to every round.
-fn trials(run: &RunData) -> Option<u32> {
-    if run.round == 1 { Expected::affordable_trials(&run.manifest.config) } else { None }
-}
-
-/// Analyzes another experiment's run in just enough detail to compare it with the experiment of `own`.
-fn for_comparison(run: &RunData, own: &Manifest) -> RunAnalysis {
-    let theirs = &run.manifest;
-    let is_other_system = own.system_name() != theirs.system_name() && own.config.workload == theirs.config.workload;
-    let depth = if is_other_system && run.round == 1 { Depth::Arrivals } else { Depth::Totals };
-    RunAnalysis::of(run, depth, trials(run).map(|trials| trials.min(TRIALS_OF_OTHERS)))
 }
 
 /// Simulates labnode with version checks at each W that the model applies to.

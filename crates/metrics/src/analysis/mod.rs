@@ -18,6 +18,7 @@ use labctl_core::data::{LeftOut, OneKey};
 use serde::Serialize;
 
 pub use self::causes::Causes;
+pub use self::combine::AnalyzedRuns;
 pub use self::compared::{ComparedExperiment, ComparedRun};
 pub use self::limits::MeasuredFacts;
 pub use self::loss::{LossScope, LostWrites};

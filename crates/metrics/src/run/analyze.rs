@@ -1,6 +1,6 @@
 //! Computes a [`RunAnalysis`] from a run.
 
-use labctl_core::data::{RunData, at_once};
+use labctl_core::data::{Manifest, RunData, at_once};
 
 use super::excerpts::{ConsistencyReport, DistributionCurves, WriteSeries, downsample};
 use super::messages::Messages;
@@ -24,7 +24,23 @@ pub enum Depth {
     Report,
 }
 
+/// Maximum number of simulations for an experiment that appears only in comparisons.
+const TRIALS_OF_OTHERS: u32 = 400;
+
 impl RunAnalysis {
+    pub fn for_report(run: &RunData) -> Self {
+        Self::of(run, Depth::Report, trials(run))
+    }
+
+    /// Analyzes another experiment's run in just enough detail to compare it with the experiment of `own`.
+    pub fn for_comparison(run: &RunData, own: &Manifest) -> Self {
+        let theirs = &run.manifest;
+        let is_other_system =
+            own.system_name() != theirs.system_name() && own.config.workload == theirs.config.workload;
+        let depth = if is_other_system && run.round == 1 { Depth::Arrivals } else { Depth::Totals };
+        Self::of(run, depth, trials(run).map(|trials| trials.min(TRIALS_OF_OTHERS)))
+    }
+
     /// Analyzes a run. `trials` is the number of simulations of the model, or `None` to skip it.
     pub fn of(run: &RunData, depth: Depth, trials: Option<u32>) -> Self {
         let history = ReplicationHistory::of(run);
@@ -149,6 +165,11 @@ impl RunAnalysis {
         self.messages = Messages::of(run);
         self.samples = LatencySamples::of(run);
     }
+}
+
+/// The model is simulated only for the first round, because its predictions apply to every round.
+fn trials(run: &RunData) -> Option<u32> {
+    if run.round == 1 { Expected::affordable_trials(&run.manifest.config) } else { None }
 }
 
 /// Returns whether the followers' traces were collected. If every follower ended empty, an empty trace is complete.

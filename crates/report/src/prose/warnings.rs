@@ -278,17 +278,14 @@ fn changed_code(report: &ExperimentAnalysis) -> Option<String> {
     Some(OutdatedRuns::among(report.all_rounds().map(|run| (run.round, &run.manifest)))?.to_string())
 }
 
-/// Warns about conditions that differ between the runs.
+/// Warns about the differences between runs for which none of them is excluded.
 fn mixed(runs: &[RunAnalysis]) -> Option<String> {
     let conditions = [
         ("configuration", configurations_differ(runs)),
-        ("seed", differs(runs, |m| m.seed.to_string())),
-        ("backend", differs(runs, |m| m.backend.name.clone())),
         (
             "version of the system",
             differs(runs, |m| m.system.as_ref().map_or_else(String::new, |field| field.version.clone())),
         ),
-        ("node executable", differs(runs, |m| m.node_sha256.clone().unwrap_or_default())),
         ("host", differs(runs, |m| format!("{:?}", m.host))),
         ("number of parallel runs", differs(runs, |m| format!("{:?}", m.jobs))),
     ];
