@@ -17,7 +17,7 @@ use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
 use crate::config::ExperimentName;
 use crate::data::{DataError, DataFolder, LeftOut, Lock, SavedExperiment};
 use crate::metrics::QuorumChoice;
-use crate::report::{Answer, Presentation, Rendered, Templates};
+use crate::report::{Answer, Presentation, Rendered, ReportError, Templates};
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
 const LOCK: &str = ".report.lock";
@@ -138,7 +138,11 @@ pub(super) fn write(
     let configured = lab.experiment(&saved.name);
     let analysis = analyze(saved, &mut others, configured.as_ref());
     saved::warn_about_excluded(saved);
-    let analysis = analysis?;
+    let analysis = match analysis {
+        // The exit code and the closing advice depend on the type of this error.
+        Err(ReportError::Data(error)) => return Err(error.into()),
+        analysis => analysis?,
+    };
     for unreachable in analysis.left_out.iter().filter(|runs| matches!(runs, LeftOut::Unreachable { .. })) {
         note!("{unreachable}");
     }

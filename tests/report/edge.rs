@@ -45,8 +45,10 @@ fn check(runs: &[RunData], rendered: Rendered) -> Rendered {
         }
     }
     let json: Value = serde_json::from_str(&rendered.json).unwrap();
-    assert_eq!(json["runs"].as_array().unwrap().len(), runs.len());
-    assert_eq!(rendered.csv.lines().count(), runs.len() + 1);
+    let reachable = runs.iter().filter(|run| run.manifest.quorum.get() <= run.manifest.config.followers.get()).count();
+    let shown = if reachable == 0 { runs.len() } else { reachable };
+    assert_eq!(json["runs"].as_array().unwrap().len(), shown);
+    assert_eq!(rendered.csv.lines().count(), shown + 1);
     assert!(rendered.csv.lines().all(|line| line.split(',').count() == 18));
     assert!(html(&rendered).len() < 2_000_000, "{} bytes", html(&rendered).len());
     rendered
@@ -115,12 +117,10 @@ fn renders_asynchronous_and_impossible_quorums() {
         main_results.starts_with("Waiting for no follower (W = 0), a write took 0.3 ms on average"),
         "{main_results}"
     );
-    assert!(
-        main_results
-            .contains("Of 200 writes, 100 were rejected; they are excluded from the latency statistics. W = 6 exceeds"),
-        "{main_results}"
+    assert_eq!(
+        warnings(&rendered),
+        ["W = 6 is excluded from the report: 5 followers cannot provide 6 acknowledgements."]
     );
-    assert!(rendered.csv.lines().nth(2).unwrap().starts_with("6,0,100,0,,,,,,,,,,,"), "{}", rendered.csv);
 }
 
 #[test]
@@ -128,6 +128,7 @@ fn renders_a_run_without_acknowledged_writes() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[6])));
     assert!(main_results(&rendered).starts_with("No write was acknowledged."));
     assert!(html(&rendered).contains("there is no latency to show"));
+    assert!(rendered.csv.lines().nth(1).unwrap().starts_with("6,0,100,0,,,,,,,,,,,"), "{}", rendered.csv);
 }
 
 #[test]

@@ -269,7 +269,7 @@ impl Case {
                     write.latency_us += TimeSpan::new(1_000 * u64::from(self.overhead_ms));
                 }
                 data.save(&dir).unwrap();
-                let mut data = RunData::load(&dir).unwrap();
+                let mut data = RunData { round, ..RunData::load(&dir).unwrap() };
                 if self.is_users_node {
                     data = as_users_node(data);
                 }
