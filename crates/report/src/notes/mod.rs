@@ -116,7 +116,10 @@ impl Notes {
 fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, String)> {
     let project = Project::new(directory, from_report)?;
     let (_, bytes) = project.read(Path::new(Notes::FILE), MAX_BYTES)?;
-    let text = with_line_feeds(&decode(&bytes)?);
+    let mut text = with_line_feeds(&decode(&bytes)?);
+    if !text.ends_with('\n') {
+        text.push('\n');
+    }
     // Listings are often pasted from a terminal.
     let source = file_names::enclose(&without_front_matter(without_colours(&text)));
     Ok((project, source))
