@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::{Cluster, ClusterError, ClusterSpec, Isolation, Notify};
+use super::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::config::SwarmSettings;
 use labctl_core::model::{ContainerSpec, NodeSpec};
 
@@ -111,6 +111,16 @@ pub trait Backend: Debug + Send + Sync {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the nodes ran without {} (if they need a service, add it to their `depends_on`)", .0.join(", "))]
 pub struct Omissions(pub(crate) Vec<String>);
+
+/// How far a run is separated from the user's own Compose project. It always has its own names, ports, volumes and
+/// networks, and copies of the writable mounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Isolation {
+    /// Every service without a profile starts.
+    Partial,
+    /// Only the nodes and their dependencies start.
+    Full,
+}
 
 /// The information needed to prepare a backend.
 pub struct BackendRequest<'a> {

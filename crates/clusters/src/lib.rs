@@ -28,12 +28,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{PipeReader, PipeWriter};
 
 pub use backend::{
-    Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, REPLACE_ADVICE, Refusal, UpCluster,
+    Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Isolation, Omissions, REPLACE_ADVICE, Refusal,
+    UpCluster,
 };
 pub use compose::{
-    BuiltImage, ComposeCluster, Deployment, ExistingProject, Isolation, OwnContainer, OwnImage, ProjectInputs,
-    ProjectReader, Service, TemporaryImages, built_images, check_builder, default_compose_file, images_built_from,
-    is_invalid_project, network_error, projects_left, remove_images,
+    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectInputs, ProjectReader,
+    Service, TemporaryImages, built_images, check_builder, default_compose_file, images_built_from, is_invalid_project,
+    network_error, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;

@@ -6,13 +6,13 @@ use std::path::PathBuf;
 
 use tokio_util::sync::CancellationToken;
 
-use super::Isolation;
 use super::inside::OwnContainer;
 use super::own_image::OwnImage;
 use super::pull::fetch;
 use super::user;
 use super::user::file::ResolvedFile;
 use super::user::images::{BUILD_PROJECT, user_file_images};
+use crate::Isolation;
 use crate::docker::{Docker, Programs};
 use crate::{ClusterError, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource, NodeId, NodeSpec, ProjectSpec};

@@ -6,10 +6,11 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::user::config::ProjectReader;
-use super::user::file::{Isolation, ResolvedFile};
+use super::user::file::ResolvedFile;
 use super::user::hosts::words;
 use super::user::images::{BUILD_PROJECT, user_file_images};
 use super::user::services::Service;
+use crate::Isolation;
 use crate::{ClusterError, Notify};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeId, ProjectSpec};

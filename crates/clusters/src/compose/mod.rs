@@ -45,13 +45,12 @@ use self::orphans::WorkingDir;
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project, run_id};
 use self::restarts::Restarts;
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
-pub use self::user::file::Isolation;
 use self::user::file::{JoinedNetwork, ResolvedFile};
 use self::user::mounts::MountCopy;
 use self::user::run::{Additions, variables};
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
-use super::{Cluster, ClusterError, ClusterSpec, NodeFailure, Owner, port_after};
+use super::{Cluster, ClusterError, ClusterSpec, Isolation, NodeFailure, Owner, port_after};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 

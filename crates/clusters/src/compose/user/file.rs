@@ -16,6 +16,7 @@ use super::resources::UserResources;
 use super::secrets::take_secret_values;
 use super::services::Service;
 use crate::ClusterError;
+use crate::backend::Isolation;
 use crate::docker::{Call, Docker};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ProjectSpec;
@@ -23,16 +24,6 @@ use labctl_text::shown_path;
 
 /// The network of services that do not specify one.
 pub(super) const DEFAULT_NETWORK: &str = "default";
-
-/// How far a run is separated from the user's own project. It always has its own names, ports, volumes and networks,
-/// and copies of the writable mounts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Isolation {
-    /// Every service without a profile starts.
-    Partial,
-    /// Only the nodes and their dependencies start.
-    Full,
-}
 
 /// A Compose file with its variables, anchors and relative paths resolved.
 #[derive(Debug, Clone)]

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use super::file::ResolvedFile;
 use super::hosts::host_names;
 use super::inputs::build_context;
-use crate::compose::Isolation;
+use crate::Isolation;
 use crate::compose::inside::OwnContainer;
 use crate::docker::Docker;
 use crate::{ClusterError, ImageLimit, Omissions};
