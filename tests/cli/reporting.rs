@@ -3,6 +3,7 @@
 use std::fs;
 
 use labctl_test_support::lab::{Lab, SMALL, files};
+use labctl_test_support::results::column;
 
 #[test]
 fn markup_stays_text_and_a_broken_template_loses_nothing() {
@@ -122,4 +123,37 @@ fn dropped_templates_and_archived_edits_are_pointed_out_once() {
         assert!(messages.contains(expected), "{messages}");
     }
     assert_eq!(lab.run(&["report"]).stderr, "");
+}
+
+#[test]
+fn the_notes_quote_every_column_of_the_summary_over_all_rounds() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "all", "--backend", "sim", "--rounds", "2"]);
+    let csv = lab.read("report/summary.csv");
+    let names: Vec<&str> = csv.lines().next().unwrap().split(',').collect();
+    let lines: String = names.iter().map(|name| format!("- {name} is {{{{ W1.{name} }}}};\n")).collect();
+    fs::write(lab.path("report-notes.md"), lines + "\n{{ W1.other }}").unwrap();
+    let ended = lab.run(&["report"]);
+    let (last, others) = names.split_last().unwrap();
+    let warning =
+        format!("md:{}: {{{{ W1.other }}}} is unknown; use {} or {last}\n", names.len() + 2, others.join(", "));
+    assert!(ended.code == Some(0) && ended.stderr.contains(&warning), "{ended:?}");
+    assert_eq!(ended.stderr.matches("report-notes.md").count(), 1, "{ended:?}");
+
+    let markdown = lab.read("report/report.md");
+    let row = markdown.lines().find(|line| line.starts_with("| 1 |")).unwrap();
+    let cells: Vec<&str> = row.split(" | ").collect();
+    let writes: u32 = column(&csv, "n")[0].parse().unwrap();
+    let expected = [
+        ("n", &*(2 * writes).to_string()),
+        ("mean_ms", cells[1]),
+        ("median_ms", cells[2]),
+        ("p95_ms", cells[3]),
+        ("p99_ms", cells[4]),
+        ("diverged", cells[6].split('/').next().unwrap()),
+        ("overhead_p99_ms", "0.00"),
+    ];
+    for (name, value) in expected {
+        assert!(markdown.contains(&format!("- {name} is {value};")), "{name} is not {value}: {markdown}");
+    }
 }

@@ -20,7 +20,7 @@ use crate::prose::method;
 use crate::prose::warnings::{data_warnings, failures, total_failures, warnings};
 use crate::recipe::{RECIPE, recipe};
 use crate::summary::answer::Answer;
-use crate::summary::{SummaryTable, TerminalSummary, answer_csv, terminal_reads};
+use crate::summary::{QuotableRow, SummaryTable, TerminalSummary, answer_csv, quotable_rows, terminal_reads};
 use crate::topics::TOPICS;
 use crate::topics::exhibits::Exhibits;
 use crate::topics::topic::Inputs;
@@ -111,7 +111,7 @@ fn render(mut report: ExperimentAnalysis, presentation: &Presentation) -> Result
     let mut document = front_matter(&report, notes, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
     let appendices = document.split_off_details();
-    let own_notes = notes_with_figures(presentation, &figures)?;
+    let own_notes = notes_with_figures(presentation, &quotable_rows(&report), &figures)?;
     let own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
     let templates = &presentation.templates;
     let html = page::render(templates, HTML, &document, Some(link("Details", "details.html")), own_text.style())?;
@@ -152,10 +152,15 @@ fn render(mut report: ExperimentAnalysis, presentation: &Presentation) -> Result
     })
 }
 
-fn notes_with_figures(presentation: &Presentation, figures: &Figures) -> Result<Option<Notes>, ReportError> {
+fn notes_with_figures(
+    presentation: &Presentation,
+    values: &[QuotableRow],
+    figures: &Figures,
+) -> Result<Option<Notes>, ReportError> {
     let Some(notes) = &presentation.notes else { return Ok(None) };
     let optional: Vec<&str> = TOPICS.iter().filter_map(|topic| topic.file).collect();
     notes
+        .with_values(values)?
         .with_figures(figures, &optional, |folder| presentation.relative_to_report(folder) == Some(PathBuf::new()))
         .map(Some)
 }

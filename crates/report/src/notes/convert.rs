@@ -10,7 +10,7 @@ use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
 use pulldown_cmark::{CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
 
-use super::error::NotesError;
+use super::error::{NotesError, warning_at};
 use super::output::{Output, Text, link_end, literal, with_links};
 use super::parse::{self, GITHUB, Spanned, formula_source};
 use super::project::{Project, Target, heading_fragment};
@@ -300,7 +300,7 @@ impl<'a> Converter<'a> {
     }
 
     fn warn(&mut self, position: usize, problem: &str) {
-        self.warnings.push(format!("{}:{}: {problem}", self.path.display(), self.line(position)));
+        self.warnings.push(warning_at(self.path, self.line(position), problem));
     }
 }
 

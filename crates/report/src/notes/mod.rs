@@ -1,14 +1,15 @@
 //! The author's own text, from `report-notes.md`.
 //!
-//! `convert` cuts the events from `parse` at the headings, and turns each passage into HTML and Markdown, in `output`. It asks
-//! `project` for images and link targets, and `tags` for the few HTML tags that have a meaning. `placement` assigns the passages
-//! to sections.
+//! `placeholders` inserts the report's values. `convert` cuts the events from `parse` at the headings, and turns each passage
+//! into HTML and Markdown, in `output`. It asks `project` for images and link targets, and `tags` for the few HTML tags that
+//! have a meaning. `placement` assigns the passages to sections.
 
 mod convert;
 mod error;
 mod file_names;
 mod output;
 mod parse;
+mod placeholders;
 mod placement;
 mod project;
 mod tags;
@@ -25,11 +26,13 @@ use labctl_text::without_colours;
 
 use self::convert::{Converter, Passage};
 pub use self::error::NotesError;
+use self::error::warning_at;
 pub(crate) use self::placement::PlacedNotes;
 use self::project::Project;
 use crate::ReportError;
 use crate::layout::document::Document;
 use crate::layout::figures::Figures;
+use crate::summary::QuotableRow;
 
 const MAX_BYTES: u64 = MIB;
 const MAX_WARNINGS: usize = 20;
@@ -39,6 +42,8 @@ const MAX_WARNINGS: usize = 20;
 pub struct Notes {
     path: PathBuf,
     source: String,
+    /// The warnings about the placeholders that `source` had.
+    source_warnings: Vec<String>,
     project: Project,
     passages: Vec<Passage>,
     /// A word that cannot occur in the text or, by accident, in a report.
@@ -58,17 +63,33 @@ impl Notes {
         }
         let (project, source) =
             read_text(directory, from_report).map_err(|source| NotesError::Read { path: path.clone(), source })?;
-        Self::convert(path, source, project).map(Some)
+        Self::convert(path, source, Vec::new(), project).map(Some)
     }
 
-    fn convert(path: PathBuf, source: String, mut project: Project) -> Result<Self, NotesError> {
+    fn convert(
+        path: PathBuf,
+        source: String,
+        source_warnings: Vec<String>,
+        mut project: Project,
+    ) -> Result<Self, NotesError> {
         let (passages, mut warnings) = Converter::new(&path, &source, &mut project).run()?;
+        warnings.splice(..0, source_warnings.clone());
         if warnings.len() > MAX_WARNINGS {
             let others = warnings.split_off(MAX_WARNINGS - 1).len();
             warnings.push(format!("{}: {others} more warnings", path.display()));
         }
         let marker = sha256(source.as_bytes());
-        Ok(Self { passages, marker, warnings, path, source, project })
+        Ok(Self { passages, marker, warnings, path, source, source_warnings, project })
+    }
+
+    /// Replaces the placeholders with the values in `rows`.
+    pub(crate) fn with_values(&self, rows: &[QuotableRow]) -> Result<Self, ReportError> {
+        let (source, problems) = placeholders::fill(&self.source, rows);
+        if source == self.source && problems.is_empty() {
+            return Ok(self.clone());
+        }
+        let warnings = problems.iter().map(|problem| warning_at(&self.path, problem.line, &problem.message)).collect();
+        self.convert_again(source, warnings, self.project.with_figures(BTreeMap::new()))
     }
 
     /// Shows the report's own `figures` in place of their files, which are missing or from an earlier run. `optional` are the
@@ -99,8 +120,11 @@ impl Notes {
                 shown.insert(path.clone(), png);
             }
         }
-        let project = self.project.with_figures(shown);
-        Self::convert(self.path.clone(), self.source.clone(), project).map_err(|error| ReportError::Io {
+        self.convert_again(self.source.clone(), self.source_warnings.clone(), self.project.with_figures(shown))
+    }
+
+    fn convert_again(&self, source: String, warnings: Vec<String>, project: Project) -> Result<Self, ReportError> {
+        Self::convert(self.path.clone(), source, warnings, project).map_err(|error| ReportError::Io {
             path: self.path.clone(),
             action: "include the notes",
             source: io::Error::other(error),

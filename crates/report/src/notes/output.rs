@@ -8,6 +8,7 @@ use std::ops::Range;
 use labctl_text::escape_xml;
 use pulldown_cmark::{Event, html};
 
+use super::parse::is_escaped;
 use crate::layout::escape::markdown_literal;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -90,7 +91,7 @@ fn delimiters(source: &str, range: Range<usize>) -> Vec<(usize, char)> {
             '(' | ':' => before.ends_with(']'),
             _ => false,
         };
-        if is_delimiter && before.bytes().rev().take_while(|byte| *byte == b'\\').count().is_multiple_of(2) {
+        if is_delimiter && !is_escaped(source, before.len()) {
             found.push((before.len(), character));
         }
     }

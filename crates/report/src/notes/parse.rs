@@ -106,6 +106,11 @@ fn is_word(token: &str) -> bool {
     letters.chars().count() > 1 && letters.chars().all(char::is_alphabetic)
 }
 
+/// Whether a backslash escapes the character at `position`.
+pub(super) fn is_escaped(text: &str, position: usize) -> bool {
+    !text[..position].bytes().rev().take_while(|byte| *byte == b'\\').count().is_multiple_of(2)
+}
+
 /// A formula with its dollar signs. `None` for any other event.
 pub(super) fn formula_source(event: &Event<'_>) -> Option<String> {
     match event {

@@ -1,4 +1,5 @@
 mod formulas;
+mod placeholders;
 mod unicode;
 
 use std::fs;
@@ -37,7 +38,11 @@ impl Lab {
     }
 
     fn render(&self, source: impl AsRef<[u8]>) -> Pages {
-        let notes = self.read(source).unwrap();
+        let rows = [
+            QuotableRow { quorum: 1, columns: vec![("n", Some("1,000".into())), ("diverged", Some("18".into()))] },
+            QuotableRow { quorum: 5, columns: vec![("mean_ms", Some("859".into())), ("diverged", None)] },
+        ];
+        let notes = self.read(source).unwrap().with_values(&rows).unwrap();
         let sections = ["1. Summary", "2. Consistency", "3. Conclusions", "4. Files and reproduction"]
             .map(|heading| Section { id: String::new(), heading: heading.to_owned(), blocks: Vec::new() });
         let mut document = Document { sections: sections.into(), ..Document::default() };

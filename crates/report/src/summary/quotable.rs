@@ -1,0 +1,73 @@
+//! The values that the author's notes can quote, under the names of the columns of `summary.csv`. Unlike that file, they
+//! cover all rounds, and are formatted as in the report's tables.
+
+use labctl_core::model::Micros;
+use labctl_metrics::{ExperimentAnalysis, LatencySummary, PredictedFigures, RunAnalysis, Sample, SummaryRow};
+
+use crate::layout::number::{compact_ms, fixed, grouped, short_ms};
+
+/// The quotable values of one W.
+#[derive(Debug, Clone)]
+pub(crate) struct QuotableRow {
+    pub(crate) quorum: u32,
+    /// Each column's name, and its value if the data provide one.
+    pub(crate) columns: Vec<(&'static str, Option<String>)>,
+}
+
+pub(crate) fn quotable_rows(report: &ExperimentAnalysis) -> Vec<QuotableRow> {
+    report.rows.iter().map(|row| QuotableRow { quorum: row.quorum, columns: columns(report, row) }).collect()
+}
+
+fn columns(report: &ExperimentAnalysis, row: &SummaryRow) -> Vec<(&'static str, Option<String>)> {
+    let rounds: Vec<&RunAnalysis> = report.rounds_at(row.quorum).collect();
+    let latency = row.latency.value();
+    let predicted = match report.latency_at(row.quorum) {
+        Some(pooled) => pooled.predicted,
+        None => rounds.first().and_then(|run| run.latency.predicted),
+    };
+    let [mean, median, p95, p99] = times(latency.map(LatencySummary::statistics));
+    let [predicted_mean, predicted_median, predicted_p95, predicted_p99] = times(
+        predicted
+            .map(|PredictedFigures { mean_ms, median_ms, p95_ms, p99_ms, .. }| [mean_ms, median_ms, p95_ms, p99_ms]),
+    );
+    let [overhead_p50, overhead_p99] = overhead_ms(&rounds).map(|quantile| quantile.map(short_ms));
+    vec![
+        ("quorum", Some(row.quorum.to_string())),
+        ("n", total(&rounds, |run| run.latency.n)),
+        ("failed", total(&rounds, |run| run.latency.failed)),
+        ("unknown", total(&rounds, |run| run.latency.unknown)),
+        ("mean_ms", mean),
+        ("median_ms", median),
+        ("p95_ms", p95),
+        ("p99_ms", p99),
+        ("predicted_mean_ms", predicted_mean),
+        ("predicted_median_ms", predicted_median),
+        ("predicted_p95_ms", predicted_p95),
+        ("predicted_p99_ms", predicted_p99),
+        ("overhead_p50_ms", overhead_p50),
+        ("overhead_p99_ms", overhead_p99),
+        ("behind_at_last_ack", row.behind_at_last_ack.map(grouped)),
+        ("diverged", row.divergence.value().map(|values| grouped(values.divergent))),
+        ("wall_s", Some(fixed(rounds.iter().map(|run| run.summary.wall_s).sum(), 1))),
+        ("writes_in_gaps", total(&rounds, |run| run.summary.writes_in_gaps)),
+    ]
+}
+
+fn times(statistics_ms: Option<[f64; 4]>) -> [Option<String>; 4] {
+    std::array::from_fn(|index| statistics_ms.map(|values| compact_ms(values[index])))
+}
+
+fn total(rounds: &[&RunAnalysis], count: fn(&RunAnalysis) -> u64) -> Option<String> {
+    Some(grouped(rounds.iter().copied().map(count).sum()))
+}
+
+/// The median and p99. Several rounds are pooled from their plotted values, which are an even sample of a long run.
+fn overhead_ms(rounds: &[&RunAnalysis]) -> [Option<f64>; 2] {
+    if let [only] = rounds {
+        let overhead = &only.overhead.figures;
+        return [overhead.p50, overhead.p99].map(|quantile| Some(quantile?.value_ms));
+    }
+    let values_ms = rounds.iter().flat_map(|run| &run.overhead.values_ms);
+    let pooled: Sample = values_ms.map(|ms| Micros::new((ms * 1000.0).round() as i64)).collect();
+    [0.5, 0.99].map(|p| pooled.quantile_ms(p))
+}
