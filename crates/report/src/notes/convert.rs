@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
+use std::mem::take;
 use std::ops::Range;
 use std::path::Path;
 
@@ -9,9 +10,11 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
 use pulldown_cmark::{CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
+use pulldown_latex::config::DisplayMode;
 
 use super::error::{NotesError, warning_at};
-use super::output::{Output, Text, link_end, literal, with_links};
+use super::mathml::{FormulaError, typeset};
+use super::output::{Output, Text, formula_markdown, link_end, literal, with_links};
 use super::parse::{self, GITHUB, Spanned, formula_source};
 use super::project::{Project, Target, heading_fragment};
 use super::tags::{self, Image, Piece, attribute};
@@ -29,6 +32,8 @@ pub(super) struct Passage {
     pub(super) level: Option<usize>,
     /// The heading without markup.
     pub(super) title: String,
+    /// The formulas in the title, each with its source.
+    pub(super) formulas: Vec<(String, Text)>,
     pub(super) heading: Text,
     pub(super) body: Text,
 }
@@ -41,6 +46,8 @@ pub(super) struct Converter<'a> {
     warnings: Vec<String>,
     output: Output<'a>,
     is_in_link: bool,
+    /// The formulas that were typeset since the start of the latest heading, each with its source.
+    formulas: Vec<(String, Text)>,
     /// The fragments that links refer to, in lower case.
     linked: BTreeSet<String>,
 }
@@ -55,6 +62,7 @@ impl<'a> Converter<'a> {
             warnings: Vec::new(),
             output: Output::new(source),
             is_in_link: false,
+            formulas: Vec::new(),
             linked: BTreeSet::new(),
         }
     }
@@ -77,9 +85,16 @@ impl<'a> Converter<'a> {
                 passages.push(Passage { body: self.output.finish(range.start), ..passage });
                 // The position of an escaped character excludes its backslash.
                 self.output.copied = first.start - usize::from(self.source[..first.start].ends_with('\\'));
+                self.formulas.clear();
                 self.convert(inner)?;
                 let heading = self.output.finish(last.end);
-                passage = Passage { level: Some(*level as usize), title: plain(inner), heading, body: Text::default() };
+                passage = Passage {
+                    level: Some(*level as usize),
+                    title: plain(inner),
+                    formulas: take(&mut self.formulas),
+                    heading,
+                    body: Text::default(),
+                };
                 self.output.copied = range.end;
             } else {
                 self.convert(block)?;
@@ -129,11 +144,12 @@ impl<'a> Converter<'a> {
                 Event::Text(text) => {
                     self.output.push_html(if self.is_in_link { escape_xml(text) } else { with_links(text) });
                     self.output.escape_delimiters(range.clone());
+                    if let Some(offset) = parse::unbalanced_formula(&self.source[range.clone()]) {
+                        self.warn_about_formula(range.start + offset, &FormulaError::Braces);
+                    }
                 }
-                Event::InlineMath(_) | Event::DisplayMath(_) => {
-                    self.output.push_html(escape_xml(&formula_source(event).unwrap_or_default()));
-                    self.output.escape_formula(range.clone());
-                }
+                Event::InlineMath(latex) => self.formula(event, latex, DisplayMode::Inline, range),
+                Event::DisplayMath(latex) => self.formula(event, latex, DisplayMode::Block, range),
                 Event::InlineHtml(html) => {
                     let markdown = self.raw_html(html, range.start, literal)?;
                     self.output.replace(range.clone(), if markdown.is_empty() { EMPTY_COMMENT } else { &markdown });
@@ -186,9 +202,36 @@ impl<'a> Converter<'a> {
                 self.output.replace(range, &markdown);
             }
             Tag::HtmlBlock => self.html_block(&plain(element), range)?,
+            _ if parse::is_math_listing(tag) => match self.mathml(&plain(element), DisplayMode::Block, range.start) {
+                Some(html) => self.output.push_html(html + "\n"),
+                None => self.output.events.extend(element.iter().map(|(event, _)| event.clone())),
+            },
             _ => self.output.events.extend(element.iter().map(|(event, _)| event.clone())),
         }
         Ok(())
+    }
+
+    /// Converts a pair of dollar signs, which stays text unless it encloses a valid formula.
+    fn formula(&mut self, event: &Event<'_>, latex: &str, mode: DisplayMode, range: &Range<usize>) {
+        let source = formula_source(event).unwrap_or_default();
+        self.output.escape_formula(range.clone());
+        if parse::is_formula(self.source, latex, range)
+            && let Some(html) = self.mathml(latex, mode, range.start)
+        {
+            self.output.push_html(html.clone());
+            let markdown = formula_markdown(&source);
+            self.formulas.push((source, Text { html, markdown }));
+        } else {
+            self.output.push_html(escape_xml(&source));
+        }
+    }
+
+    fn mathml(&mut self, latex: &str, mode: DisplayMode, position: usize) -> Option<String> {
+        typeset(latex, mode).inspect_err(|error| self.warn_about_formula(position, error)).ok()
+    }
+
+    fn warn_about_formula(&mut self, position: usize, error: &FormulaError) {
+        self.warn(position, &format!("report.html shows the formula as its source: {error}"));
     }
 
     fn link(&mut self, url: &str, title: &str, range: Range<usize>, text: &[Spanned<'a>]) -> Result<(), NotesError> {

@@ -1,12 +1,13 @@
 //! The author's own text, from `report-notes.md`.
 //!
 //! `placeholders` inserts the report's values. `convert` cuts the events from `parse` at the headings, and turns each passage
-//! into HTML and Markdown, in `output`. It asks `project` for images and link targets, and `tags` for the few HTML tags that
-//! have a meaning. `placement` assigns the passages to sections.
+//! into HTML and Markdown, in `output`. It asks `project` for images and link targets, `mathml` for formulas, and `tags` for
+//! the few HTML tags that have a meaning. `placement` assigns the passages to sections.
 
 mod convert;
 mod error;
 mod file_names;
+mod mathml;
 mod output;
 mod parse;
 mod placeholders;

@@ -80,6 +80,13 @@ impl<'a> Output<'a> {
     }
 }
 
+/// The Markdown of a formula on one line. `source` includes the dollar signs.
+pub(super) fn formula_markdown(source: &str) -> String {
+    let mut output = Output::new(source);
+    output.escape_formula(0..source.len());
+    output.finish(source.len()).markdown.replace('\n', " ")
+}
+
 /// The characters in `range` that could start a tag, a listing or the URL of a link, with their positions.
 fn delimiters(source: &str, range: Range<usize>) -> Vec<(usize, char)> {
     let mut found = Vec::new();

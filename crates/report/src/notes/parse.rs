@@ -1,10 +1,11 @@
 //! Parses the notes as GitHub's Markdown with formulas, whose `*`, `_` and backslashes are not Markdown.
 //!
-//! The parser also pairs the dollar signs in `**$5** or **$6**`. A paragraph with such a pair is read without formulas.
+//! The parser also pairs the dollar signs in `**$5** or **$6**`. A paragraph with such a pair is read without formulas. A pair
+//! that hides no Markdown, as in `$5-$10`, stays in the events, and [`is_formula`] rejects it.
 
 use std::ops::Range;
 
-use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, TextMergeWithOffset};
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, TextMergeWithOffset};
 
 pub(super) const GITHUB: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_FOOTNOTES)
@@ -14,6 +15,9 @@ pub(super) const GITHUB: Options = Options::ENABLE_TABLES
 
 /// A listing, a URL, a comment, an image, a footnote and a line break are never part of a formula.
 const NOT_IN_FORMULAS: [&str; 6] = ["`", "://", "<!--", "![", "[^", "<br"];
+
+/// The characters that join two prices or variables, as in `$5-$10` and `$HOST:$PORT`.
+const SEPARATORS: &str = "-–—/:;,.=_+*|&<>@~([\"'";
 
 /// An event and its position in the source.
 pub(super) type Spanned<'a> = (Event<'a>, Range<usize>);
@@ -62,8 +66,7 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
     if is_unfinished {
         return true;
     }
-    let has_command = text.split('\\').skip(1).any(|rest| rest.starts_with(is_command_start));
-    if has_command {
+    if has_command(text) {
         return false;
     }
     let opens_in_word = word_before.ends_with(|c: char| c.is_ascii_alphanumeric());
@@ -82,9 +85,49 @@ fn has_product(text: &str) -> bool {
     })
 }
 
-/// Whether a backslash before `c` is a LaTeX command, such as `\times` or the space `\,`.
-fn is_command_start(c: char) -> bool {
-    c.is_alphabetic() || matches!(c, ',' | ';')
+/// Whether the text has a LaTeX command, such as `\times` or the space `\,`.
+fn has_command(text: &str) -> bool {
+    text.split('\\').skip(1).any(|rest| rest.starts_with(|c: char| c.is_alphabetic() || matches!(c, ',' | ';')))
+}
+
+/// Whether the `text` between the dollar signs at the ends of `range` is a formula, and not the gap between two prices or
+/// shell variables.
+pub(super) fn is_formula(source: &str, text: &str, range: &Range<usize>) -> bool {
+    let after = &source[range.end..];
+    let last = text.char_indices().next_back();
+    let ends_with_separator = last.is_some_and(|(position, c)| SEPARATORS.contains(c) && !is_escaped(text, position));
+    if ends_with_separator && after.starts_with(|c: char| c.is_alphanumeric() || "_{(?!@#".contains(c)) {
+        return false;
+    }
+    if has_command(text) {
+        return true;
+    }
+    let opens_in_word = source[..range.start].ends_with(|c: char| c.is_ascii_alphanumeric());
+    // A suffix follows a single letter or an expression, as in `$W$th`. A variable follows a name, as in `$dir$file`.
+    let is_name = text.len() > 1 && text.chars().all(|c| c.is_ascii_alphabetic());
+    let closes_before_name = after.starts_with(|c: char| {
+        c.is_ascii_uppercase() || c.is_ascii_digit() || c == '{' || (is_name && c.is_ascii_lowercase())
+    });
+    let has_operator = text.contains(['=', '≈', '*', '+', '^', '<', '>']);
+    let is_sentence = !has_operator && text.split_whitespace().count() > 2 && is_prose(text);
+    // A subscript or an exponent may follow its base, as in `m$^2$`.
+    (!opens_in_word || text.starts_with(['^', '_'])) && !closes_before_name && !is_sentence
+}
+
+/// The position of a formula that the parser left in `text`, because its braces are not balanced.
+pub(super) fn unbalanced_formula(text: &str) -> Option<usize> {
+    let dollars: Vec<usize> = text.match_indices('$').map(|(at, _)| at).filter(|at| !is_escaped(text, *at)).collect();
+    dollars.windows(2).find(|pair| is_unbalanced_latex(&text[pair[0] + 1..pair[1]])).map(|pair| pair[0])
+}
+
+fn is_unbalanced_latex(text: &str) -> bool {
+    let is_latex = has_command(text) || text.contains("^{") || text.contains("_{");
+    is_latex && text.matches('{').count() != text.matches('}').count()
+}
+
+/// Whether the tag starts a listing that GitHub shows as a formula.
+pub(super) fn is_math_listing(tag: &Tag<'_>) -> bool {
+    matches!(tag, Tag::CodeBlock(CodeBlockKind::Fenced(language)) if language.trim() == "math")
 }
 
 /// Neither an asterisk between spaces nor an underscore within a word is emphasis.

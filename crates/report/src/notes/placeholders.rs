@@ -6,7 +6,7 @@ use std::ops::Range;
 use labctl_core::input::excerpt;
 use pulldown_cmark::{Event, Parser, Tag};
 
-use super::parse::{GITHUB, is_escaped};
+use super::parse::{GITHUB, is_escaped, is_math_listing};
 use crate::layout::number::{NONE, list_of_choices};
 use crate::summary::QuotableRow;
 
@@ -112,6 +112,7 @@ fn verbatim_ranges(source: &str) -> Vec<Range<usize>> {
     let mut ranges = Vec::new();
     for (event, range) in Parser::new_ext(source, GITHUB).into_offset_iter() {
         match event {
+            Event::Start(tag) if is_math_listing(&tag) => {}
             Event::Code(_) | Event::Start(Tag::CodeBlock(_)) => ranges.push(range),
             Event::InlineHtml(_) | Event::Start(Tag::HtmlBlock) if source[range.clone()].starts_with("<!--") => {
                 let length = source[range.clone()].find("-->").unwrap_or(range.len());

@@ -34,6 +34,8 @@ pub(crate) struct PlacedNotes {
     marker: String,
     /// One text per [`Place`] in the report, followed by one per section of the author's.
     texts: Vec<Text>,
+    /// The formulas in the headings of the author's sections.
+    formulas: Vec<Text>,
 }
 
 /// The end of a section or subsection of the report.
@@ -65,7 +67,7 @@ impl PlacedNotes {
     pub(super) fn new(passages: &[Passage], marker: &str, document: &mut Document) -> Self {
         let sections = &mut document.sections;
         let places = places(sections);
-        let (texts, titles) = distribute(passages, &places);
+        let (texts, openings) = distribute(passages, &places);
         let mut markers = Vec::new();
         for (index, text) in texts.iter().enumerate() {
             markers.push(if text.html.is_empty() { None } else { Some(Block::paragraph(format!("{marker}{index}x"))) });
@@ -77,9 +79,15 @@ impl PlacedNotes {
         }
         let closing = CLOSING_SECTIONS.iter().find_map(|title| position(&places, title));
         let mut closing = closing.map_or(sections.len(), |index| places[index].section);
-        for (number, (title, marker)) in (1..).zip(titles.into_iter().zip(own_markers)) {
-            let section =
-                Section { id: format!("notes-{number}"), heading: title.to_owned(), blocks: Vec::from_iter(marker) };
+        let mut formulas = Vec::new();
+        for (number, (first, text_marker)) in (1..).zip(openings.into_iter().zip(own_markers)) {
+            let title = if first.level.is_some() { first.title.as_str() } else { UNTITLED };
+            let mut heading = title.to_owned();
+            for (source, formula) in &first.formulas {
+                heading = heading.replacen(source, &format!("{marker}{}y", formulas.len()), 1);
+                formulas.push(formula.clone());
+            }
+            let section = Section { id: format!("notes-{number}"), heading, blocks: Vec::from_iter(text_marker) };
             if comes_last(title) {
                 sections.push(section);
             } else {
@@ -90,19 +98,28 @@ impl PlacedNotes {
         for (number, section) in (1..).zip(sections) {
             section.heading = format!("{number}. {}", without_number(&section.heading, &[]));
         }
-        Self { marker: marker.to_owned(), texts }
+        Self { marker: marker.to_owned(), texts, formulas }
     }
 
     pub(crate) fn style(&self) -> &'static str {
-        if self.texts.iter().all(|text| text.html.is_empty()) { "" } else { STYLE }
+        if self.texts.iter().chain(&self.formulas).all(|text| text.html.is_empty()) { "" } else { STYLE }
     }
 
     pub(crate) fn insert_html(&self, page: String) -> String {
+        let page = self.insert_formulas(page, |formula| &formula.html);
         self.insert(page, |text| format!("<div class=\"notes\">\n{}</div>", text.html))
     }
 
     pub(crate) fn insert_markdown(&self, page: String) -> String {
+        let page = self.insert_formulas(page, |formula| &formula.markdown);
         self.insert(page, |text| text.markdown.clone())
+    }
+
+    fn insert_formulas(&self, mut page: String, format: fn(&Text) -> &String) -> String {
+        for (index, formula) in self.formulas.iter().enumerate() {
+            page = page.replace(&format!("{}{index}y", self.marker), format(formula));
+        }
+        page
     }
 
     /// Replaces each marker, along with any HTML paragraph around it.
@@ -127,10 +144,11 @@ fn comes_last(title: &str) -> bool {
     name.starts_with("appendix") || name.starts_with("appendice") || name == "reference" || name == "bibliography"
 }
 
-/// Returns the author's text for each place in the report, and then for each of the author's sections, with their titles.
-fn distribute<'a>(passages: &'a [Passage], places: &[Place]) -> (Vec<Text>, Vec<&'a str>) {
+/// Returns the author's text for each place in the report, and then for each of the author's sections, with the
+/// passages that open those sections.
+fn distribute<'a>(passages: &'a [Passage], places: &[Place]) -> (Vec<Text>, Vec<&'a Passage>) {
     let mut texts = vec![Text::default(); places.len()];
-    let mut titles = Vec::new();
+    let mut openings = Vec::new();
     let mut label = LABEL.to_owned();
     // The heading and the index of the section that encloses the current passage.
     let mut open: Option<(&Passage, usize)> = None;
@@ -160,7 +178,7 @@ fn distribute<'a>(passages: &'a [Passage], places: &[Place]) -> (Vec<Text>, Vec<
         }
         let index = named.unwrap_or(texts.len());
         if named.is_none() {
-            titles.push(if passage.level.is_some() { passage.title.as_str() } else { UNTITLED });
+            openings.push(passage);
             texts.push(Text::default());
         } else if !texts[index].html.is_empty() && may_continue_block(&passage.body.markdown) {
             // The omitted heading separated the two passages.
@@ -170,7 +188,7 @@ fn distribute<'a>(passages: &'a [Passage], places: &[Place]) -> (Vec<Text>, Vec<
         open = if is_title { None } else { Some((passage, index)) };
         previous = number(&passage.title);
     }
-    (texts, titles)
+    (texts, openings)
 }
 
 /// Whether the first heading is the title of the file, so that the headings below it are sections.
