@@ -32,11 +32,14 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - name: Run the lab
+        id: lab
         run: |
           # The report must not include runs that a student has committed.
           rm -rf data/W* data/rounds data/integration-tests.json report/report.* report/details.*
           cargo run -- run all
+      # After a failed integration test, `run all` exits with 1, but has written the data and the report.
       - name: Check consistency
+        if: ${{ !cancelled() && steps.lab.outcome != 'skipped' && hashFiles('report/report.md') != '' }}
         shell: bash
         run: cargo run -- check-consistency | tee report/check-consistency.txt
       - name: Withhold committed results
@@ -44,16 +47,6 @@ jobs:
         run: |
           mkdir -p data report
           find data report ! -type d ! -newer "$RUNNER_TEMP/checked-out" -delete
-      # `run all` exits with 0 even if one of these tests failed.
-      - name: Check the integration tests
-        if: ${{ !cancelled() }}
-        run: |
-          [ -f data/integration-tests.json ] || exit 0
-          failed=$(jq -r '[.tests[] | select(.outcome == "failed") | .test] | join(", ")' data/integration-tests.json)
-          if [ -n "$failed" ]; then
-            echo "::error::Failed integration tests: $failed. The report gives the details."
-            exit 1
-          fi
       - name: Show the tables
         if: always()
         run: |

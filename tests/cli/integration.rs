@@ -117,9 +117,9 @@ fn settings_that_make_writes_fail_do_not_fail_the_tests() {
 
 #[test]
 #[ignore = "slow"]
-fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
+fn a_failed_test_is_prominent_and_fails_the_run_after_its_report() {
     let lab = users_node("export WRITE_QUORUM=1");
-    let printed = lab.ok(&["run", "all"]);
+    let printed = lab.exits_with(1, &["run", "all"]);
     assert_eq!(outcomes(&lab), ["passed", "passed", "passed", "failed", "passed", "passed"], "{printed}");
     assert!(lab.read("data/integration-tests.json").contains(r#""one_key": "diverged""#));
     let warning = "1 of 6 integration tests failed: \"A write fails if the quorum is impossible\".";
@@ -134,13 +134,14 @@ fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
     for absent in ["no defect", "hunter2", "node/src", "/debug/trace"] {
         assert!(!report.contains(absent), "{absent}: {report}");
     }
+    lab.exits_with(1, &["run", "all", "--resume", "--no-report"]);
 }
 
 #[test]
 #[ignore = "slow: waits four times for writes that never arrive"]
 fn a_follower_that_receives_nothing_fails_the_tests_of_replication() {
     let lab = users_node("export FOLLOWERS=\"${FOLLOWERS#*,}\"");
-    let printed = lab.ok(&["run", "all", "--no-report"]);
+    let printed = lab.exits_with(1, &["run", "all", "--no-report"]);
     assert_eq!(outcomes(&lab), ["passed", "passed", "failed", "passed", "failed", "passed"], "{printed}");
     assert!(lab.read("data/integration-tests.json").contains(r#""one_key": "inconclusive""#));
     assert!(printed.contains("the value never appeared on f1"), "{printed}");
@@ -159,7 +160,7 @@ fn a_failed_start_is_the_result_only_of_the_first_test() {
         ("[ -e data/W1 ]", [fail, open, open, open, open, open]),
     ] {
         let lab = users_node(&format!("if {exits_if}; then exit 1; fi"));
-        let printed = lab.ok(&["run", "all", "--max-delay-ms", "300"]);
+        let printed = lab.exits_with(i32::from(expected.contains(&fail)), &["run", "all", "--max-delay-ms", "300"]);
         assert_eq!(outcomes(&lab), expected, "{exits_if}: {printed}");
         for quorum in [1, 3] {
             let detail = format!("the nodes did not start at W = {quorum} with a delay of 0 to 200 ms: ");

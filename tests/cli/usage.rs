@@ -13,7 +13,7 @@ fn the_help_lists_every_public_command_once_with_the_lab_first() {
         assert_eq!(listed, usize::from(!command.is_hide_set()), "{}: {help}", command.get_name());
     }
     assert!(help.contains("--config <FILE>") && help.contains("Exit status:"), "{help}");
-    assert!(help.contains("integration tests do not affect the exit status"), "{help}");
+    assert!(help.contains("A failed integration test makes `run` exit with 1"), "{help}");
 }
 
 #[test]

@@ -236,7 +236,7 @@ fn the_report_attributes_divergence_to_cancelled_replication() {
     let config = CONFIG.replace("200", "1000").replace("_s = 1", "_s = 5");
     let lab = Lab::new(&format!("{config}dump.by = 'reads'"));
     submit(&lab, "", "cancels");
-    let summary = lab.ok(&["run", "all", "--writes", "40"]);
+    let summary = lab.exits_with(1, &["run", "all", "--writes", "40"]);
     assert!(summary.contains("probably diverged because"), "{summary}");
     assert!(lab.read("report/report.md").contains("The likely cause is that only W followers store each write"));
 }

@@ -31,8 +31,7 @@ fn failures(mode: &str, requests: &[&str]) -> ([String; 2], [String; 2]) {
     let lab = Lab::new(&format!("{CONFIG}{}", requests.concat()));
     submit(&lab, "", &format!("dumps,{mode}"));
     let graded = conformance(&lab, "--only read-after-write,replication --write json=out").stdout;
-    let tested = lab.ok(&["run", "all", "--no-report"]);
-    let saved = json(&lab, "data/integration-tests.json");
+    let (saved, tested) = run_all(&lab);
     let results = saved["tests"].as_array().unwrap().iter().filter(|result| result["outcome"] != "passed");
     let tests: Vec<&str> = results.map(|result| result["test"].as_str().unwrap()).collect();
     ([failed_checks(&json(&lab, "out")[0]), tests.join(", ")], [graded, tested])
@@ -42,8 +41,15 @@ fn failures(mode: &str, requests: &[&str]) -> ([String; 2], [String; 2]) {
 fn integration_tests(mode: &str) -> (Value, String) {
     let lab = Lab::new(&format!("{CONFIG}{READ}{DUMP}").replace("followers = 1", "followers = 2\nquorums = [1]"));
     submit(&lab, "", &format!("dumps,{mode}"));
-    let printed = lab.ok(&["run", "all", "--no-report"]);
-    (json(&lab, "data/integration-tests.json"), printed)
+    run_all(&lab)
+}
+
+/// Returns the saved integration tests and the output, and asserts that the exit code agrees with the tests.
+fn run_all(lab: &Lab) -> (Value, String) {
+    let ended = lab.run(&["run", "all", "--no-report"]);
+    let saved = json(lab, "data/integration-tests.json");
+    assert_eq!(ended.code, Some(i32::from(outcomes(&saved).contains(&"failed"))), "{ended:?}");
+    (saved, ended.stdout)
 }
 
 fn outcomes(saved: &Value) -> Vec<&str> {

@@ -103,7 +103,7 @@ fn an_impossible_quorum_is_tested_once_the_leader_accepts_writes() {
                 let lab = log(mode);
                 let ended = conformance(&lab, "--only impossible-quorum");
                 assert_eq!(ended.code, Some(code), "{mode}: {ended:?}");
-                let printed = lab.ok(&["run", "all", "--no-report"]);
+                let printed = lab.exits_with(code, &["run", "all", "--no-report"]);
                 let test = &json(&lab, "data/integration-tests.json")["tests"][3];
                 assert_eq!([&test["test"], &test["outcome"]], ["impossible_quorum", outcome], "{mode}: {printed}");
             });

@@ -3,7 +3,6 @@
 use std::fs;
 
 use labctl_test_support::lab::{Lab, SMALL};
-use labctl_test_support::require;
 
 use crate::conformance::{CONFIG, ROOT, conformance, fake_program, json, shell, submit};
 
@@ -65,26 +64,15 @@ fn the_action_downloads_its_own_version() {
 }
 
 #[test]
-#[ignore = "needs jq"]
-fn the_lab_workflow_fails_only_if_an_integration_test_failed() {
-    require::command("jq", "--version");
+fn the_lab_workflow_checks_consistency_after_a_failed_run_that_wrote_a_report() {
     let workflow = fs::read_to_string(format!("{ROOT}/.github/workflows/lab.yml")).unwrap();
-    let step = workflow.split("- name: ").find(|step| step.starts_with("Check the integration tests")).unwrap();
-    let (_, script) = step.split_once("run: |").unwrap();
+    let step = workflow.split("- name: ").find(|step| step.starts_with("Check consistency")).unwrap();
+    assert!(step.contains("if: ${{ !cancelled() && ") && step.contains("hashFiles('report/report.md')"), "{step}");
     let lab = Lab::new(SMALL);
-    assert_eq!(shell(&lab, script).code, Some(0), "without a file");
-
-    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
-    let mut saved = json(&lab, "data/integration-tests.json");
-    saved["one_key"] = "diverged".into();
-    for (outcome, code) in [("passed", 0), ("inconclusive", 0), ("not_applicable", 0), ("failed", 1)] {
-        saved["tests"][2]["outcome"] = outcome.into();
-        saved["tests"][4]["outcome"] = outcome.into();
-        fs::write(lab.path("data/integration-tests.json"), saved.to_string()).unwrap();
-        let ended = shell(&lab, script);
-        assert_eq!(ended.code, Some(code), "{ended:?}");
-        assert_eq!(ended.stdout.contains("tests: followers_apply, followers_match."), code == 1, "{ended:?}");
-    }
+    lab.ok(&["run", "all", "--backend", "sim"]);
+    assert!(lab.path("report/report.md").exists());
+    lab.shell(&step.split_once("run: ").unwrap().1.replace("cargo run --", "labctl"));
+    assert!(lab.read("report/check-consistency.txt").contains("W=1 "));
 }
 
 #[test]

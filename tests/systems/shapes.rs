@@ -103,6 +103,7 @@ fn capped_quorum() {
     let shape = measured("01-capped-quorum");
     FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
     let tested = shape.labctl(&["run", "all", "--resume", "--backend", "process", "--no-report"]);
+    assert_eq!(tested.code, Some(1), "{tested:?}");
     assert!(tested.stdout.contains("FAILED: A write fails if the quorum is impossible"), "{tested:?}");
     // The node silently caps W=4 at its three followers. Only the command line accepts such a quorum.
     let capped = shape.labctl(&["run", "4", "--backend", "process"]);

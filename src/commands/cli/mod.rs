@@ -96,7 +96,7 @@ impl From<Exit> for ExitCode {
 fn exit_codes() -> String {
     let lines = Exit::ALL.map(|(exit, meaning)| format!("\n  {:>3}  {meaning}", exit as u8));
     format!(
-        "Exit status:{}\n\nThe results of the integration tests do not affect the exit status.\n\
+        "Exit status:{}\n\nA failed integration test makes `run` exit with 1; an inconclusive test does not.\n\
          Only `run` and `check-consistency` check the expectations `consistent_at` and `guarantees`.",
         lines.concat()
     )

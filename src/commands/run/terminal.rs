@@ -250,6 +250,9 @@ impl Observer for Terminal<'_> {
         if tests.as_ref().is_some_and(|tests| tests.has_failed(IntegrationTest::OwnCopies)) {
             self.withdraw_matches(round, &mut result);
         }
+        if tests.as_ref().is_some_and(|tests| tests.failed().next().is_some()) {
+            result.exits.push(Exit::Expectation);
+        }
         result.integration_tests = tests;
         self.outcome.rounds.push(result);
     }

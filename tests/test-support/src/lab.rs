@@ -140,8 +140,13 @@ impl Lab {
 
     /// Runs labctl, asserts that it succeeds, and returns its standard output.
     pub fn ok(&self, args: &[&str]) -> String {
+        self.exits_with(0, args)
+    }
+
+    /// Runs labctl, asserts its exit code, and returns its standard output.
+    pub fn exits_with(&self, code: i32, args: &[&str]) -> String {
         let ended = self.run(args);
-        assert_eq!(ended.code, Some(0), "{args:?}: {}", ended.stderr);
+        assert_eq!(ended.code, Some(code), "{args:?}: {}{}", ended.stdout, ended.stderr);
         ended.stdout
     }
 
