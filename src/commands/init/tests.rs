@@ -175,3 +175,19 @@ fn an_error_does_not_repeat_a_password() {
     let message = check("default = \"postgres://me:hunter2@127.0.0.1/app\" x").unwrap_err().to_string();
     assert!(message.contains("postgres://***@") && !message.contains("hunter2"), "{message}");
 }
+
+#[test]
+fn the_file_has_the_report_lines_and_says_what_the_seed_determines() {
+    let lab = ["--command", "node", "--interface", "lab"];
+    let custom = ["--command", "node", "--write", "PUT /{key}/{value}", "--read", "GET /{key}"];
+    for (interface, delays, expected) in [
+        (&lab[..], "own", "only if your leader draws them from DELAY_SEED"),
+        (&lab, "proxies", "it determines the delays of labctl's proxies"),
+        (&custom, "own", "no need for a `seed`"),
+    ] {
+        let text = file(&[interface, &["--delays", delays]].concat());
+        assert!(text.contains(expected) && text.contains("\n[report]\n# author = "), "{text}");
+        assert_eq!(text.contains("\nseed = 42 "), !expected.contains("no need"), "{text}");
+        super::check(&text.replace("# author", "author").replace("# title", "title")).unwrap();
+    }
+}

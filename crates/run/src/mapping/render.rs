@@ -8,7 +8,7 @@ use super::description::{
     Api, Compose, DelayUnit, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment,
     QuorumSetting, Read, RequestText, Start, Timeouts,
 };
-use labctl_core::config::{Concurrency, Workload};
+use labctl_core::config::{Concurrency, Experiment, Workload};
 
 /// The `lab` preset already sets these variables, so the generated file omits them.
 const LAB_QUORUM: &str = "WRITE_QUORUM";
@@ -23,11 +23,17 @@ pub fn render(system: &Description) -> String {
 schema = 1
 default = "{name}"
 
+# To put your name on the report, remove the # before a line below, and edit its text.
+[report]
+# author = ["Your Name", "Your Group"]
+# title = "Lab 4: leaders and followers"
+
 # Measures {name} at each write quorum.
 [experiment.{name}]
 system = "{name}"
 {quorums}
 followers = {followers}
+{seed}
 
 # The replication delay from the leader to a follower.
 [experiment.{name}.network]
@@ -45,6 +51,7 @@ kind = "http"
 "#,
         quorums = commented(&format!("quorums = {}", quorums(system)), quorums_comment(system)),
         followers = system.followers,
+        seed = seed(system),
         shortest = system.bounds_ms.0,
         longest = system.bounds_ms.1,
         timeouts = timeouts(&system.timeouts),
@@ -73,6 +80,17 @@ fn commented(setting: &str, comment: &str) -> String {
 
 fn push(text: &mut String, setting: &str, comment: &str) {
     let _ = writeln!(text, "{}", commented(setting, comment));
+}
+
+/// The `seed` line, which says what the seed determines for these nodes. It is only a comment if the seed cannot affect them.
+fn seed(system: &Description) -> String {
+    let receives_seed = system.paths.is_none() && matches!(system.start, Start::Started { .. });
+    let comment = match system.delays {
+        Delays::Proxies => "choose your own; it determines the delays of labctl's proxies",
+        _ if receives_seed => "determines the delays only if your leader draws them from DELAY_SEED",
+        _ => return "# There is no need for a `seed`: your nodes draw their own delays.".to_owned(),
+    };
+    commented(&format!("seed = {}", Experiment::default().seed), comment)
 }
 
 fn concurrency(concurrency: Concurrency) -> String {
