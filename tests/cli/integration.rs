@@ -127,11 +127,17 @@ fn a_failed_test_is_prominent_and_fails_the_run_after_its_report() {
 
     let report = lab.read("report/report.md");
     assert!(report.split("\n## ").next().unwrap().contains(warning), "{report}");
-    for expected in ["| `GET /debug/store` | all |", "| `MAX_DELAY_MS` | `20` |", "| `a\\|'b` |", "`node.sh`"] {
+    for expected in [
+        "| `GET /debug/store` | all |",
+        "| `GET /health` | all |",
+        "| `MAX_DELAY_MS` | `20` |",
+        "| `a\\|'b` |",
+        "`node.sh`",
+    ] {
         assert!(report.contains(expected), "{expected}: {report}");
     }
     assert!(report.contains("\n> PUT /kv/k") && report.contains("\n< 200\n< {\"status\":\"ok\""), "{report}");
-    for absent in ["no defect", "hunter2", "node/src", "/debug/trace"] {
+    for absent in ["no defect", "hunter2", "node/src", "/debug/trace", "`GET /`"] {
         assert!(!report.contains(absent), "{absent}: {report}");
     }
     lab.exits_with(1, &["run", "all", "--resume", "--no-report"]);

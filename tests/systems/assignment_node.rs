@@ -56,6 +56,11 @@ fn the_lab_polls_the_dumps_and_passes_the_integration_tests() {
     lab.ok(&["run", "all", "--writes", "20"]);
     let outcomes = column(&lab.read("data/W1/reads.csv"), "outcome");
     assert!(outcomes.contains(&"found".to_owned()) && !outcomes.contains(&"failed".to_owned()), "{outcomes:?}");
+    let report = lab.read("report/report.md");
+    assert!(
+        report.contains("| `GET /kv/{key}` | leader |") && report.contains("| `GET /debug/store` | all |"),
+        "{report}"
+    );
     let saved = json(&lab, "data/integration-tests.json");
     let tests = saved["tests"].as_array().unwrap();
     assert!(tests.len() == 6 && tests.iter().all(|test| test["outcome"] == "passed"), "{tests:?}");

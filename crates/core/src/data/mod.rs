@@ -16,6 +16,7 @@ mod manifest;
 mod own_files;
 mod placement;
 mod read;
+mod requests;
 mod row_order;
 mod rows;
 mod saved;
@@ -52,6 +53,7 @@ pub use manifest::{
     Unreadable, config_sha256,
 };
 pub use placement::{NewRuns, Placement};
+pub use requests::{RequestKind, ServedRequests};
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 pub use saved::{SavedExperiment, SavedRun};
 #[doc(hidden)]

@@ -11,7 +11,7 @@ use super::files::{invalid, read_csv, read_json, read_rows};
 use super::manifest::OLDEST_SCHEMA;
 use super::{
     ARCHIVE_PREFIX, ArrivalRow, COMPOSE_LOG, ClientHistory, DataError, EXAMPLE_WRITE_LOG, FailoverRecord, FaultRow,
-    HistoryRow, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot, WriteRow, at_once,
+    HistoryRow, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, ServedRequests, Snapshot, WriteRow, at_once,
 };
 use crate::model::{Micros, NodeId, Packed, Project, RowIndex, TIME_LIMIT, TimeSpan};
 
@@ -54,7 +54,7 @@ impl RunData {
 fn quoted_logs(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     const MAX_BYTES: u64 = 64 << 10;
     let mut logs = BTreeMap::new();
-    for name in [COMPOSE_LOG, EXAMPLE_WRITE_LOG] {
+    for name in [COMPOSE_LOG, EXAMPLE_WRITE_LOG, ServedRequests::LOG] {
         let path = folder.join(format!("logs/{name}.log"));
         // A symbolic link could copy any file into the report.
         if fs::symlink_metadata(&path).is_ok_and(|file| file.is_file() && file.len() <= MAX_BYTES)

@@ -2,7 +2,7 @@
 
 use labctl_core::config::{Experiment, labnode_environment};
 use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
-use labctl_core::data::{Manifest, RunData, WriteOutcome};
+use labctl_core::data::{Manifest, RunData, ServedRequests, WriteOutcome};
 use labctl_core::model::{NodeId, SystemName};
 use labctl_text::truncated;
 use serde_json::Value;
@@ -21,14 +21,19 @@ const FOLLOWER_VARIABLE: &str = "REPLICATION_ORDER";
 pub struct Listings {
     pub compose: Option<String>,
     pub request: Option<String>,
+    pub served: Option<ServedRequests>,
 }
 
 impl Listings {
     pub(super) fn of(run: &RunData) -> Self {
         let mut listings = if run.manifest.system_name() == SystemName::LABNODE {
-            Self { compose: Some(labnode_services(&run.manifest)), request: labnode_write(run) }
+            Self { compose: Some(labnode_services(&run.manifest)), request: labnode_write(run), served: None }
         } else {
-            Self { compose: recorded(run, COMPOSE_LOG), request: recorded(run, EXAMPLE_WRITE_LOG) }
+            Self {
+                compose: recorded(run, COMPOSE_LOG),
+                request: recorded(run, EXAMPLE_WRITE_LOG),
+                served: ServedRequests::of(run),
+            }
         };
         if run.manifest.backend.name != "compose" {
             listings.compose = None;

@@ -1,28 +1,18 @@
 //! Template variables that describe the measured nodes: their services, endpoints, environment and source files.
 
-use labctl_core::config::with_stars;
 use labctl_core::data::Manifest;
 use labctl_core::model::SystemName;
 use labctl_metrics::{ExperimentAnalysis, RunAnalysis};
 use serde::Serialize;
 use serde_json::Value;
 
+use super::endpoints::{Endpoint, endpoints};
 use super::user_text::{code, code_in_paragraph};
 use super::variables::{Variable, of_labnode, of_mapping};
 use crate::layout::number::listed;
 
 /// The report names this many source files, and counts the rest.
 const MAX_SOURCES: usize = 30;
-
-/// The tables of an HTTP mapping that define a request, with the nodes that serve it and its purpose.
-const REQUESTS: [(&str, &str, &str); 6] = [
-    ("write", "leader", "Writes a value."),
-    ("read", "all", "Returns the node's value for a key."),
-    ("dump", "all", "Returns all of the node's data."),
-    ("ready", "all", "Shows that the node has started."),
-    ("set_quorum", "leader", "Sets W before a run."),
-    ("reset", "all", "Empties the node before a run."),
-];
 
 /// Text that comes from a user's mapping is already formatted as code.
 #[derive(Serialize)]
@@ -41,13 +31,6 @@ pub(super) struct Deployment {
 }
 
 #[derive(Serialize)]
-struct Endpoint {
-    request: String,
-    served_by: &'static str,
-    purpose: String,
-}
-
-#[derive(Serialize)]
 struct Compose {
     file: String,
     leader: String,
@@ -57,6 +40,7 @@ struct Compose {
 impl Deployment {
     pub(super) fn new(report: &ExperimentAnalysis, run: &RunAnalysis) -> Self {
         let manifest = &run.manifest;
+        let records: Vec<_> = report.all_rounds().filter_map(|run| run.listings.served.as_ref()).collect();
         let settings: Value = manifest.config.system.settings.parse().unwrap_or_default();
         let is_http = manifest.config.system.kind.as_str() == "http";
         let is_compose = manifest.backend.name == "compose";
@@ -68,7 +52,7 @@ impl Deployment {
             Vec::new()
         };
         Self {
-            endpoints: if is_http { endpoints(&settings) } else { Vec::new() },
+            endpoints: if is_http { endpoints(&settings, &records, manifest.config.followers) } else { Vec::new() },
             variables,
             compose: if is_compose { compose(&settings["start"]["compose"], manifest) } else { None },
             sources: sources(&manifest.sources),
@@ -76,27 +60,6 @@ impl Deployment {
             has_request_listing: run.listings.request.is_some(),
         }
     }
-}
-
-fn endpoints(settings: &Value) -> Vec<Endpoint> {
-    let mut endpoints = Vec::new();
-    for (name, usual_nodes, purpose) in REQUESTS {
-        let table = &settings[name];
-        let Some(request) = table["request"].as_str() else { continue };
-        let served_by = match table["to"].as_str().or_else(|| table["of"].as_str()) {
-            Some("all") => "all",
-            Some("leader") => "leader",
-            Some("followers") => "followers",
-            _ => usual_nodes,
-        };
-        let body = table.get("json").map(|json| format!(" The body is {}.", code(&with_stars(&json.to_string()))));
-        endpoints.push(Endpoint {
-            request: code(&with_stars(request)),
-            served_by,
-            purpose: format!("{purpose}{}", body.unwrap_or_default()),
-        });
-    }
-    endpoints
 }
 
 fn compose(table: &Value, manifest: &Manifest) -> Option<Compose> {

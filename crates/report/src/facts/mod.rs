@@ -9,6 +9,7 @@ mod checks;
 mod consistency;
 mod deployment;
 mod durability;
+mod endpoints;
 mod integration;
 mod latency;
 mod lists;

@@ -1,12 +1,13 @@
-//! The listings that a report quotes: an excerpt of the user's Compose file, and one write with its response.
+//! The listings that a report quotes: an excerpt of the user's Compose file, one write with its response, and the nodes
+//! that served each request.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock};
 
 use crate::explained::Explained;
-use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
+use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG, RequestKind, ServedRequests};
 use labctl_core::input::{MIB, masked_listing, read_text, without_passwords};
-use labctl_core::model::{ContainerSpec, Hosting, NodeId, ProjectSpec};
+use labctl_core::model::{ContainerSpec, Hosting, NodeId, ProjectSpec, ignore_poison};
 
 /// The settings of a service that are quoted. Others, such as a command, can spread a credential over several lines.
 const QUOTED_SETTINGS: [&str; 6] = ["<<", "extends", "build", "image", "ports", "environment"];
@@ -16,11 +17,16 @@ const MAX_LINES_PER_SERVICE: usize = 12;
 pub(super) struct Listings {
     hosting: Hosting,
     write: OnceLock<String>,
+    served: Mutex<ServedRequests>,
 }
 
 impl Listings {
-    pub(super) const fn new(hosting: Hosting) -> Self {
-        Self { hosting, write: OnceLock::new() }
+    pub(super) fn new(hosting: Hosting) -> Self {
+        Self { hosting, write: OnceLock::new(), served: Mutex::default() }
+    }
+
+    pub(super) fn record_served(&self, kind: RequestKind, node: NodeId) {
+        ignore_poison(self.served.lock()).add(kind, node);
     }
 
     /// Keeps the first write, without its headers.
@@ -36,7 +42,7 @@ impl Listings {
 
     /// The listings, by the name of their log.
     pub(super) fn logs(&self) -> BTreeMap<String, String> {
-        let mut logs = BTreeMap::new();
+        let mut logs = BTreeMap::from([(ServedRequests::LOG.to_owned(), ignore_poison(self.served.lock()).to_log())]);
         if let Some(write) = self.write.get() {
             logs.insert(EXAMPLE_WRITE_LOG.to_owned(), write.clone());
         }

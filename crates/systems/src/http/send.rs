@@ -18,6 +18,7 @@ use crate::delays::Quiet;
 use crate::explained::{Explained, Rule};
 use crate::session::{Found, PlannedWrite, SessionError, WriteAnswer};
 use labctl_core::config::{Experiment, RESPONSE_MARGIN, SystemSettings};
+use labctl_core::data::RequestKind;
 use labctl_core::input::is_secret_name;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, WriteOutcome, ignore_poison};
 
@@ -205,6 +206,9 @@ impl HttpSession {
         let response = done.result.unwrap_or_else(WriteAnswer::none);
         let response =
             WriteAnswer { http_status: done.sent.status(), answered_us: Some(done.sent.ended_us), ..response };
+        if response.outcome == WriteOutcome::Ok {
+            self.listings.record_served(RequestKind::Write, node);
+        }
         (response, done.explained)
     }
 
@@ -216,7 +220,13 @@ impl HttpSession {
             Some(Found { value, version: None }) => shortened(value),
             None => "the node does not have the key".to_owned(),
         };
-        self.exchange(node, request, SMALL, filters, |response, outputs| rules.judge(response, outputs), describe).await
+        let judge = |response: &HttpResponse, outputs| rules.judge(response, outputs);
+        let done = self.exchange(node, request, SMALL, filters, judge, describe).await;
+        // A node without this request also returns 404, so only a value is evidence.
+        if matches!(done.result, Ok(Some(_))) {
+            self.listings.record_served(RequestKind::Read, node);
+        }
+        done
     }
 
     pub(super) async fn send_dump(
@@ -237,7 +247,11 @@ impl HttpSession {
         };
         let filters = (vec![("dump.entries", self.lenient_entries.as_ref().unwrap_or(&rules.entries))], Take::All);
         let describe = |entries: &Entries| format!("{} entries", entries.store.len());
-        self.exchange(node, exchange.fill(&self.values()), limits, filters, judge, describe).await
+        let done = self.exchange(node, exchange.fill(&self.values()), limits, filters, judge, describe).await;
+        if done.result.is_ok() {
+            self.listings.record_served(RequestKind::Dump, node);
+        }
+        done
     }
 
     /// Adds a remedy to an error, and refuses a message such as `{"status": "ok"}`, which is also a plain dictionary.
@@ -277,11 +291,32 @@ impl HttpSession {
 
     fn ready_exchange(&self) -> Exchange {
         let ready = self.settings.ready.clone();
-        ready.unwrap_or_else(|| Exchange { status: Vec::new(), ..Exchange::constant("GET /", None) })
+        ready.unwrap_or_else(|| any_status(RequestKind::DEFAULT_READY))
     }
 
     pub(super) async fn send_ready(&self, node: NodeId) -> Done<()> {
-        self.exchange_status(node, &self.ready_exchange(), READY, "ready.status", "the node is ready").await
+        let done = self.exchange_status(node, &self.ready_exchange(), READY, "ready.status", "the node is ready").await;
+        // The default check accepts any status, even if the node has no such request.
+        if done.result.is_ok() && (self.settings.ready.is_some() || is_success(&done.sent)) {
+            self.listings.record_served(RequestKind::Ready, node);
+        }
+        done
+    }
+
+    /// Records which nodes have the conventional health check, unless the mapping has its own or would read a key with it.
+    pub(super) async fn try_health_check(&self) {
+        let request = any_status(RequestKind::HEALTH).fill(&self.values());
+        let values = RequestValues { key: "health", ..self.values() };
+        let is_read = self.settings.read.as_ref().is_some_and(|read| read.exchange.fill(&values).path == request.path);
+        if self.settings.ready.is_some() || is_read {
+            return;
+        }
+        let responses = join_all(NodeId::all(self.followers).map(|node| self.client.send(node, &request, READY))).await;
+        for (node, sent) in NodeId::all(self.followers).zip(responses) {
+            if is_success(&sent) {
+                self.listings.record_served(RequestKind::Health, node);
+            }
+        }
     }
 
     /// Opens connections in advance to each node that keeps them open. The leader is last, because a follower that
@@ -298,14 +333,24 @@ impl HttpSession {
     pub(super) async fn send_preparation(
         &self,
         preparation: &Preparation,
+        kind: RequestKind,
         key: &'static str,
         nodes: impl Iterator<Item = NodeId>,
     ) -> Result<(), SessionError> {
         for node in nodes.filter(|node| node.is_leader() || preparation.to == Receivers::All) {
             self.exchange_status(node, &preparation.exchange, SMALL, key, "").await.into_result()?;
+            self.listings.record_served(kind, node);
         }
         Ok(())
     }
+}
+
+fn any_status(request: &'static str) -> Exchange {
+    Exchange { status: Vec::new(), ..Exchange::constant(request, None) }
+}
+
+fn is_success(sent: &ExchangeResult) -> bool {
+    sent.status().is_some_and(|status| (200..300).contains(&status))
 }
 
 /// The first rule that failed.

@@ -18,6 +18,7 @@ use crate::session::{
     Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
     store_dump,
 };
+use labctl_core::data::RequestKind;
 use labctl_core::model::{Endpoints, NodeId, StoreDump, Version, WriteOutcome, ignore_poison};
 
 const CONCURRENT_READS: usize = 8;
@@ -94,7 +95,7 @@ impl HttpSession {
     /// Sends W to the nodes, if the system sets it by request.
     async fn send_quorum(&self, nodes: impl Iterator<Item = NodeId>) -> Result<(), SessionError> {
         match &self.settings.set_quorum {
-            Some(set) => self.send_preparation(set, "set_quorum.status", nodes).await,
+            Some(set) => self.send_preparation(set, RequestKind::SetQuorum, "set_quorum.status", nodes).await,
             None => Ok(()),
         }
     }
@@ -148,7 +149,11 @@ impl Session for HttpSession {
     }
 
     fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        async { self.listings.logs() }.boxed()
+        let notes = async {
+            self.try_health_check().await;
+            self.listings.logs()
+        };
+        notes.boxed()
     }
 
     fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
@@ -193,7 +198,7 @@ impl Session for HttpSession {
         let nodes = || NodeId::followers(self.followers).chain([NodeId::Leader]);
         let prepare = async move {
             if let Some(reset) = &self.settings.reset {
-                self.send_preparation(reset, "reset.status", nodes()).await?;
+                self.send_preparation(reset, RequestKind::Reset, "reset.status", nodes()).await?;
             }
             self.send_quorum(nodes()).await
         };
