@@ -34,6 +34,7 @@ pub fn analyze(
         others: compared,
         left_out: saved.left_out.iter().cloned().chain(saved.skipped_runs()).collect(),
         one_key: saved.one_key,
+        grade: saved.grade()?,
         configured: configured.cloned(),
     };
     ExperimentAnalysis::new(input).ok_or(ReportError::NoRuns)

@@ -19,6 +19,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "sections/summary.md",
     "sections/setup.md",
     "sections/tests.md",
+    "sections/grade.md",
     "sections/files.md",
     "sections/faults.md",
     "sections/reads.md",

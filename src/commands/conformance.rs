@@ -6,7 +6,10 @@ use std::path::Path;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
+use labctl_core::data::SavedGrade;
 use labctl_run::discovery::{ComposeValues, NAME};
+use labctl_run::execute::Plan;
+use tokio_util::sync::CancellationToken;
 
 use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
@@ -58,6 +61,47 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     Ok(if args.exit_zero { Exit::Success } else { exit_code(&grades, &config.marking) })
 }
 
+/// The nodes of an experiment that `labctl run` has measured.
+pub(super) struct MeasuredNodes<'a> {
+    pub(super) config: &'a Config,
+    pub(super) plan: &'a Plan,
+    /// The Compose file from which `config` was discovered.
+    pub(super) compose_file: Option<&'a Path>,
+    pub(super) backend: Option<BackendChoice>,
+}
+
+impl MeasuredNodes<'_> {
+    /// Checks the nodes as `labctl conformance NAME` does, and returns the grade with that command's exit code.
+    pub(super) async fn grade(
+        &self,
+        paths: &Paths,
+        parallel: Jobs,
+        format: Format,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<(SavedGrade, Exit)> {
+        let unmapped = self.compose_file.map(|_| assignment_config(paths, &[])).transpose()?;
+        let config = unmapped.as_ref().unwrap_or(self.config);
+        let assignment = assignment(config, paths, self.plan.name.as_str(), self.backend)?;
+        let grader =
+            Grader { only: &[], seed: seed_from_clock(), deadline: None, notify: |text| note!("{text}"), cancel };
+        let candidate = match self.compose_file {
+            Some(file) => grader.lab(&assignment, file).await?,
+            None => assignment.candidate(None, None)?,
+        };
+        let grade = grader.grade(&candidate, jobs(parallel)).await?;
+        if cancel.is_cancelled() {
+            return Err(ClusterError::Interrupted.into());
+        }
+        if format == Format::Text {
+            say!("");
+            print_node(&grade, &config.marking, candidate.is_built_in());
+        }
+        let settings = &self.plan.experiment.system.settings;
+        let saved = grade.to_saved(&config.marking, &settings.secrets(), settings.folder());
+        Ok((saved, exit_code(&[grade], &config.marking)))
+    }
+}
+
 /// The configuration for checking a user's nodes. Without a file, it is the lab's experiment with no mapping.
 fn assignment_config(paths: &Paths, names: &[&str]) -> anyhow::Result<Config> {
     if experiments::is_configured(paths) {
@@ -78,20 +122,26 @@ fn assignments<'a>(
     names: &[&'a str],
     backend: Option<BackendChoice>,
 ) -> anyhow::Result<Vec<Assignment<'a>>> {
-    let mut assignments = Vec::new();
-    for label in names.iter().copied().chain(names.is_empty().then(|| config.default.as_str())) {
-        let (name, mut experiment) = find(config, label)?;
-        // The settings that `init` has copied from the nodes' Compose file are not those of the assignment.
-        if let Some(values) = ComposeValues::of(&experiment) {
-            values.restore_defaults(&mut experiment.network);
-        }
-        assignments.push(Assignment { config, config_path: &paths.config, label, name, experiment, backend });
-    }
-    Ok(assignments)
+    let labels = names.iter().copied().chain(names.is_empty().then(|| config.default.as_str()));
+    labels.map(|label| assignment(config, paths, label, backend)).collect()
 }
 
-const fn jobs(args: &Conformance) -> Option<NonZeroU32> {
-    match args.jobs {
+fn assignment<'a>(
+    config: &'a Config,
+    paths: &'a Paths,
+    label: &'a str,
+    backend: Option<BackendChoice>,
+) -> anyhow::Result<Assignment<'a>> {
+    let (name, mut experiment) = find(config, label)?;
+    // The settings that `init` has copied from the nodes' Compose file are not those of the assignment.
+    if let Some(values) = ComposeValues::of(&experiment) {
+        values.restore_defaults(&mut experiment.network);
+    }
+    Ok(Assignment { config, config_path: &paths.config, label, name, experiment, backend })
+}
+
+const fn jobs(requested: Jobs) -> Option<NonZeroU32> {
+    match requested {
         Jobs::Auto => None,
         Jobs::Number(jobs) => Some(jobs),
     }
@@ -125,7 +175,7 @@ async fn check_each(
             (Some(_), mapping) => grader.submission(assignment, Some(Path::new(".")), mapping).await?,
             (None, mapping) => grader.submission(assignment, args.folder.as_deref(), mapping).await?,
         };
-        let mut grade = grader.grade(&candidate, jobs(args)).await?;
+        let mut grade = grader.grade(&candidate, jobs(args.jobs)).await?;
         if let Some(checkout) = &checkout {
             grade.set_version(checkout);
         }
@@ -163,7 +213,7 @@ async fn grade_class(
     }
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
     let (mut files, earlier) = GradeFiles::open_when_free(outputs, marking, args.resume, grader).await?;
-    let options = ClassOptions { resume: args.resume, jobs: jobs(args) };
+    let options = ClassOptions { resume: args.resume, jobs: jobs(args.jobs) };
     let mut saved = Vec::new();
     let mut save = |grades: &[Grade]| {
         saved = grades.to_vec();

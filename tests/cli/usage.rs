@@ -53,3 +53,14 @@ fn the_list_of_experiments_is_available_as_json() {
         (&"small".into(), &true.into(), &false.into())
     );
 }
+
+#[test]
+fn a_grade_needs_all_quorums_and_real_nodes() {
+    let lab = Lab::new(SMALL);
+    for (arguments, expected) in [("1 --grade", "pass `all`"), ("all --grade --backend sim", "is simulated")] {
+        let ended = lab.shell(&format!("labctl run {arguments}"));
+        assert!(ended.code == Some(2) && ended.stderr.contains(expected), "{ended:?}");
+    }
+    assert!(lab.ok(&["run", "all", "--grade", "--dry-run"]).contains("checks of `labctl conformance`"));
+    assert!(!lab.path("data").exists());
+}

@@ -26,6 +26,7 @@ mod failover_compose;
 mod faults;
 mod feedback;
 mod grade_files;
+mod graded_run;
 mod http;
 mod http_containers;
 mod isolation;

@@ -41,6 +41,7 @@ mod integration;
 mod live_cluster;
 mod mapping;
 mod rules;
+mod saved_grade;
 mod schedule;
 mod startup;
 mod test_cluster;

@@ -14,13 +14,11 @@ pub(crate) fn not_started(quorum: Quorum, delay: Option<String>, failed_start: &
 }
 
 pub(crate) fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict, secrets: &Secrets) -> TestResult {
-    let (outcome, detail, likely_cause) = match verdict {
-        CheckVerdict::Passes => (TestOutcome::Passed, None, None),
-        CheckVerdict::Fails(broken) => {
-            (TestOutcome::Failed, Some(format!("sent {}; got {}", broken.sent, broken.got)), broken.usually)
-        }
-        CheckVerdict::NotJudged { why } => (TestOutcome::Inconclusive, Some(why), None),
-        CheckVerdict::DoesNotApply { why } => (TestOutcome::NotApplicable, Some(why), None),
+    let outcome = verdict.outcome();
+    let (detail, likely_cause) = match verdict {
+        CheckVerdict::Passes => (None, None),
+        CheckVerdict::Fails(broken) => (Some(format!("sent {}; got {}", broken.sent, broken.got)), broken.usually),
+        CheckVerdict::NotJudged { why } | CheckVerdict::DoesNotApply { why } => (Some(why), None),
     };
     // Further lines quote a node's log, which does not belong in a report.
     let detail = detail.and_then(|detail| detail.lines().next().map(|line| secrets.redact(line)));

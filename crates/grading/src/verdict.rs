@@ -3,9 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use labctl_core::config::{CheckName, Marking, Secrets};
+use labctl_core::data::TestOutcome;
 
 /// The rule of `no-quorum`. In grades saved before labctl 0.6, its evidence can also have failed `not-early`.
 pub(crate) const NO_QUORUM: &str = "a write must fail while fewer than W followers are running";
+
+/// Replaces the evidence of a check in `hide_reasons`.
+pub(crate) const HIDDEN: &str = "Your teacher has hidden the details.";
 
 /// The outcome of a check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +61,15 @@ impl CheckVerdict {
     pub(crate) fn redact(&mut self, secrets: &Secrets) {
         if let Self::Fails(BrokenRule { got: text, .. }) | Self::NotJudged { why: text } = self {
             *text = secrets.redact(text);
+        }
+    }
+
+    pub(crate) const fn outcome(&self) -> TestOutcome {
+        match self {
+            Self::Passes => TestOutcome::Passed,
+            Self::Fails(_) => TestOutcome::Failed,
+            Self::NotJudged { .. } => TestOutcome::Inconclusive,
+            Self::DoesNotApply { .. } => TestOutcome::NotApplicable,
         }
     }
 
@@ -233,11 +246,7 @@ impl CheckReport {
     #[doc(hidden)]
     #[must_use]
     pub fn lines_for_students(&self, repeat: &str, marking: &Marking) -> Vec<String> {
-        if self.is_hidden(marking) {
-            vec!["Your teacher has hidden the details.".to_owned()]
-        } else {
-            self.lines(repeat)
-        }
+        if self.is_hidden(marking) { vec![HIDDEN.to_owned()] } else { self.lines(repeat) }
     }
 
     /// For example, `failed 2 of 3 times`. Empty if the check did not fail.

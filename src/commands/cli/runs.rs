@@ -63,6 +63,9 @@ pub(crate) struct Run {
     /// Measure N values of W in parallel; `auto` measures all of them in parallel if the expected CPU load is low
     #[arg(short, long, value_name = "N|auto", default_value = "auto")]
     pub jobs: Jobs,
+    /// After `all`, also run the checks of `conformance`, and add the grade to the data and the report
+    #[arg(long)]
+    pub grade: bool,
     /// Print the plan without running it, always as text
     #[arg(long)]
     pub dry_run: bool,

@@ -3,6 +3,7 @@
 mod discovered;
 mod drawn_seed;
 mod expectations;
+mod grade;
 mod list;
 mod plan;
 mod progress;
@@ -20,6 +21,7 @@ use labctl_run::machine;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
+use self::grade::Grading;
 use self::plan::report_folder;
 use self::terminal::{Archived, Outcome, RoundResult, Terminal};
 use super::cover::ChosenCover;
@@ -46,11 +48,12 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let activity = Activity::new("exiting");
     let _heartbeat = heartbeat::start();
     let candidates = discovered::candidates(paths, args);
-    let (config, cancel) = match discovered::lab(paths, candidates.as_ref(), args)? {
-        Some(file) if args.dry_run => return Ok(discovered::describe(&file)),
+    let compose_file = discovered::lab(paths, candidates.as_ref(), args)?;
+    let (config, cancel) = match &compose_file {
+        Some(file) if args.dry_run => return Ok(discovered::describe(file)),
         Some(file) => {
             let cancel = signals::cancel_on_signal(activity.clone())?;
-            (discovered::config(&file, &activity, &cancel).await?, Some(cancel))
+            (discovered::config(file, &activity, &cancel).await?, Some(cancel))
         }
         None => (lab.file.clone().map_or_else(|| experiments::built_in(paths), Ok)?, None),
     };
@@ -61,6 +64,9 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let plans = plan::from_arguments(&config, paths, args)?;
     for plan in &plans {
         plan.check_memory(!args.no_report)?;
+    }
+    if args.grade {
+        grade::check_plans(&plans)?;
     }
     let schedule = Schedule::new(&plans)?;
     for plan in &plans {
@@ -115,7 +121,12 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let mut terminal = Terminal::new(lab, args, &config, &activity);
     let result = schedule.run(&mut terminal, &cancel).await;
     let mut outcome = terminal.into_outcome();
-    let result = result.and(plans.iter().try_for_each(|plan| drawn_seed::remember(plan, args)));
+    let mut result = result.and(plans.iter().try_for_each(|plan| drawn_seed::remember(plan, args)));
+    if args.grade && result.is_ok() && !cancel.is_cancelled() {
+        activity.set("stopping the nodes");
+        let grading = Grading { lab, args, config: &config, compose_file: compose_file.as_deref(), cancel: &cancel };
+        result = grading.grade_all(&plans, &mut outcome.rounds).await;
+    }
 
     // Each report compares its experiment with the others, so the reports follow all runs.
     activity.set("finishing the report");
@@ -156,6 +167,9 @@ fn print_schedule(schedule: &Schedule, config: &Config, paths: &Paths, args: &Ru
     }
     for round in schedule.rounds() {
         say!("{}", plan::describe(round));
+        if args.grade && round.number == round.plan.rounds {
+            say!("  then the checks of `labctl conformance`");
+        }
         if !args.no_report {
             say!("  report -> {}", report_folder(&round.plan.name, config, paths).display());
         }

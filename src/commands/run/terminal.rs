@@ -17,7 +17,9 @@ use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
 use crate::commands::{own_text, report};
 use crate::config::{Config, ExperimentName};
-use crate::data::{BuildProfile, IntegrationTest, IntegrationTests, LEADER, Lock, Manifest, RunData, TestOutcome};
+use crate::data::{
+    BuildProfile, IntegrationTest, IntegrationTests, LEADER, Lock, Manifest, RunData, SavedGrade, TestOutcome,
+};
 use crate::metrics::{
     Distortion, MissingEvidence, NothingWritten, Overhead, RunConsistency, Summary, WriteFailures, faults_left_out,
 };
@@ -32,7 +34,7 @@ pub(super) struct RoundResult {
     /// The round number, if there are several rounds.
     #[serde(skip_serializing_if = "Option::is_none")]
     round: Option<u32>,
-    backend: &'static str,
+    pub(super) backend: &'static str,
     runs: Vec<Summary>,
     #[serde(serialize_with = "paths_as_text")]
     pub(super) written: Vec<PathBuf>,
@@ -44,6 +46,9 @@ pub(super) struct RoundResult {
     /// The results of the integration tests, if they were run.
     #[serde(skip_serializing_if = "Option::is_none")]
     integration_tests: Option<IntegrationTests>,
+    /// The saved result of `--grade`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) grade: Option<SavedGrade>,
     /// The exit codes that the runs and their report call for.
     #[serde(skip)]
     pub(super) exits: Vec<Exit>,
@@ -151,6 +156,7 @@ impl Observer for Terminal<'_> {
             expectations_missed: Vec::new(),
             nothing_written: Vec::new(),
             integration_tests: None,
+            grade: None,
             exits: Vec::new(),
             has_warned_about_load: false,
             has_named_log: false,

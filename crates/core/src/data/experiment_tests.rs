@@ -4,12 +4,11 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::files::read_json;
+use super::files::{read_json, replace_json};
 use super::own_files::TESTS_FILE;
 use super::versions::without_added_files;
 use super::{Conditions, DataError, DataFolder, IntegrationTests, Manifest, OneKey, read};
 use crate::model::{Fingerprint, Project, Quorum};
-use crate::output;
 
 /// The integration tests of one experiment.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -101,9 +100,6 @@ impl ExperimentTests {
     }
 
     fn write(&self, folder: &DataFolder) -> Result<(), DataError> {
-        let path = Self::path(folder);
-        let io = DataError::io(&path, "write");
-        let text = serde_json::to_string_pretty(self).map_err(|error| io(error.into()))? + "\n";
-        output::write(&path, text.as_bytes()).map_err(|error| io(error.into()))
+        replace_json(&Self::path(folder), self)
     }
 }

@@ -1,9 +1,11 @@
-//! Parses the JSON and CSV files of a run, also after an editor or a spreadsheet has saved them again.
+//! Parses the JSON and CSV files of a run, also after an editor or a spreadsheet has saved them again, and writes the
+//! JSON files next to the runs.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
 
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::DataError;
@@ -174,4 +176,11 @@ fn describe(error: &csv::Error, headers: Option<&csv::StringRecord>) -> String {
         }
         _ => error.to_string(),
     }
+}
+
+/// Creates or replaces a JSON file atomically.
+pub(super) fn replace_json(path: &Path, value: &impl Serialize) -> Result<(), DataError> {
+    let io = DataError::io(path, "write");
+    let text = serde_json::to_string_pretty(value).map_err(|error| io(error.into()))? + "\n";
+    crate::output::write(path, text.as_bytes()).map_err(|error| io(error.into()))
 }

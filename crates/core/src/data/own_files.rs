@@ -11,6 +11,8 @@ use crate::model::NodeId;
 pub(super) const LOG_INDEX: &str = ".index";
 /// The integration tests of an experiment, next to its runs.
 pub(super) const TESTS_FILE: &str = "integration-tests.json";
+/// The grade of the measured code, next to the runs.
+pub(super) const GRADE_FILE: &str = "grade.json";
 
 /// The logs of earlier releases, besides those of the nodes and proxies.
 const EARLIER_LOGS: [&str; 3] = ["adapter", "leader-info", "members"];

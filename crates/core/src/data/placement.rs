@@ -171,8 +171,10 @@ impl Placement {
         if self.has_other_tests {
             names.push(own_files::TESTS_FILE.into());
         }
-        if self.folder.join(DataFolder::FLAGS_FILE).is_file() {
-            names.push(DataFolder::FLAGS_FILE.into());
+        for name in [DataFolder::FLAGS_FILE, own_files::GRADE_FILE] {
+            if self.folder.join(name).is_file() {
+                names.push(name.into());
+            }
         }
         let archive = LabArchive::create(&self.folder, names, what, report)?;
         self.incompatible.clear();

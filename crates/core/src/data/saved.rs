@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::{
-    Conditions, Contradiction, DataError, DataFolder, ExperimentTests, LeftOut, Manifest, OneKey, OutdatedRuns, RunData,
+    Conditions, Contradiction, DataError, DataFolder, ExperimentTests, LeftOut, Manifest, OneKey, OutdatedRuns,
+    RunData, SavedGrade,
 };
 use crate::config::ExperimentName;
 
@@ -103,6 +104,14 @@ impl<'a> SavedExperiment<'a> {
     /// The runs of every round, starting with the first.
     pub fn runs(&self) -> impl Iterator<Item = &SavedRun<'a>> {
         self.first_round.iter().chain(&self.later_rounds)
+    }
+
+    /// The saved grade, if it describes the code of every run.
+    pub fn grade(&self) -> Result<Option<SavedGrade>, DataError> {
+        if self.runs().any(|run| run.in_memory.is_some()) {
+            return Ok(None);
+        }
+        SavedGrade::read(&self.folder, &Vec::from_iter(self.runs().map(|run| &run.manifest)))
     }
 
     /// The runs of every round, for reading. Fails if a later round could not be listed.

@@ -3,7 +3,7 @@
 use std::iter;
 
 use labctl_core::config::{Experiment, Pacing};
-use labctl_core::data::{LeftOut, OneKey};
+use labctl_core::data::{LeftOut, OneKey, SavedGrade};
 use labctl_core::model::ReplicationOrder;
 
 use super::limits::check_limits;
@@ -23,6 +23,7 @@ pub struct AnalyzedRuns {
     pub others: Vec<Vec<RunAnalysis>>,
     pub left_out: Vec<LeftOut>,
     pub one_key: Option<OneKey>,
+    pub grade: Option<SavedGrade>,
     /// The smallest W at which a system other than labnode is documented to lose no acknowledged write.
     pub none_lost_from: Option<u32>,
     /// The experiment as it is configured now, so that changing a limit needs no new run.
@@ -52,6 +53,7 @@ impl ExperimentAnalysis {
         if let Some(configured) = &input.configured {
             analysis.limits = check_limits(&analysis, configured);
         }
+        analysis.grade = input.grade;
         analysis.configured = input.configured;
         Some(analysis)
     }
@@ -96,6 +98,7 @@ impl ExperimentAnalysis {
             limits: JudgedQuorums::default(),
             rows: Vec::new(),
             left_out: Vec::new(),
+            grade: None,
             configured: None,
         };
         let others: Vec<_> =

@@ -14,7 +14,7 @@ mod summary;
 mod verdicts;
 
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::data::{LeftOut, OneKey};
+use labctl_core::data::{LeftOut, OneKey, SavedGrade};
 use serde::Serialize;
 
 pub use self::causes::Causes;
@@ -99,6 +99,9 @@ pub struct ExperimentAnalysis {
     pub rows: Vec<SummaryRow>,
     #[serde(skip)]
     pub left_out: Vec<LeftOut>,
+    /// The grade of the measured code, if one was saved.
+    #[serde(skip)]
+    pub grade: Option<SavedGrade>,
     /// The experiment as it is configured now, which supplies the limits. `None` if it is no longer configured.
     #[serde(skip)]
     pub configured: Option<Experiment>,

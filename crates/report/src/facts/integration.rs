@@ -54,19 +54,22 @@ fn row(result: &TestResult, config: &Experiment) -> Row {
         IntegrationTest::NotLate => "A write succeeds in time with one follower paused.",
         IntegrationTest::OwnCopies => "A follower that restarts alone lacks the write that it missed.",
     };
-    let outcome = match result.outcome {
-        TestOutcome::Passed => "passed",
-        TestOutcome::Failed => "FAILED",
-        TestOutcome::Inconclusive => "inconclusive",
-        TestOutcome::NotApplicable => "does not apply",
-    };
     Row {
         requirement: result.test.requirement(),
         method,
         quorum: result.quorum.get(),
         max_delay_ms: result.test.max_delay_ms(config),
         delay: result.test.delay_in_words(config),
-        result: outcome,
+        result: outcome_in_words(result.outcome),
+    }
+}
+
+pub(super) const fn outcome_in_words(outcome: TestOutcome) -> &'static str {
+    match outcome {
+        TestOutcome::Passed => "passed",
+        TestOutcome::Failed => "FAILED",
+        TestOutcome::Inconclusive => "inconclusive",
+        TestOutcome::NotApplicable => "does not apply",
     }
 }
 

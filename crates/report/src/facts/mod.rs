@@ -10,6 +10,7 @@ mod consistency;
 mod deployment;
 mod durability;
 mod endpoints;
+mod grade;
 mod integration;
 mod latency;
 mod lists;
@@ -47,6 +48,8 @@ pub(crate) struct Facts<'a> {
     deployment: deployment::Deployment,
     /// `None` if the integration tests were not run.
     tests: Option<integration::Tests>,
+    /// `None` unless a grade of the measured code was saved.
+    grade: Option<grade::Grade>,
     /// The recommended W, if the experiment has limits.
     recommendation: Option<String>,
     /// Each topic's detailed results for the first round, by topic ID.
@@ -75,6 +78,7 @@ impl<'a> Facts<'a> {
             checks: checks::Checks::new(report),
             deployment: deployment::Deployment::new(report, report.runs.first()?),
             tests: integration::Tests::new(report),
+            grade: report.grade.as_ref().map(grade::Grade::new),
             recommendation: limits_sentence(&report.limits),
             details: TOPICS
                 .iter()

@@ -7,6 +7,7 @@ use crate::config::Experiment;
 use crate::model::{Capabilities, Micros, NodeId, Quorum, Role, SystemFacts, SystemName, TimeSpan, Version, WriteId};
 
 mod folders;
+mod grade;
 mod untraced;
 
 fn quorum(w: i64) -> Quorum {

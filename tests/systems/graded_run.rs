@@ -1,0 +1,60 @@
+//! `labctl run all --grade`.
+
+use std::thread;
+
+use labctl_test_support::lab::{Lab, copy, files};
+use labctl_test_support::wait::wait_until;
+
+use crate::conformance::{CONFIG, json, submit};
+
+fn lab(mode: &str) -> Lab {
+    let config =
+        CONFIG.replace("followers = 3\nquorums = [1, 2, 3]", "followers = 2\nquorums = [1]\nworkload.writes = 10");
+    let lab = Lab::new(&format!("{config}dump.by = 'reads'"));
+    submit(&lab, "", mode);
+    lab
+}
+
+#[test]
+#[ignore = "needs python"]
+fn the_grade_stays_with_the_runs_of_its_code() {
+    // No integration test writes to a follower, so the exit code is that of the grade.
+    let lab = lab("any-role");
+    let printed = lab.exits_with(1, &["run", "all", "--grade"]);
+    assert!(printed.contains("6 of 6 passed"), "{printed}");
+    let score = &json(&lab, "data/grade.json")["score"];
+    let report = lab.read("report/report.md");
+    assert!(score["earned"] != 100 && report.contains(&format!("{} of 100 points", score["earned"])), "{report}");
+    assert!(report.contains(": FAILED. Sent: PUT /kv/") && !report.contains("`read-after-write`"), "{report}");
+    assert!(lab.read("report/details.md").contains("| `read-after-write` |"));
+    assert!(!lab.read("data/grade.json").contains("\"/"));
+
+    let other = Lab::new(&lab.read("experiments.toml"));
+    copy(&lab.path("data"), &other.path("data"));
+    other.ok(&["report"]);
+    assert!(files(&other.path("report")) == files(&lab.path("report")), "the reports differ");
+
+    lab.ok(&["run", "1"]);
+    assert!(lab.read("report/report.md").contains(" of 100 points"));
+
+    lab.edit("node.py", |text| text + "# edited\n");
+    lab.ok(&["run", "1"]);
+    assert!(lab.path("data/aside.1/grade.json").exists() && !lab.path("data/grade.json").exists());
+    lab.shell("cp data/aside.1/grade.json data");
+    lab.ok(&["report"]);
+    assert!(!lab.read("report/report.md").contains("Grade"));
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_grade_is_not_saved_after_an_edit_that_follows_the_runs() {
+    let lab = lab("sound");
+    let ended = thread::scope(|scope| {
+        let running = scope.spawn(|| lab.run(&["run", "all", "--grade", "--no-report"]));
+        wait_until("the integration tests", || lab.path("data/integration-tests.json").exists());
+        lab.edit("node.py", |text| text + "# edited\n");
+        running.join().unwrap()
+    });
+    assert!(ended.code == Some(4) && ended.stderr.contains("not saved, because `node.py` changed"), "{ended:?}");
+    assert!(!lab.path("data/grade.json").exists());
+}
