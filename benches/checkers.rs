@@ -10,12 +10,12 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use divan::{Bencher, Divan};
-use labctl::config::Probing;
-use labctl::data::RunData;
-use labctl::metrics::{
+use labctl_core::config::Probing;
+use labctl_core::data::RunData;
+use labctl_core::model::Quorum;
+use labctl_metrics::{
     ArrivalFigures, Durability, Expected, Lag, Latency, Overhead, PollingResults, RunConsistency, Staleness, Survival,
 };
-use labctl::model::Quorum;
 
 const WRITES: [u32; 2] = [100, 10_000];
 

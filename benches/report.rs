@@ -9,10 +9,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use divan::{Bencher, Divan};
-use labctl::data::{DataFolder, RunData};
-use labctl::metrics::Summary;
-use labctl::model::Quorum;
 use labctl::report;
+use labctl_core::data::{DataFolder, RunData};
+use labctl_core::model::Quorum;
+use labctl_metrics::Summary;
 use tempfile::TempDir;
 
 const WRITES: [u32; 2] = [100, 10_000];

@@ -2,10 +2,10 @@
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use divan::Bencher;
-use labctl::config::Experiment;
-use labctl::data::RunData;
-use labctl::model::{LinkOrder, Quorum};
-use labctl::sim::{simulate, simulate_and};
+use labctl_core::config::Experiment;
+use labctl_core::data::RunData;
+use labctl_core::model::{LinkOrder, Quorum};
+use labctl_run::sim::{simulate, simulate_and};
 use tokio_util::sync::CancellationToken;
 
 fn main() {

@@ -1,8 +1,10 @@
 //! labctl measures how the write quorum affects latency, consistency and durability.
 //!
-//! This crate is the command-line interface: [`commands`] parses the arguments, calls the libraries under `crates/` and prints
-//! the results. A program can use those libraries too: start with [`Plan`] and [`Schedule`], as `examples/library.rs` does.
-//! `docs/library.md` lists the items that a program needs, and `docs/architecture.md` describes how the crates fit together.
+//! A program runs experiments with [`Schedule::run`], and passes the runs or a [`data::SavedExperiment`] to
+//! [`report::render`], as `examples/library.rs` does. `docs/library.md` describes every name that this crate exports.
+//!
+//! The crate also contains the command-line interface, in [`commands`]. The work is done by internal crates, which
+//! `docs/architecture.md` describes.
 
 mod analysis;
 pub mod commands;
@@ -11,35 +13,53 @@ mod lab;
 
 pub use analysis::analyze;
 pub use helper::run_if_helper;
-pub use labctl_clusters as clusters;
-pub use labctl_core::{data, model, programs};
-pub use labctl_explore as explore;
-pub use labctl_grading as conformance;
 pub use labctl_grading::AssignmentTests;
-pub use labctl_history as history;
-pub use labctl_metrics as metrics;
-pub use labctl_run::execute::{FinishedRun, Observer, Plan, Round, Schedule, run_experiment};
-pub use labctl_run::{catalog, load, sim, systems};
+pub use labctl_run::execute::{FinishedRun, Observer, Plan, Round, RunObserver, Schedule, run_experiment};
+pub use labctl_run::load::Progress;
 
-/// The validated contents of `experiments.toml`, and the readers of other input files.
+/// The backends that start nodes.
+pub mod clusters {
+    pub use labctl_clusters::Backend;
+}
+
+/// The validated contents of `experiments.toml`.
 pub mod config {
-    pub use labctl_advice::round_trips::{MeasuredHost, RoundTimes, RoundTripsProblem, region_round_trips};
     pub use labctl_core::config::{
-        AfterLeaderDeath, Arrivals, Author, BackendChoice, CheckName, Clients, Coherence, Concurrency, Config,
-        ConfigError, ConfigurableKind, Cover, CoverLine, CutFrom, Elapsed, Expect, Experiment, ExperimentName, Fault,
-        FaultAction, FaultEvent, FaultKind, Fields, FollowerNetwork, FollowersByQuorum, Guarantee, KeyCount, KeyOrder,
-        Kill, LeaderChecks, MAX_SEED, Marking, Network, Overrides, Pacing, Partition, Pause, ProbeInterval, Probing,
-        Problem, Problems, Rate, ReadShare, ReadTarget, Reads, SCHEMA, Secrets, Section, Setting, Slow, Stop,
-        Successor, Survive, SwarmSettings, SystemConfig, SystemKinds, SystemSettings, Timeout, Trigger,
-        UnsupportedSetting, UnsupportedSettings, VariableError, Warning, Workload, WriteCount, ZipfExponent, choice,
-        default_experiment, default_settings, delays_file, is_default, labnode_environment, parse, refuse_pointer,
-        refuse_values, saved_text, sections, settings, variable_name,
+        BackendChoice, Config, ConfigError, Experiment, ExperimentName, Problem, SwarmSettings, parse,
     };
+}
+
+/// Saved runs.
+pub mod data {
+    pub use labctl_core::data::{
+        DataError, DataFolder, IntegrationTests, Manifest, RunData, SavedExperiment, WriteRow,
+    };
+}
+
+/// Checks a history of reads and writes for consistency violations.
+pub mod history {
+    pub use labctl_history::{Guarantee, HistoryBuilder, Kind, Operation, Outcome, check};
+}
+
+/// The results of a run, and of an experiment.
+pub mod metrics {
+    pub use labctl_metrics::{ExperimentAnalysis, RunConsistency, Summary};
+}
+
+/// The values of settings.
+pub mod model {
+    pub use labctl_core::model::{Quorum, uniform_ms};
 }
 
 /// Renders reports.
 pub mod report {
-    pub use labctl_report::*;
+    pub use labctl_metrics::SummaryRow;
+    pub use labctl_report::{Presentation, Rendered, ReportError};
 
     pub use crate::analysis::render;
+}
+
+/// The kinds of system that an experiment can measure.
+pub mod systems {
+    pub use labctl_run::systems::KINDS;
 }

@@ -2,6 +2,8 @@
 //!
 //! The directory is a crate because a package can contain only its own files, and Git for Windows does not create
 //! symbolic links.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 macro_rules! embed {
     ($($name:literal),* $(,)?) => { &[$(($name, include_str!($name))),*] };

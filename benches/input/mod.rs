@@ -1,9 +1,9 @@
 //! Benchmark input: simulated runs with a fixed seed, identical on every machine.
 
-use labctl::config::{Experiment, WriteCount};
-use labctl::data::RunData;
-use labctl::model::Quorum;
-use labctl::sim::simulate;
+use labctl_core::config::{Experiment, WriteCount};
+use labctl_core::data::RunData;
+use labctl_core::model::Quorum;
+use labctl_run::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
 /// The default experiment with this many writes.

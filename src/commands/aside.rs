@@ -4,12 +4,12 @@ use std::path::{Component, Path, PathBuf};
 
 use anyhow::bail;
 use indicatif::DecimalBytes;
+use labctl_core::data::{Archive, DataFolder};
 use labctl_core::suggestion::Suggestion;
 
 use super::output::{note, say, say_json, table_of_words};
 use super::report;
 use crate::commands::cli::{Aside, Exit, Format, Paths};
-use crate::data::{Archive, DataFolder};
 
 /// Lists or removes archived runs and reports.
 pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {

@@ -2,6 +2,11 @@
 
 use std::io;
 
+use labctl_core::config::ExperimentName;
+use labctl_core::data::{Contradiction, Manifest, ReplicationOutcome, RunData, SavedExperiment};
+use labctl_metrics::{Bounds, Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
+use labctl_report::number::{beside_total, bounds, count, listed};
+use labctl_report::{DivergentKeys, labels};
 use serde::Serialize;
 
 use super::check_history::describe_unmet;
@@ -10,12 +15,7 @@ use super::output::{note, say, say_json};
 use super::saved;
 use super::wrapping::{GLUE, columns, fit_line};
 use crate::commands::cli::{CheckConsistency, Exit, Format};
-use crate::config::ExperimentName;
-use crate::data::{Contradiction, Manifest, ReplicationOutcome, RunData, SavedExperiment};
 use crate::lab::Planned;
-use crate::metrics::{Bounds, Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
-use crate::report::number::{beside_total, bounds, count, listed};
-use crate::report::{DivergentKeys, labels};
 
 /// One quorum as `--format json` prints it. `consistency` and `survival` describe the first round.
 #[derive(Serialize)]

@@ -3,23 +3,22 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use labctl_metrics::Origin;
+use labctl_core::data::{DataError, DataFolder, Manifest, RunData, SavedExperiment};
+use labctl_core::model::SystemName;
+use labctl_metrics::{
+    Bounds, Comparison, Depth, ExperimentFigures, LastAckTotals, Origin, PairAgreement, RunAnalysis, RunComparison,
+    Shift, SideBySide, compare,
+};
+use labctl_report::labels;
+use labctl_report::number::bounds;
+use labctl_report::side_by_side::{NamedSystems, Noted};
+use labctl_run::sim::simulate;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use super::output::{Layout, check_output, note, paths_as_text, say, write_figure};
 use super::saved;
 use crate::commands::cli::{Compare, CompareFormat, Exit};
-use crate::data::{DataError, DataFolder, Manifest, RunData, SavedExperiment};
-use crate::metrics::{
-    Bounds, Comparison, Depth, ExperimentFigures, LastAckTotals, PairAgreement, RunAnalysis, RunComparison, Shift,
-    SideBySide, compare,
-};
-use crate::model::SystemName;
-use crate::report::labels;
-use crate::report::number::bounds;
-use crate::report::side_by_side::{NamedSystems, Noted};
-use crate::sim::simulate;
 
 /// Compares two sets of runs in detail, or several systems in an overview.
 pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {

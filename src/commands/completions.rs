@@ -3,11 +3,11 @@
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, Command, ValueHint};
 use clap_complete::{Shell, generate};
+use labctl_core::model::STORES;
+use labctl_run::catalog;
 
 use super::output::verbatim;
-use crate::catalog;
 use crate::commands::cli::{Exit, definition};
-use crate::model::STORES;
 
 pub(super) fn print(shell: Shell) -> Exit {
     // The generators would offer hidden commands, so they get a definition without them.

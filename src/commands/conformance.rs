@@ -6,21 +6,21 @@ use std::path::Path;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
+use labctl_clusters::ClusterError;
+use labctl_core::config::{BackendChoice, Config, Marking};
 use labctl_core::data::SavedGrade;
+use labctl_core::model::Hosting;
+use labctl_grading::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
 use labctl_run::discovery::{ComposeValues, NAME};
 use labctl_run::execute::Plan;
+use labctl_run::systems::{KINDS, system_of};
 use tokio_util::sync::CancellationToken;
 
 use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat, own_nodes};
-use crate::clusters::ClusterError;
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
-use crate::config::{BackendChoice, Config, Marking};
-use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
-use crate::model::Hosting;
-use crate::systems::{KINDS, system_of};
 
 const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv --write 'markdown=feedback/{node}.md'";
 

@@ -7,11 +7,10 @@ use std::path::{Component, Path, PathBuf};
 use std::{env, fs, process};
 
 use anyhow::ensure;
+use labctl_clusters::{ClusterError, ImageLimit, OwnContainer};
 use labctl_core::platform::read_proc;
+use labctl_core::programs::NoProgram;
 use rustix::process::geteuid;
-
-use crate::clusters::{ClusterError, ImageLimit, OwnContainer};
-use crate::programs::NoProgram;
 
 /// A file that Docker puts into each container.
 const IN_CONTAINER: &str = "/.dockerenv";

@@ -7,13 +7,13 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use labctl_core::config::{Author, Cover, ExperimentName};
 use labctl_core::input::{MIB, read_file};
+use labctl_report::Presentation;
 use serde::{Deserialize, Serialize};
 
 use super::lab::Lab;
 use super::output::write_file;
-use crate::config::{Author, Cover, ExperimentName};
-use crate::report::Presentation;
 
 /// The file in the report directory that contains the [`Flags`].
 const FILE: &str = ".cover.json";

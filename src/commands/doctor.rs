@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::path::Path;
 
+use labctl_clusters::{BACKENDS, ClusterError, DoctorLine, ImageLimit, check_builder, predict_backend, up_port};
+use labctl_core::config::{BackendChoice, Config, SystemConfig, default_settings};
+use labctl_core::model::SystemName;
 use labctl_core::suggestion::Suggestion;
+use labctl_report::number::count;
 use labctl_run::machine;
+use labctl_run::systems::{KINDS, Presence, system_of};
 
 use super::experiments;
 use super::output::say;
-use crate::clusters::{BACKENDS, ClusterError, DoctorLine, ImageLimit, check_builder, predict_backend, up_port};
 use crate::commands::cli::{Exit, Paths};
-use crate::config::{BackendChoice, Config, SystemConfig, default_settings};
-use crate::model::SystemName;
-use crate::report::number::count;
-use crate::systems::{KINDS, Presence, system_of};
 
 /// The leader and five followers of `labctl up`.
 const PORT_COUNT: u16 = 6;

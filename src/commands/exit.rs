@@ -3,16 +3,16 @@
 use std::error::Error;
 use std::{fmt, io};
 
+use labctl_clusters::{ClusterError, ImageLimit};
+use labctl_core::data::DataError;
+use labctl_run::load::RecordError;
 use labctl_run::machine::{LimitError, MemoryError};
+use labctl_run::sim::SimError;
+use labctl_run::systems::SessionError;
 use rustix::io::Errno;
 
 use super::output::redacted;
-use crate::clusters::{ClusterError, ImageLimit};
 use crate::commands::cli::Exit;
-use crate::data::DataError;
-use crate::load::RecordError;
-use crate::sim::SimError;
-use crate::systems::SessionError;
 
 /// The context of an error whose message is followed by these lines.
 #[derive(Debug)]
@@ -113,7 +113,7 @@ mod tests {
     use anyhow::Context;
 
     use super::*;
-    use crate::model::{NodeId, SystemName};
+    use labctl_core::model::{NodeId, SystemName};
 
     #[test]
     fn the_exit_code_depends_on_the_cause_despite_added_context() {

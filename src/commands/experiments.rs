@@ -6,18 +6,17 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail};
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::{Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
+use labctl_core::model::LinkOrder;
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
-use labctl_run::discovery;
+use labctl_metrics::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, quantile_ranks};
+use labctl_run::systems::{KINDS, system_of};
+use labctl_run::{catalog, discovery};
 use labctl_text::count;
 
 use super::output::{self, note, say};
-use crate::catalog;
 use crate::commands::cli::{Exit, ExperimentSelection, Paths};
-use crate::config::{Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
-use crate::metrics::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, quantile_ranks};
-use crate::model::LinkOrder;
-use crate::systems::{KINDS, system_of};
 
 /// The file that is read unless `--config` names another one.
 pub(super) const FILE: &str = "experiments.toml";

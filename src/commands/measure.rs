@@ -5,19 +5,19 @@ use std::{env, fs};
 
 use anyhow::Context;
 use indicatif::ProgressBar;
+use labctl_clusters::ImageLimit;
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::{Expect, Successor, Survive};
+use labctl_core::suggestion::Suggestion;
 use labctl_measure::{Assessment, ConnectOptions, Database, Error, Measurement, Sampler, Schedule};
+use labctl_metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::output::{bar_style, bars, note, say, say_advice, say_json, verbatim};
 use super::signals::{Activity, cancel_on_signal};
 use super::{advise, heartbeat};
-use crate::clusters::ImageLimit;
 use crate::commands::cli::{Exit, Format, Measure, Paths};
-use crate::config::{Expect, Successor, Survive};
-use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::suggestion::Suggestion;
 
 /// The subdirectory of the data and report directories that holds one directory per measurement.
 pub(super) const DIRECTORY: &str = "measure";

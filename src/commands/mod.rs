@@ -40,13 +40,13 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Context;
+use labctl_clusters::{Supervision, supervise, supervise_session};
+use labctl_core::data::DataFolder;
 use labctl_run::execute::remote;
+use labctl_run::systems::{program, run_filters};
 
 use self::output::note;
-use crate::clusters::{Supervision, supervise, supervise_session};
 use crate::commands::cli::{Cli, Command, Exit, Paths};
-use crate::data::DataFolder;
-use crate::systems::{program, run_filters};
 
 /// Runs the command in the arguments of this process.
 pub fn main() -> ExitCode {

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-pub(super) use labctl_run::nodes::end_processes;
+use labctl_clusters::Backend;
+use labctl_core::config::{Experiment, SwarmSettings};
+use labctl_core::model::NodeSpec;
+use labctl_run::systems::System;
 use tokio_util::sync::CancellationToken;
 
 use super::output::{self, note_once};
-use crate::clusters::Backend;
-use crate::config::{Experiment, SwarmSettings};
-use crate::model::NodeSpec;
-use crate::systems::System;
+
+pub(super) use labctl_run::nodes::end_processes;
 
 /// Chooses the experiment's backend, printing progress on stderr. From now on, the terminal hides the system's
 /// credentials, because errors may quote the nodes' logs.

@@ -14,19 +14,18 @@ use comfy_table::{
     Cell, CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle, Width, presets,
 };
 use indicatif::{MultiProgress, ProgressStyle};
+use labctl_core::config::{Experiment, Secrets, Warning};
 use labctl_core::input::without_passwords;
+use labctl_core::model::ignore_poison;
 use labctl_core::output;
-use labctl_text::without_controls;
-use labctl_text::wrap;
+use labctl_report::charts::Scene;
+use labctl_report::document;
+use labctl_text::{without_controls, wrap};
 use serde::{Serialize, Serializer};
 
 use super::bar_target::bar_target;
 use super::wrapping::{columns, fit, fit_prose};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
-use crate::config::{Experiment, Secrets, Warning};
-use crate::model::ignore_poison;
-use crate::report::charts::Scene;
-use crate::report::document;
 
 /// The progress bars on stderr. Other output appears above them.
 pub(super) fn bars() -> &'static MultiProgress {

@@ -4,17 +4,17 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
+use labctl_core::config::BackendChoice;
 use labctl_core::input::text_of;
 use labctl_core::paths::list;
 use labctl_core::suggestion::Suggestion;
+use labctl_report::number::list_of_choices;
 use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located, NAME, Purpose};
 use tokio_util::sync::CancellationToken;
 
 use super::experiments::{FILE, is_configured, note_unused_mapping, parent_lab};
 use super::output::{note, note_once};
 use crate::commands::cli::{Conformance, Paths};
-use crate::config::BackendChoice;
-use crate::report::number::list_of_choices;
 
 /// The Compose files that a command may use. `None` if the configuration applies, or if the experiments in `names` or the
 /// `backend` of the command line select the catalog.

@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use labctl_core::data::Checksums;
+use labctl_report::{Notes, NotesError, Presentation};
+
 use super::experiments::similar_file;
 use crate::commands::cli::Paths;
-use crate::data::Checksums;
-use crate::report::{Notes, NotesError, Presentation};
 
 /// The project's directory is that of the configuration file, which need not exist.
 fn project(paths: &Paths) -> &Path {

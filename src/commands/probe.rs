@@ -1,9 +1,12 @@
 //! `labctl probe`: shows how each configured rule interprets a write, a read and a dump, and tests the settings.
 
 use anyhow::{Context, bail};
+use labctl_core::config::{Config, Experiment, ExperimentName, default_experiment};
+use labctl_core::model::{Quorum, TimeSpan};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::Hints;
 use labctl_run::probe::{Effect, Effects, PriorStarts, Probed, Trial, Verdict, probe_session, test_effects};
+use labctl_run::systems::{Explained, KINDS, Rule, system_of};
 use serde::Serialize;
 
 use super::nodes::choose_backend;
@@ -11,9 +14,6 @@ use super::output::{note, say, say_json};
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat, own_nodes};
 use crate::commands::cli::{Exit, Format, Paths, Probe};
-use crate::config::{Config, Experiment, ExperimentName, default_experiment};
-use crate::model::{Quorum, TimeSpan};
-use crate::systems::{Explained, KINDS, Rule, system_of};
 
 /// Starts the system, probes it, and prints the results.
 pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {

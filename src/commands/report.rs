@@ -4,20 +4,19 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use labctl_core::config::ExperimentName;
+use labctl_core::data::{DataError, DataFolder, LeftOut, Lock, SavedExperiment};
 use labctl_core::programs::shell_word;
+use labctl_metrics::QuorumChoice;
+use labctl_report::{Answer, Presentation, Rendered, ReportError, Templates};
 
 use super::cover::ChosenCover;
 use super::lab::{self, Lab};
 use super::output::{note, say, say_json};
-use super::own_text;
-use super::saved;
 use super::wrapping::columns;
+use super::{own_text, saved};
 use crate::analysis::analyze;
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
-use crate::config::ExperimentName;
-use crate::data::{DataError, DataFolder, LeftOut, Lock, SavedExperiment};
-use crate::metrics::QuorumChoice;
-use crate::report::{Answer, Presentation, Rendered, ReportError, Templates};
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
 const LOCK: &str = ".report.lock";
@@ -88,8 +87,7 @@ pub(super) fn presentation(lab: &Lab, options: &ReportOptions) -> anyhow::Result
     let mut presentation = Presentation::default();
     presentation.title.clone_from(&options.title);
     let lines = &options.author_lines;
-    presentation.author =
-        if lines.is_empty() { options.author.clone() } else { Some(lines.join("\n").trim().to_owned()) };
+    presentation.author = if lines.is_empty() { None } else { Some(lines.join("\n").trim().to_owned()) };
     if let Some(dir) = &options.templates {
         presentation.templates = Templates::load(dir).with_context(|| format!("--templates {}", dir.display()))?;
         presentation.templates_dir = Some(dir.clone());

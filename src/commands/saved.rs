@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use labctl_core::config::ExperimentName;
+use labctl_core::data::{DataError, DataFolder, LeftOut, SavedExperiment};
 use labctl_core::suggestion::Suggestion;
 
 use super::experiments;
 use super::output::note;
 use crate::commands::cli::{ExperimentSelection, Paths};
-use crate::config::ExperimentName;
-use crate::data::{DataError, DataFolder, LeftOut, SavedExperiment};
 
 /// The number of contradictions printed per run. The rest are only counted.
 const MAX_PRINTED: usize = 10;

@@ -2,17 +2,17 @@
 
 use anyhow::bail;
 use comfy_table::Table;
+use labctl_core::config::{ExperimentName, Reads};
+use labctl_core::data::{RunData, SavedExperiment};
+use labctl_metrics::{Bounds, Need, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Withheld};
+use labctl_report::number::{bounds, share};
+use labctl_report::visible_after;
 use serde::Serialize;
 
 use super::lab::{self, Lab};
 use super::output::{note, say, say_json, table_of_figures};
 use super::saved;
 use crate::commands::cli::{Exit, Format, StalenessArgs};
-use crate::config::{ExperimentName, Reads};
-use crate::data::{RunData, SavedExperiment};
-use crate::metrics::{Bounds, Need, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Withheld};
-use crate::report::number::{bounds, share};
-use crate::report::visible_after;
 
 /// One run as `--format json` prints it.
 #[derive(Serialize)]

@@ -4,9 +4,14 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use labctl_clusters::{BACKENDS, CleanupReport, ClusterError, ClusterSpec, REPLACE_ADVICE, UpCluster};
+use labctl_core::config::Experiment;
+use labctl_core::data::{DataFolder, Lock};
+use labctl_core::model::{Endpoints, Quorum};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::nodes::SharedCluster;
 use labctl_run::start::Starting;
+use labctl_run::systems::{Clock, System, system_of};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -14,12 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::output::{note, say, verbatim};
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat, nodes};
-use crate::clusters::{BACKENDS, CleanupReport, ClusterError, ClusterSpec, REPLACE_ADVICE, UpCluster};
 use crate::commands::cli::{Exit, Paths, Up};
-use crate::config::Experiment;
-use crate::data::{DataFolder, Lock};
-use crate::model::{Endpoints, Quorum};
-use crate::systems::{Clock, System, system_of};
 
 /// The lock file that `labctl up` holds in the data directory while it runs nodes as child processes.
 const UP_LOCK: &str = ".up";

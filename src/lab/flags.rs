@@ -3,9 +3,9 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use crate::config::{Experiment, ExperimentName, Overrides};
-use crate::model::Quorum;
-use crate::systems::KINDS;
+use labctl_core::config::{Experiment, ExperimentName, Overrides};
+use labctl_core::model::Quorum;
+use labctl_run::systems::KINDS;
 
 /// An experiment of the file, with the flags that bring it as close to the settings of a run as flags can.
 pub(crate) struct Planned {
@@ -80,7 +80,7 @@ mod tests {
 
     use super::*;
     use crate::commands::cli::OverrideArgs;
-    use crate::config::Config;
+    use labctl_core::config::Config;
 
     #[test]
     fn every_override_has_its_flag_and_restores_its_setting() {

@@ -5,17 +5,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use labctl_core::config::{BackendChoice, Experiment, ExperimentName};
+use labctl_core::data::{Conditions, DataFolder, ExperimentTests, Manifest};
 use labctl_core::input::{MIB, read_file};
-use labctl_core::model::VIRTUAL_TIME;
+use labctl_core::model::{Quorum, VIRTUAL_TIME};
 use labctl_core::output;
 use labctl_core::paths::resolve;
 use labctl_run::execute::{Plan, Schedule};
 use labctl_run::sources::MissingFiles;
 
 use super::flags::Planned;
-use crate::config::{BackendChoice, Experiment, ExperimentName};
-use crate::data::{Conditions, DataFolder, ExperimentTests, Manifest};
-use crate::model::Quorum;
 
 /// An experiment as `labctl run` would measure it without flags, and the arguments that select it.
 #[derive(Clone)]

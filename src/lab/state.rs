@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::{BackendChoice, Config, ExperimentName};
+use labctl_core::data::{Conditions, OutdatedRuns};
+use labctl_core::model::Quorum;
 use labctl_grading::has_integration_tests;
 use labctl_run::execute::Plan;
 
 use super::flags::Planned;
 use super::results::{Definition, Results};
-use crate::config::{BackendChoice, Config, ExperimentName};
-use crate::data::{Conditions, OutdatedRuns};
-use crate::model::Quorum;
 
 /// What the command has done to the saved runs.
 #[derive(Clone, Copy)]

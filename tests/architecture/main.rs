@@ -25,7 +25,7 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
 const ALLOWED_BELOW: &[(&str, &str, &[&str])] = &[
     ("crates/report/src", "charts", &["labctl_canvas", "labctl_core::model"]),
     ("crates/clusters/src", "network", &["labctl_core::config", "labctl_core::model"]),
-    ("src", "commands/cli", &["crate::config", "crate::model", "labctl_core::config", "labctl_core::model"]),
+    ("src", "commands/cli", &["labctl_core::config", "labctl_core::model"]),
 ];
 
 /// The only modules that may use `labnode`, in the crates that depend on it.

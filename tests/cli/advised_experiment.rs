@@ -1,6 +1,6 @@
 //! The workload, delays and limits of the experiment that `labctl advise` writes.
 
-use labctl::model::Distribution;
+use labctl_core::model::Distribution;
 
 use crate::advised_latency::{histogram, netperf};
 use crate::advising::{json, words, write};

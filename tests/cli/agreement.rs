@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use labctl::model::named_stream;
+use labctl_core::model::named_stream;
 use labctl_test_support::results::{column, json};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;

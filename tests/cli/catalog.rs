@@ -1,8 +1,8 @@
 //! The built-in experiments.
 
-use labctl::catalog::{self, LAB};
-use labctl::config::Config;
-use labctl::systems::KINDS;
+use labctl_core::config::Config;
+use labctl_run::catalog::{self, LAB};
+use labctl_run::systems::KINDS;
 
 use crate::lab::{Lab, SMALL};
 

@@ -72,7 +72,7 @@ fn divergent_keys_have_the_values_of_the_dumps_and_fit_100_columns() {
     let printed = lab.ok(&["check-consistency"]);
     assert!(printed.lines().all(|line| line.len() <= 100) && printed.ends_with("  and 2 more keys\n"), "{printed}");
 
-    let run = labctl::data::RunData::load(&lab.path("data/W1")).unwrap();
+    let run = labctl_core::data::RunData::load(&lab.path("data/W1")).unwrap();
     let values: Vec<_> = run.settled.iter().map(|(node, dump)| (node, &dump.store["k2"])).collect();
     let leader = values[0].1;
     let others = values.iter().filter(|(_, value)| *value != leader).map(|(node, value)| format!("{node} {value}"));
@@ -337,7 +337,7 @@ fn report_lock_names_its_holder() {
     let lab = simulated();
     lab.ok(&["report"]);
     let before = files(&lab.path("report"));
-    let _held = labctl::data::Lock::take(&lab.path("report"), ".report.lock").unwrap();
+    let _held = labctl_core::data::Lock::take(&lab.path("report"), ".report.lock").unwrap();
     for args in [&["run", "1", "--backend", "sim", "--data", "b"][..], &["report"]] {
         let ended = lab.run(args);
         assert_eq!(ended.code, Some(2), "{ended:?}");

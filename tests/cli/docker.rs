@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use labctl::clusters::Owner;
-use labctl::data::Lock;
+use labctl_clusters::Owner;
+use labctl_core::data::Lock;
 
 use crate::fake_docker::Fake;
 use crate::lab::{Ended, Lab, SMALL};

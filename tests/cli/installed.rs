@@ -24,7 +24,7 @@ fn run_uses_the_built_in_experiments() {
     let listed = lab.ok(&["run", "--list"]);
     assert!(listed.lines().any(|line| line.starts_with("quorum (default) ")), "{listed}");
     lab.ok(&["init", "--lab"]);
-    assert_eq!(lab.read("experiments.toml"), labctl::catalog::LAB);
+    assert_eq!(lab.read("experiments.toml"), labctl_run::catalog::LAB);
     assert_eq!(lab.ok(&["run", "--list"]), listed);
     let again = lab.run(&["run", "1", "--backend", "sim", "--resume", "--no-report"]);
     assert_eq!(again.code, Some(0), "{}", again.stderr);

@@ -1,6 +1,6 @@
 //! The flags of `labctl run` that replace settings of the experiment.
 
-use labctl::catalog::LAB;
+use labctl_run::catalog::LAB;
 use serde_json::{Value, json};
 
 use crate::lab::Lab;

@@ -157,7 +157,7 @@ fn an_edit_of_the_settings_is_noticed_only_where_the_runs_were_made() {
     let lab = project();
     let cached = |script: &str, code| output(&lab, &format!("export XDG_CACHE_HOME=\"$1/../cache\" && {script}"), code);
     cached("echo TOKEN=a >.env && touch unused.py && labctl run 1,2 --no-report && cp -R . ../clone", 0);
-    let hash = labctl::model::sha256(b"TOKEN=a\n");
+    let hash = labctl_core::model::sha256(b"TOKEN=a\n");
     assert_eq!(lab.shell(&format!("grep -rl {hash} . | cut -d/ -f2 | uniq")).stdout, "cache\n");
     let clone = cached("cd ../clone && rm .env unused.py && labctl check-consistency", 0);
     assert!(!clone.contains("changed"), "{clone}");

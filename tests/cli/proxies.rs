@@ -6,11 +6,11 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use labctl::clusters::{Cluster, ClusterSpec, ProcessCluster};
-use labctl::config::{Experiment, Network};
-use labctl::model::{Dialer, NodeAction, NodeId};
-use labctl::systems::System as _;
-use labctl::systems::labnode::LabNode;
+use labctl_clusters::{Cluster, ClusterSpec, ProcessCluster};
+use labctl_core::config::{Experiment, Network};
+use labctl_core::model::{Dialer, NodeAction, NodeId};
+use labctl_run::systems::System as _;
+use labctl_run::systems::labnode::LabNode;
 use labctl_test_support::wait::wait_until;
 use tokio_util::sync::CancellationToken;
 

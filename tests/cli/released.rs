@@ -11,9 +11,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use labctl::commands::cli::definition;
-use labctl::config::{Config, Marking};
-use labctl::data::config_sha256;
-use labctl::systems::KINDS;
+use labctl_core::config::{Config, Marking};
+use labctl_core::data::config_sha256;
+use labctl_run::systems::KINDS;
 use serde_json::Value;
 
 use crate::lab::{Lab, copy, files};

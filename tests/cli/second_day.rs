@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use labctl::catalog::LAB;
+use labctl_run::catalog::LAB;
 
 use crate::lab::{Lab, files};
 
@@ -29,7 +29,7 @@ fn last_command(messages: &str) -> &str {
 }
 
 fn seed(lab: &Lab) -> u64 {
-    labctl::data::Manifest::load(&lab.path("data/W2")).unwrap().seed
+    labctl_core::data::Manifest::load(&lab.path("data/W2")).unwrap().seed
 }
 
 #[test]

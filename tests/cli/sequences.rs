@@ -2,7 +2,7 @@
 
 use std::{env, fs};
 
-use labctl::data::{DataFolder, RunData};
+use labctl_core::data::{DataFolder, RunData};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};

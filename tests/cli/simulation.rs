@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use labctl::data::{RunData, WriteOutcome};
+use labctl_core::data::{RunData, WriteOutcome};
 
 use crate::lab::{Lab, files};
 use crate::program;
@@ -61,7 +61,7 @@ fn simulation_with_faults_is_reproducible() {
 
 #[test]
 fn an_asynchronous_leader_that_is_killed_at_a_write_loses_every_acknowledged_write() {
-    let lab = Lab::new(labctl::catalog::LAB);
+    let lab = Lab::new(labctl_run::catalog::LAB);
     let ended = lab.run(&["run", "0", "--backend", "sim", "-e", "lab-ordered-failover", "--no-report"]);
     assert!(ended.code == Some(0) && !ended.stderr.contains("skipped"), "{ended:?}");
     let run = RunData::load(&lab.path("data/lab-ordered-failover/W0")).unwrap();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use labctl::data::RunData;
+use labctl_core::data::RunData;
 
 use crate::lab::{Lab, files};
 

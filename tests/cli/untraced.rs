@@ -1,11 +1,10 @@
 //! Commands that read the runs of a system without a replication trace.
 
-use labctl::data::{DataFolder, FaultEvent, FaultRow, RunData};
-use labctl::model::NodeId;
+use labctl_core::data::{DataFolder, FaultEvent, FaultRow, RunData, without_trace};
+use labctl_core::model::NodeId;
 use serde_json::Value;
 
 use crate::lab::{Lab, SMALL};
-use labctl::data::without_trace;
 
 /// Creates traced runs in `data` and copies without the trace in `store`.
 fn lab() -> Lab {

@@ -1,10 +1,10 @@
-use labctl::config::*;
-use labctl::model::NodeAction;
+use labctl_core::config::*;
+use labctl_core::model::NodeAction;
 
 const HEAD: &str = "default = \"a\"\n[experiment.a]\n";
 
 fn faults(text: &str) -> Vec<Fault> {
-    parse(&format!("{HEAD}{text}"), &|_| Err(std::io::ErrorKind::NotFound.into()), &labctl::systems::KINDS)
+    parse(&format!("{HEAD}{text}"), &|_| Err(std::io::ErrorKind::NotFound.into()), &labctl_run::systems::KINDS)
         .unwrap()
         .experiments
         .into_values()
@@ -15,8 +15,9 @@ fn faults(text: &str) -> Vec<Fault> {
 
 /// Problems as (line, column, message), with lines counted from the end of the common header.
 fn problems(text: &str) -> Vec<(usize, usize, String)> {
-    let found = parse(&format!("{HEAD}{text}"), &|_| Err(std::io::ErrorKind::NotFound.into()), &labctl::systems::KINDS)
-        .unwrap_err();
+    let found =
+        parse(&format!("{HEAD}{text}"), &|_| Err(std::io::ErrorKind::NotFound.into()), &labctl_run::systems::KINDS)
+            .unwrap_err();
     found.into_iter().map(|problem| (problem.line - 2, problem.column, problem.message)).collect()
 }
 

@@ -1,12 +1,11 @@
 use std::fs;
 
-use labctl::config::Pacing;
-use labctl::config::*;
-use labctl::model::ReplicationOrder;
-use labctl::systems::KINDS;
-use labctl::systems::fake::FAKES;
+use labctl_core::config::{Pacing, *};
+use labctl_core::model::ReplicationOrder;
+use labctl_run::systems::KINDS;
+use labctl_run::systems::fake::FAKES;
 
-static CATALOG: std::sync::LazyLock<String> = std::sync::LazyLock::new(labctl::catalog::text);
+static CATALOG: std::sync::LazyLock<String> = std::sync::LazyLock::new(labctl_run::catalog::text);
 
 /// Parses a configuration that refers to no other files.
 fn parse_alone(input: &str) -> Result<Config, Vec<Problem>> {
@@ -295,15 +294,15 @@ fn system_paths_are_relative_to_the_configuration_file() {
     // The default system compares equal regardless of the file's location.
     fs::write(&path, "default = \"a\"\n[experiment.a]\n").unwrap();
     let lab = Config::read(&path, &KINDS).unwrap();
-    assert_eq!(lab.experiments.into_values().next().unwrap(), labctl::config::Experiment::default());
+    assert_eq!(lab.experiments.into_values().next().unwrap(), labctl_core::config::Experiment::default());
 }
 
 #[test]
 fn released_experiments_keep_their_configuration_hashes() {
-    let catalog = labctl::catalog::config().unwrap().experiments;
+    let catalog = labctl_run::catalog::config().unwrap().experiments;
     let released = parse_alone(include_str!("../released/catalog.toml")).unwrap().experiments;
     assert_eq!(released.len(), 39);
-    let hash = |experiment| labctl::data::config_sha256(experiment).unwrap();
+    let hash = |experiment| labctl_core::data::config_sha256(experiment).unwrap();
     for (name, experiment) in &released {
         assert_eq!(hash(&catalog[name]), hash(experiment), "{name}");
     }

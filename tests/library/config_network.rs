@@ -1,8 +1,8 @@
 use std::io;
 use std::path::Path;
 
-use labctl::config::{Experiment, Network, parse};
-use labctl::model::{CatchUp, Followers};
+use labctl_core::config::{Experiment, Network, parse};
+use labctl_core::model::{CatchUp, Followers};
 
 /// A fake directory of delay files.
 fn read_file(name: &Path) -> io::Result<Vec<u8>> {
@@ -18,7 +18,7 @@ fn read_file(name: &Path) -> io::Result<Vec<u8>> {
 const HEAD: &str = "schema = 1\ndefault = \"a\"\n[experiment.a]\nfollowers = 3\nquorums = [1]\n";
 
 fn read(text: &str) -> Result<Experiment, Vec<(usize, usize, String)>> {
-    let config = parse(&format!("{HEAD}{text}"), &read_file, &labctl::systems::KINDS);
+    let config = parse(&format!("{HEAD}{text}"), &read_file, &labctl_run::systems::KINDS);
     config
         .map(|config| config.experiments.into_values().next().unwrap())
         .map_err(|found| found.into_iter().map(|problem| (problem.line - 5, problem.column, problem.message)).collect())

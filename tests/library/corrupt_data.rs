@@ -4,11 +4,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use labctl_core::data::{DataError, RunData};
+use labctl_metrics::{RunAnalysis, diagnose};
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-
-use labctl::data::{DataError, RunData};
-use labctl::metrics::{RunAnalysis, diagnose};
 
 const FILES: [&str; 6] = ["writes.csv", "replication.csv", "arrivals.csv", "faults.csv", "manifest.json", "f1.json"];
 
@@ -61,7 +60,7 @@ fn load_and_analyse(run: &Path) -> Result<(), DataError> {
 }
 
 fn analyse(run: &RunData) {
-    let figures = RunAnalysis::of(run, labctl::metrics::Depth::Report, None);
+    let figures = RunAnalysis::of(run, labctl_metrics::Depth::Report, None);
     serde_json::to_string(&figures).unwrap();
     let _ = diagnose(&run.manifest.config, figures.evidence.as_slice());
     serde_json::to_string(&run.contradictions).unwrap();

@@ -1,15 +1,13 @@
 //! Cross-checks between the files of a run. Simulated runs must pass under any fault, and tampering must be detected.
 
+use labctl_core::config::{Config, Experiment, ExperimentName};
+use labctl_core::data::{FaultEvent, FaultRow, ReplicationOutcome, WriteOutcome, *};
+use labctl_core::model::{CatchUp, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, Version, WriteId};
+use labctl_run::sim::{can_simulate, simulate};
 use tokio_util::sync::CancellationToken;
 
-use labctl::config::{Config, Experiment, ExperimentName};
-use labctl::data::*;
-use labctl::data::{FaultEvent, FaultRow, ReplicationOutcome, WriteOutcome};
-use labctl::model::{CatchUp, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, Version, WriteId};
-use labctl::sim::{can_simulate, simulate};
-
 fn lab() -> Config {
-    labctl::catalog::config().unwrap()
+    labctl_run::catalog::config().unwrap()
 }
 
 fn simulated(name: &ExperimentName, experiment: &Experiment, quorum: Quorum) -> RunData {
@@ -150,7 +148,7 @@ fn tampering_is_reported_with_file_line_node_and_key() {
 
 #[test]
 fn an_impossible_read_is_reported_and_all_reads_are_discarded() {
-    type Change = fn(&mut labctl::data::ReadRow, &labctl::data::WriteRow);
+    type Change = fn(&mut labctl_core::data::ReadRow, &labctl_core::data::WriteRow);
     let cases: [(Change, &str); 4] = [
         (|read, _| read.key = "k4".into(), "returned the value of write 3, which wrote a different key, k3"),
         (|read, write| read.start_us = write.start_us - TimeSpan::new(9_000), "returned the value of write 3 at "),
@@ -159,7 +157,7 @@ fn an_impossible_read_is_reported_and_all_reads_are_discarded() {
     ];
     let name = "quorum".parse().unwrap();
     let mut experiment = lab().experiments[&name].clone();
-    experiment.reads.probe = labctl::config::Probing::On;
+    experiment.reads.probe = labctl_core::config::Probing::On;
     let sound = simulated(&name, &experiment, Quorum::try_from(1).unwrap());
     assert_eq!(messages(&sound), [""; 0]);
     let place = sound.reads.iter().position(|row| row.write == Some(WriteId::new(3))).unwrap();
@@ -174,7 +172,7 @@ fn an_impossible_read_is_reported_and_all_reads_are_discarded() {
         );
         assert_eq!(run.without_contradicted().reads, []);
     }
-    let mut run = labctl::data::without_trace(sound);
+    let mut run = labctl_core::data::without_trace(sound);
     run.reads[0].version = Some(Version::new(1));
     let expected =
         "reads.csv:2: f1, key k0: read 0 has a version, but according to manifest.json `store` reports no versions";

@@ -9,8 +9,7 @@ use labctl::clusters::Backend;
 use labctl::config::{Experiment, ExperimentName, SwarmSettings};
 use labctl::data::{DataFolder, IntegrationTests, RunData};
 use labctl::model::Quorum;
-use labctl::{AssignmentTests, FinishedRun, Observer, Plan, Round, Schedule};
-use labctl_run::execute::RunObserver;
+use labctl::{AssignmentTests, FinishedRun, Observer, Plan, Round, RunObserver, Schedule};
 use tokio_util::sync::CancellationToken;
 
 fn plan(name: ExperimentName, experiment: Experiment) -> Plan {

@@ -1,11 +1,11 @@
 //! Generates docs/settings.md. The keys and their accepted values come from the parser's own error messages, so a key
 //! cannot be added without being documented.
 
-use labctl::config::{
+use labctl_core::config::{
     Clients, Cover, Expect, Experiment, FollowerNetwork, Marking, Network, Reads, SwarmSettings, Workload, parse,
 };
-use labctl::model::{FAMILIES, Parameters};
-use labctl::systems::KINDS;
+use labctl_core::model::{FAMILIES, Parameters};
+use labctl_run::systems::KINDS;
 use serde::Serialize;
 use serde_json::Value;
 

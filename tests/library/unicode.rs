@@ -4,16 +4,17 @@ use std::fs;
 use std::path::Path;
 use std::str::FromStr;
 
-use labctl::clusters::Service;
 use labctl::commands::cli::definition;
-use labctl::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive};
-use labctl::conformance::{OutputFile, Roster};
-use labctl::history::{check, jepsen};
-use labctl::model::{Distribution, NodeId, RunAs, Shard, StopSignal, parse_time, store::Store};
-use labctl::systems::KINDS;
 use labctl_advice::round_trips;
+use labctl_clusters::Service;
+use labctl_core::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive};
 use labctl_core::input::{dotenv, excerpt, masked_listing, read_history, text_of, without_passwords};
+use labctl_core::model::store::Store;
+use labctl_core::model::{Distribution, NodeId, RunAs, Shard, StopSignal, parse_time};
+use labctl_grading::{OutputFile, Roster};
+use labctl_history::{check, jepsen};
 use labctl_network::proxy::Order;
+use labctl_run::systems::KINDS;
 use labctl_test_support::unicode::for_each_variant;
 use labnode::config::{BaseUrl, NodeConfig};
 

@@ -2,9 +2,9 @@
 
 use std::io::ErrorKind;
 
-use labctl::config;
-use labctl::data::RunData;
-use labctl::model::{TimeSpan, uniform_ms};
+use labctl_core::config;
+use labctl_core::data::RunData;
+use labctl_core::model::{TimeSpan, uniform_ms};
 
 use crate::causes::assert_states;
 use crate::{edge, verdicts};
@@ -14,7 +14,7 @@ const NARROW_DELAYS: &str = "network.min_delay_ms = 40\nnetwork.max_delay_ms = 6
 /// The runs of a simulated lab with these lines of TOML.
 pub(crate) fn simulated_lab(quorums: &[u32], settings: &[&str]) -> Vec<RunData> {
     let text = format!("default = 'x'\n[experiment.x]\nquorums = {quorums:?}\n{}", settings.join("\n"));
-    let mut file = config::parse(&text, &|_| Err(ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+    let mut file = config::parse(&text, &|_| Err(ErrorKind::NotFound.into()), &labctl_run::systems::KINDS).unwrap();
     let (_, experiment) = file.experiments.pop_first().unwrap();
     verdicts::runs(experiment.seed, |config| *config = experiment)
 }

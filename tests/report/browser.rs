@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use labctl::config::Experiment;
-use labctl::report::Presentation;
+use labctl_core::config::Experiment;
+use labctl_report::Presentation;
 use labctl_test_support::require;
 use serde_json::Value;
 

@@ -1,8 +1,8 @@
 //! A report on a user's node names only the causes that predict its data.
 
-use labctl::config::{Experiment, Pacing};
-use labctl::data::{BackendFacts, IntegrationTest, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
-use labctl::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
+use labctl_core::config::{Experiment, Pacing};
+use labctl_core::data::{BackendFacts, IntegrationTest, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
+use labctl_core::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
 
 use crate::referee::tables;
 use crate::referee::text::section;

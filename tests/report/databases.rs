@@ -1,6 +1,6 @@
 //! Statements that must also hold for a database, whose followers labctl can only poll.
 
-use labctl::data::{RunData, without_trace};
+use labctl_core::data::{RunData, without_trace};
 
 use crate::assumptions::{pages, simulated_lab};
 use crate::causes::assert_states;

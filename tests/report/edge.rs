@@ -1,9 +1,10 @@
 //! Reports on unusual, incomplete and faulty runs.
 
-use labctl::config::{Experiment, Network, Workload};
-use labctl::data::{FaultEvent, FaultRow, ReplicationOutcome, RunData, WriteOutcome};
-use labctl::model::{LinkOrder, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
-use labctl::report::{self, Rendered};
+use labctl::report;
+use labctl_core::config::{Experiment, Network, Workload};
+use labctl_core::data::{FaultEvent, FaultRow, ReplicationOutcome, RunData, WriteOutcome};
+use labctl_core::model::{LinkOrder, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
+use labctl_report::Rendered;
 use serde_json::Value;
 
 use crate::sample;

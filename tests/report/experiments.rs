@@ -2,9 +2,9 @@
 
 use std::panic::catch_unwind;
 
-use labctl::config::Experiment;
-use labctl::report::Rendered;
-use labctl::sim::simulate;
+use labctl_core::config::Experiment;
+use labctl_report::Rendered;
+use labctl_run::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
 use crate::golden::saved_report;
@@ -13,7 +13,7 @@ use crate::referee::text::section;
 
 pub(crate) fn simulated(name: &str, change: impl FnOnce(&mut Experiment)) -> Rendered {
     let name = name.parse().unwrap();
-    let mut experiment = labctl::catalog::config().unwrap().experiments.remove(&name).unwrap();
+    let mut experiment = labctl_run::catalog::config().unwrap().experiments.remove(&name).unwrap();
     change(&mut experiment);
     let quorums = experiment.quorums.iter();
     let runs: Vec<_> = quorums.map(|w| simulate(&name, &experiment, *w, &CancellationToken::new()).unwrap()).collect();

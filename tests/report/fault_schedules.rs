@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
-use labctl::config;
-use labctl::data::RunData;
-use labctl::metrics::QuorumChoice;
-use labctl::report::{self, Rendered};
-use labctl::sim::simulate;
+use labctl::report;
+use labctl_core::config;
+use labctl_core::data::RunData;
+use labctl_metrics::QuorumChoice;
+use labctl_report::Rendered;
+use labctl_run::sim::simulate;
 use proptest::prelude::{Strategy, any, prop};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use serde_json::Value;
@@ -63,7 +64,7 @@ impl Schedule {
     /// Simulates the schedule, saves the run in `dir`, and reports on the saved files.
     fn run(&self, dir: &Path) -> Rendered {
         let config =
-            config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+            config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl_run::systems::KINDS).unwrap();
         let experiment = &config.experiments[&config.default];
         simulate(&config.default, experiment, experiment.quorums[0], &CancellationToken::new())
             .unwrap()

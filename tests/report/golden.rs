@@ -5,9 +5,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use labctl::config::{Experiment, Workload};
-use labctl::data::{DataFolder, RunData};
 use labctl::report;
+use labctl_core::config::{Experiment, Workload};
+use labctl_core::data::{DataFolder, RunData};
 
 use crate::sample;
 
@@ -72,7 +72,7 @@ pub(crate) fn saved_runs(experiment: &str) -> Vec<RunData> {
 pub(crate) fn saved_report(experiment: &str) -> report::Rendered {
     let folder = DataFolder::at(golden().join("saved").join(experiment));
     let name = folder.manifests()[0].experiment.clone();
-    report::render(labctl::data::SavedExperiment::load(name, folder).unwrap(), &[]).unwrap()
+    report::render(labctl_core::data::SavedExperiment::load(name, folder).unwrap(), &[]).unwrap()
 }
 
 /// Compares a report with the committed one in this folder.

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use labctl::data::RunData;
-use labctl::model::NodeId;
-use labctl::report::{Presentation, Rendered, ReportError, Templates};
+use labctl_core::data::RunData;
+use labctl_core::model::NodeId;
+use labctl_report::{Presentation, Rendered, ReportError, Templates};
 
 use crate::{edge, sample};
 

@@ -1,7 +1,7 @@
 //! Plots call only real runs "measured".
 
-use labctl::data::RunData;
 use labctl_advice::{MeasuredRun, advise, sources};
+use labctl_core::data::RunData;
 
 use crate::assumptions::simulated_lab;
 use crate::causes::assert_states;

@@ -1,8 +1,8 @@
 //! The report of a log uses no result that assumes keys.
 
-use labctl::data::{OneKey, RunData, without_trace};
-use labctl::model::NodeId;
-use labctl::report::Rendered;
+use labctl_core::data::{OneKey, RunData, without_trace};
+use labctl_core::model::NodeId;
+use labctl_report::Rendered;
 
 use crate::assumptions::simulated_lab;
 use crate::causes::assert_states;

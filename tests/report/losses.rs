@@ -1,7 +1,7 @@
 //! Statements beside a measured loss.
 
-use labctl::data::{FaultEvent, FaultRow, RunData, WriteOutcome, without_trace};
-use labctl::model::{NodeId, TimeSpan};
+use labctl_core::data::{FaultEvent, FaultRow, RunData, WriteOutcome, without_trace};
+use labctl_core::model::{NodeId, TimeSpan};
 
 use crate::assumptions::{pages, simulated_lab};
 use crate::causes::assert_states;

@@ -2,10 +2,10 @@
 
 use std::sync::LazyLock;
 
-use labctl::config::{Experiment, ExperimentName};
-use labctl::data::RunData;
-use labctl::report::Rendered;
-use labctl::sim::simulate;
+use labctl_core::config::{Experiment, ExperimentName};
+use labctl_core::data::RunData;
+use labctl_report::Rendered;
+use labctl_run::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
 use crate::schema::Schema;
@@ -21,10 +21,10 @@ static THREE_REGIONS: LazyLock<Rendered> = LazyLock::new(|| rendered("three-regi
 /// Simulates a built-in experiment with 60 writes per run.
 pub(crate) fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
     let name: ExperimentName = name.parse().unwrap();
-    let config = labctl::catalog::config().unwrap();
+    let config = labctl_run::catalog::config().unwrap();
     let mut experiment: Experiment = config.experiments[&name].clone();
     experiment.workload.writes = 60.try_into().unwrap();
-    let run = |quorum: &labctl::model::Quorum| simulate(&name, &experiment, *quorum, &CancellationToken::new());
+    let run = |quorum: &labctl_core::model::Quorum| simulate(&name, &experiment, *quorum, &CancellationToken::new());
     let runs = experiment.quorums.iter().map(run).collect::<Result<_, _>>().unwrap();
     (name, runs)
 }

@@ -1,8 +1,8 @@
 //! A report on a user's node states the limits of what labctl set and observed.
 
-use labctl::config::SystemSettings;
-use labctl::data::{IntegrationTest, OneKey, RunData, TestOutcome};
-use labctl::model::{NodeId, ReplicationOrder, Settling, TimeSpan};
+use labctl_core::config::SystemSettings;
+use labctl_core::data::{IntegrationTest, OneKey, RunData, TestOutcome};
+use labctl_core::model::{NodeId, ReplicationOrder, Settling, TimeSpan};
 use serde_json::json;
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render};

@@ -3,21 +3,21 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
-use labctl::config::{Experiment, Network, Pacing, Workload};
-use labctl::data::{
+use labctl_core::config::{Experiment, Network, Pacing, Workload};
+use labctl_core::data::{
     ArrivalRow, BackendFacts, GitFacts, HostFacts, Manifest, ReplicationOutcome, ReplicationRow, RunData, SCHEMA,
     Snapshot, StoreDump, WriteOutcome, WriteRow,
 };
-use labctl::model::{
+use labctl_core::model::{
     Followers, Key, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, Version, WriteId, as_uniform_ms, uniform_ms,
 };
-use labctl::systems::System as _;
-use labctl::systems::labnode::LabNode;
+use labctl_run::systems::System as _;
+use labctl_run::systems::labnode::LabNode;
 use labnode::wire::Role;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 
-pub(crate) use labctl::data::without_trace;
+pub(crate) use labctl_core::data::without_trace;
 
 /// The minimum and maximum overhead of a request, in microseconds.
 const COST_US: std::ops::Range<u64> = 400..1800;

@@ -1,8 +1,8 @@
 //! Validates `summary.json` against `schema/summary.schema.json`.
 
-use labctl::config::{Experiment, Network};
-use labctl::data::{GapFacts, GapKind, WriteOutcome};
-use labctl::model::{Micros, NodeId, ReplicationOrder, TimeSpan};
+use labctl_core::config::{Experiment, Network};
+use labctl_core::data::{GapFacts, GapKind, WriteOutcome};
+use labctl_core::model::{Micros, NodeId, ReplicationOrder, TimeSpan};
 use serde_json::{Map, Value};
 
 use crate::sample;
@@ -175,7 +175,7 @@ fn runs_with_faults_match_the_schema() {
 #[test]
 fn a_run_with_contradictory_files_matches_the_schema() {
     let runs = sample::runs("quorum", &Experiment { quorums: vec![1.try_into().unwrap()], ..Experiment::default() });
-    let sound: Vec<_> = runs.iter().cloned().map(labctl::data::RunData::without_contradicted).collect();
+    let sound: Vec<_> = runs.iter().cloned().map(labctl_core::data::RunData::without_contradicted).collect();
     assert_eq!(sound[0].contradictions, []);
     let mut run = runs[0].clone();
     run.arrivals.edit().swap(3, 4);

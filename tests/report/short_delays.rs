@@ -1,10 +1,10 @@
 //! Statements about real nodes whose overhead rivals the delays. The runs are simulated, and the overhead is added to them.
 
-use labctl::config::{Experiment, FollowerNetwork};
-use labctl::data::RunData;
-use labctl::metrics::{RunConsistency, Spacing, Verdict};
-use labctl::model::{NodeId, ReplicationOrder, TimeSpan, uniform_ms};
-use labctl::report::Rendered;
+use labctl_core::config::{Experiment, FollowerNetwork};
+use labctl_core::data::RunData;
+use labctl_core::model::{NodeId, ReplicationOrder, TimeSpan, uniform_ms};
+use labctl_metrics::{RunConsistency, Spacing, Verdict};
+use labctl_report::Rendered;
 use serde_json::Value;
 
 use crate::causes::assert_states;

@@ -1,9 +1,9 @@
 //! Explanations for a user's node that is slow, or whose quorum failed a check.
 
-use labctl::data::IntegrationTest::{ImpossibleQuorum, NotLate};
-use labctl::data::RunData;
-use labctl::data::TestOutcome::{Failed, Passed};
-use labctl::model::{ReplicationOrder, TimeSpan};
+use labctl_core::data::IntegrationTest::{ImpossibleQuorum, NotLate};
+use labctl_core::data::RunData;
+use labctl_core::data::TestOutcome::{Failed, Passed};
+use labctl_core::model::{ReplicationOrder, TimeSpan};
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render, slow_down};
 use crate::golden::saved_runs;

@@ -1,9 +1,9 @@
 //! Statements that depend on the system under test or on the kind of experiment.
 
-use labctl::config::Experiment;
-use labctl::data::WriteOutcome;
-use labctl::model::{CatchUp, LinkOrder, ReplicationOrder, Version, uniform_ms};
-use labctl::report::Rendered;
+use labctl_core::config::Experiment;
+use labctl_core::data::WriteOutcome;
+use labctl_core::model::{CatchUp, LinkOrder, ReplicationOrder, Version, uniform_ms};
+use labctl_report::Rendered;
 
 use crate::assumptions::simulated_lab;
 use crate::causes::assert_states;

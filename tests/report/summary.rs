@@ -1,10 +1,10 @@
 //! The headline and the summary table.
 
-use labctl::config::{Experiment, Network};
-use labctl::data::{RunData, WriteOutcome};
-use labctl::model::{LinkOrder, TimeSpan};
-use labctl::report::Rendered;
+use labctl_core::config::{Experiment, Network};
+use labctl_core::data::{RunData, WriteOutcome};
+use labctl_core::model::{LinkOrder, TimeSpan};
 use labctl_metrics::Sourced;
+use labctl_report::Rendered;
 
 use crate::networks::rendered;
 use crate::{edge, sample};

@@ -1,8 +1,8 @@
 //! Warnings and consistency maps for nodes that did not respond.
 
-use labctl::data::Unreadable;
-use labctl::model::NodeId;
-use labctl::report::Rendered;
+use labctl_core::data::Unreadable;
+use labctl_core::model::NodeId;
+use labctl_report::Rendered;
 
 use crate::edge::{render, warnings, with_quorums};
 use crate::sample;

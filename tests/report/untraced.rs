@@ -1,10 +1,10 @@
 //! Reports on systems without traces, versions or built-in delays. Available results must be unchanged, and each
 //! missing result must have an explanation.
 
-use labctl::config::{Experiment, ExperimentName};
-use labctl::data::{FaultEvent, FaultRow, RunData};
-use labctl::model::{NodeId, TimeSpan};
-use labctl::report::Rendered;
+use labctl_core::config::{Experiment, ExperimentName};
+use labctl_core::data::{FaultEvent, FaultRow, RunData};
+use labctl_core::model::{NodeId, TimeSpan};
+use labctl_report::Rendered;
 use serde_json::Value;
 
 use crate::edge::markdown;
@@ -168,7 +168,9 @@ fn systems_in_one_network_are_compared() {
         "{text}"
     );
     // Neither a different network nor the same system is compared.
-    other.iter_mut().for_each(|run| run.manifest.config.network.delay = labctl::model::uniform_ms(0, 500).unwrap());
+    other
+        .iter_mut()
+        .for_each(|run| run.manifest.config.network.delay = labctl_core::model::uniform_ms(0, 500).unwrap());
     for others in [vec![("store".parse().unwrap(), other)], vec![("lab-again".parse().unwrap(), own.clone())]] {
         let summary = json(&crate::altered::render(&own, &others).unwrap());
         assert_eq!(summary["systems"], Value::Array(Vec::new()));

@@ -2,11 +2,11 @@
 
 use std::io::ErrorKind;
 
-use labctl::config::{self, Experiment, Pacing};
-use labctl::data::{LoadCost, RunData, without_trace};
-use labctl::model::{ReplicationOrder, TimeSpan, uniform_ms};
-use labctl::report::{Notes, Presentation, Rendered};
-use labctl::sim::simulate;
+use labctl_core::config::{self, Experiment, Pacing};
+use labctl_core::data::{LoadCost, RunData, without_trace};
+use labctl_core::model::{ReplicationOrder, TimeSpan, uniform_ms};
+use labctl_report::{Notes, Presentation, Rendered};
+use labctl_run::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
 use crate::causes::assert_states;
@@ -76,7 +76,7 @@ fn catch_up_and_read_repair_count_only_if_their_messages_were_out_of_order() {
         fault = [{ at = 20, node = 'f5', kind = 'kill' }]";
     for (settings, cause) in [(read_repair, "they ignore a write"), (catch_up, "no message arrived after")] {
         let text = format!("default = 'x'\n[experiment.x]\nseed = 2\nnetwork.order = 'version'\n{settings}");
-        let config = config::parse(&text, &|_| Err(ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+        let config = config::parse(&text, &|_| Err(ErrorKind::NotFound.into()), &labctl_run::systems::KINDS).unwrap();
         let experiment = &config.experiments[&config.default];
         let run = simulate(&config.default, experiment, experiment.quorums[0], &CancellationToken::new()).unwrap();
         assert_states(&edge::render(&[run]).markdown, &[&format!("matched because {cause}")], &[]);
@@ -238,7 +238,7 @@ fn a_trace_decides_whether_the_machine_distorted_the_results() {
 #[test]
 fn means_that_rise_without_an_interval_are_said_to_rise() {
     let ordered = |config: &mut Experiment| {
-        config.network.link = Some(labctl::model::LinkOrder::Ordered);
+        config.network.link = Some(labctl_core::model::LinkOrder::Ordered);
         config.followers = 3.try_into().unwrap();
         config.quorums = [1, 2, 3].map(|w| w.try_into().unwrap()).into();
     };

@@ -362,7 +362,7 @@ fn a_class_does_not_remove_the_images_of_other_runs() {
     let compose = "start.compose = { file = 'compose.yml', leader = 'leader', followers = 'f{index}', port = 8000 }\nstart.command";
     let lab = Lab::new(&CONFIG.replace("\"process\"", "\"compose\"").replace("start.command", compose));
     let file = lab.path("class/anna/compose.yml");
-    let own = format!("labctl-{}-leader", &labctl::model::sha256(file.as_os_str().as_encoded_bytes())[..8]);
+    let own = format!("labctl-{}-leader", &labctl_core::model::sha256(file.as_os_str().as_encoded_bytes())[..8]);
     // Two images appear after the first listing, but only one belongs to the submission.
     let docker = format!(
         "case $2 in ls) [ -e listed ] && printf '{own}\\nlabctl-0a1b2c3d-leader\\n'; touch listed;; rm) echo $3 >>removed;; *) exit 1;; esac"

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use labctl::model::named_stream;
+use labctl_core::model::named_stream;
 use rand::RngExt as _;
 use serde_json::{Value, json};
 

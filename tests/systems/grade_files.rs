@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
-use labctl::model::named_stream;
+use labctl_core::model::named_stream;
 use labctl_test_support::lab::{Lab, files};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;

@@ -51,7 +51,7 @@ fn a_partitioned_member_serves_only_its_own_data() {
 #[ignore = "needs mongodb"]
 fn writes_acknowledged_by_a_minority_are_rolled_back() {
     require::command("mongod", "--version");
-    let entry = labctl::catalog::find(&"mongodb-rollback".parse().unwrap()).unwrap();
+    let entry = labctl_run::catalog::find(&"mongodb-rollback".parse().unwrap()).unwrap();
     let lab = Lab::new(&format!("default = \"mongodb-rollback\"\n{}\n", entry.text));
     lab.ok(&["run", "1", "--backend", "process", "--no-report"]);
     let lost = lost_keys(&lab, "leader");

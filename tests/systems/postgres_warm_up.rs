@@ -4,12 +4,12 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use labctl::clusters::{Cluster as _, ClusterSpec, ProcessCluster};
-use labctl::config;
-use labctl::load::await_ready;
-use labctl::model::{NodeAction, NodeId, Quorum};
-use labctl::systems::{KINDS, system_of};
+use labctl_clusters::{Cluster as _, ClusterSpec, ProcessCluster};
+use labctl_core::config;
+use labctl_core::model::{NodeAction, NodeId, Quorum};
 use labctl_network::clock::Clock;
+use labctl_run::load::await_ready;
+use labctl_run::systems::{KINDS, system_of};
 use labctl_test_support::{program, require};
 use tokio::task::block_in_place;
 use tokio::time::timeout;

@@ -6,7 +6,7 @@ use labctl_test_support::results::column;
 
 /// Runs a built-in experiment at W=1 and checks that its history provides `guarantees`.
 fn assert_provides(experiment: &str, guarantees: &str) {
-    let lab = Lab::new(labctl::catalog::LAB);
+    let lab = Lab::new(labctl_run::catalog::LAB);
     lab.ok(&["run", "1", "-e", experiment, "--writes", "20", "--backend", "process", "--no-report"]);
     let history = format!("data/{experiment}/W1/history.csv");
     let outcomes = column(&lab.read(&history), "outcome");

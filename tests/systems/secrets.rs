@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use labctl::model::named_stream;
+use labctl_core::model::named_stream;
 use labctl_test_support::lab::{Ended, Lab, files};
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};

@@ -6,6 +6,8 @@
 //! [`sources`] builds questions from files and experiments, and [`round_trips`] parses the output of ping and similar
 //! tools. The failover rules and settings of each store are defined in
 //! [`labctl_core::model::store`]. Start reading at `recommend.rs`.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod caveats;
 mod evaluate;

@@ -67,7 +67,6 @@ pub enum Basis {
 
 impl Question {
     /// Asks about `store` on the same network. Saved runs keep the guarantee of the system that they measured.
-    #[doc(hidden)]
     pub fn set_store(&mut self, store: &'static StoreModel) {
         self.store = Some(store);
         if let Basis::Model(experiment) = &self.basis {
@@ -150,7 +149,6 @@ impl Question {
     }
 
     /// Why there are too few followers for the `survive` limit, if there are.
-    #[doc(hidden)]
     pub fn shortage(&self) -> Option<String> {
         let voters = self.voters();
         let failed = match self.limits.survive? {

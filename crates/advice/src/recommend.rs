@@ -60,7 +60,6 @@ impl Advice {
     }
 
     /// Makes the limit at `index` inconclusive for every W that passes it. The recommendation is left to the caller.
-    #[doc(hidden)]
     pub fn withdraw_passes(&mut self, index: usize, reason: &str) {
         let rows = self.rows.iter_mut().map(|row| &mut row.limits);
         for limits in rows.chain(self.verdicts.rows.iter_mut().map(|(_, limits)| limits)) {

@@ -2,6 +2,8 @@
 //!
 //! Drawing visits every pixel. It is a separate crate so that the quick build can optimize it without optimizing the
 //! rest of the report.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod png_file;
 

@@ -50,13 +50,11 @@ pub trait Backend: Debug + Send + Sync {
     ///
     /// # Errors
     /// If the build fails.
-    #[doc(hidden)]
     fn prepare_proxies(&self, _tell: Notify, _cancel: &CancellationToken) -> Result<(), ClusterError> {
         Ok(())
     }
 
     /// The parts of the user's project that the nodes run without.
-    #[doc(hidden)]
     fn omissions(&self) -> Option<Omissions> {
         None
     }
@@ -107,7 +105,6 @@ pub trait Backend: Debug + Send + Sync {
 
 /// Services and external resources that `docker compose up` provides and labctl does not. If the nodes do not work at
 /// all, one of them may be the cause.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the nodes ran without {} (if they need a service, add it to their `depends_on`)", .0.join(", "))]
 pub struct Omissions(pub(crate) Vec<String>);

@@ -5,7 +5,6 @@ use std::fmt;
 use crate::host::Host;
 
 /// Something that labctl's container does not share with the user's computer.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ImageLimit {
     Localhost,

@@ -7,6 +7,8 @@
 //!
 //! Every process, container and temporary directory is marked with its [`Owner`], so that a later labctl process can
 //! clean up after one that was killed.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod backend;
 mod checksum;
@@ -151,7 +153,6 @@ pub struct RemoteDriver {
 }
 
 /// Why a node did not start. It is added to the error as context, so that callers need not interpret the message.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NodeFailure {
     #[error("a node exited")]
@@ -207,7 +208,6 @@ pub trait Cluster: Send {
     ///
     /// # Errors
     /// As for [`Self::inject`].
-    #[doc(hidden)]
     fn inject_all(
         &mut self,
         nodes: &[NodeId],
@@ -233,19 +233,16 @@ pub trait Cluster: Send {
 
     /// Like [`Self::check`], for a cluster that is still starting: a node with a restart policy is started again, for a
     /// limited time. Returns the new addresses if a node was restarted.
-    #[doc(hidden)]
     fn restart_exited(&mut self, cancel: &CancellationToken) -> Result<Option<Endpoints>, ClusterError> {
         self.check(cancel).map(|()| None)
     }
 
     /// The kind of failure that is evident after a failed start, if any.
-    #[doc(hidden)]
     fn failure(&mut self) -> Option<NodeFailure> {
         None
     }
 
     /// Whether a node's processes have exited, even if [`Self::check`] does not report that yet. `false` if it is unknown.
-    #[doc(hidden)]
     fn has_exited(&mut self, _node: NodeId) -> bool {
         false
     }

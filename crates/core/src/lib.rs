@@ -7,6 +7,8 @@
 //!
 //! Start with [`data::RunData`]. It holds everything recorded during one *run*, which is one execution of an
 //! experiment's workload at one write quorum W. Other crates either produce a `RunData` or analyze one.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 pub mod collections;
 pub mod config;
@@ -14,7 +16,6 @@ pub mod data;
 pub mod input;
 pub mod model;
 pub mod output;
-#[doc(hidden)]
 pub mod paths;
 pub mod platform;
 pub mod programs;

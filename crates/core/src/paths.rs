@@ -10,7 +10,6 @@ pub fn relative_path(from: &Path, to: &Path) -> PathBuf {
 }
 
 /// Joins paths with commas, for a message.
-#[doc(hidden)]
 pub fn list(paths: &[PathBuf]) -> String {
     labctl_text::list(paths.iter().map(|path| path.display()))
 }

@@ -16,7 +16,6 @@ const LONG_DELAY_MS: u32 = 2_000;
 
 impl IntegrationTest {
     /// The test's delays are uniform between 0 and this value, as far as labctl can set them.
-    #[doc(hidden)]
     pub fn max_delay_ms(self, experiment: &Experiment) -> u32 {
         let longest_ms = experiment.network.delay.upper_bound_ms().unwrap_or_default() as u32;
         match self {
@@ -28,7 +27,6 @@ impl IntegrationTest {
 
     /// The delay that labctl sets in this test, in ms, such as `0 to 200` or `up to 200`. `None` if the nodes add their
     /// own delays and the mapping does not pass the maximum.
-    #[doc(hidden)]
     pub fn delay_in_words(self, experiment: &Experiment) -> Option<String> {
         let max_ms = self.max_delay_ms(experiment);
         if !sets_bound(experiment, "max") {
@@ -41,7 +39,6 @@ impl IntegrationTest {
     }
 
     /// Whether labctl sets the minimum of the tests' delays.
-    #[doc(hidden)]
     pub fn sets_min_delay(experiment: &Experiment) -> bool {
         sets_bound(experiment, "min")
     }

@@ -3,6 +3,8 @@
 //! A [`Grid`] expands to [`Point`]s. Start reading at [`explore`], which simulates their runs on a thread pool.
 //! [`PointRow`] aggregates the runs of one point, and [`ResultsFile`] saves the rows so that an interrupted exploration
 //! can resume. [`merged`] combines shards from several machines, and [`write_report`] writes the report.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod figures;
 mod grid;

@@ -145,7 +145,6 @@ impl Check {
     }
 
     /// An assignment's experiment, with the delays at which the grader runs this check.
-    #[doc(hidden)]
     pub fn experiment_at(&self, quorum: Quorum, mut experiment: Experiment) -> anyhow::Result<Experiment> {
         let long = shorten_delay(&mut experiment.network)?;
         self.delays_at(quorum, &experiment).apply(&mut experiment, long);

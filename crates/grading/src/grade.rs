@@ -107,7 +107,6 @@ impl Grade {
     }
 
     /// Records that these results describe the code in `checkout`.
-    #[doc(hidden)]
     pub fn set_version(&mut self, checkout: &Checkout) {
         // Discovery isolates the nodes.
         self.version = checkout.version(!self.discovered.is_empty());

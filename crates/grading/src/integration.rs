@@ -334,7 +334,6 @@ impl<'a> IntegrationRun<'a> {
 
 /// The tests are for the lab's store, which is labnode or a user's HTTP node, and labctl must be able to start it on this machine
 /// at any W.
-#[doc(hidden)]
 #[must_use]
 pub fn has_integration_tests(experiment: &Experiment) -> bool {
     let Ok(system) = system_of(experiment) else { return false };

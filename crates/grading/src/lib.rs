@@ -24,6 +24,8 @@
 //! A late response, as in `not-late`, is only `Finding::Suspected`, because a busy machine can cause it. The check is then
 //! repeated alone on new nodes, and fails if two of three attempts fail. If the followers cannot be paused, the verdict is
 //! [`CheckVerdict::NotJudged`], and the submission gets no total.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod assignment_tests;
 mod candidate;
@@ -57,9 +59,7 @@ pub use feedback::Issue;
 pub use formats::{GradeFiles, OUTPUTS, OutputFile, OutputFormat};
 pub use grade::Grade;
 pub use grader::Grader;
-#[doc(hidden)]
 pub use integration::has_integration_tests;
 pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};
-#[doc(hidden)]
 pub use version::Checkout;

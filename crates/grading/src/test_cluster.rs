@@ -49,7 +49,6 @@ pub trait NodeControl: Sync {
     fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>>;
 
     /// Pauses or resumes several nodes.
-    #[doc(hidden)]
     fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             for node in nodes {

@@ -243,7 +243,6 @@ impl CheckReport {
     }
 
     /// Like [`Self::lines`], unless the teacher has hidden the details. A platform may show any output to the student.
-    #[doc(hidden)]
     #[must_use]
     pub fn lines_for_students(&self, repeat: &str, marking: &Marking) -> Vec<String> {
         if self.is_hidden(marking) { vec![HIDDEN.to_owned()] } else { self.lines(repeat) }

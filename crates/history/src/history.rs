@@ -170,7 +170,6 @@ impl History {
     }
 
     /// An upper estimate of the bytes that the history and its check need, apart from the search.
-    #[doc(hidden)]
     pub fn memory_needed(&self) -> usize {
         self.entries.capacity() * size_of::<Entry>()
             + self.entries.len() * BYTES_PER_OPERATION
@@ -337,7 +336,6 @@ impl HistoryBuilder {
     }
 
     /// See [`History::memory_needed`].
-    #[doc(hidden)]
     pub fn memory_needed(&self) -> usize {
         self.history.memory_needed()
     }

@@ -22,6 +22,8 @@
 //! assert_eq!(analysis.result(Guarantee::ReadYourWrites).violations, 1);
 //! # Ok::<(), labctl_history::InputError>(())
 //! ```
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod check;
 mod columns;

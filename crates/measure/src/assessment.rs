@@ -151,7 +151,6 @@ impl<'a> Assessment<'a> {
     }
 
     /// Whether the evidence shows that no W meets the limits.
-    #[doc(hidden)]
     pub fn rules_out_every_quorum(&self) -> bool {
         match self.advice.choice() {
             _ if self.audit.obstacle.is_some() => false,

@@ -4,7 +4,6 @@ use labctl_advice::Advice;
 use labctl_core::config::Expect;
 use labctl_metrics::LimitKind;
 
-#[doc(hidden)]
 pub const STOPPED_EARLY: &str = "the measurement stopped early; let a new one finish";
 
 pub(crate) struct EvidenceGaps {

@@ -10,6 +10,8 @@
 //! This crate runs against production servers, so it deliberately shares no client code with `labctl-run`, whose sessions
 //! reconfigure and promote nodes. Everything that it can send is in `postgres/statements.rs`, `postgres/patroni/api.rs`
 //! and `redis/commands.rs`.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod advisor;
 mod assessment;

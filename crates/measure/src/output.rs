@@ -20,7 +20,6 @@ const MAX_CONDITIONS: usize = MAX_ADVICE_LINES - MAX_FINDINGS - 5;
 
 impl Assessment<'_> {
     /// The verdict and the advice, without the evidence. Without a limit, the estimates take their place.
-    #[doc(hidden)]
     pub fn summary(&self) -> String {
         let mut findings = self.violations();
         if findings.is_empty() {

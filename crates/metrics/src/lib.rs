@@ -15,6 +15,8 @@
 //!
 //! All functions are pure and deterministic. Inputs are in integer microseconds and results are in milliseconds, unless
 //! a name says otherwise. A metric that cannot be computed is `None`, never NaN.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod analysis;
 mod arrivals;
@@ -69,7 +71,6 @@ pub use early::EarlyFollower;
 pub use evidence::{Need, NothingWritten, Withheld};
 pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, RecoveredFollower, Spread, faults_left_out};
 pub use figures::{CostPerAck, ExperimentFigures};
-#[doc(hidden)]
 pub use findings::{
     ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, FailureCause, FitVerdict, FullQuorumVerdict,
     LastWrites, LatencyCause, LatencyFit, LatencyTrend, LatencyVerdict, MissingEvidence, Spacing, ThroughputLimit,
@@ -95,7 +96,6 @@ pub use loss::durability::{
 pub use loss::failover::{
     FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, delivers_within, keeps_order,
 };
-#[doc(hidden)]
 pub use loss::measured::{LossEvidence, MeasuredLoss};
 pub use loss::survival::{GoneWrite, NodeSurvival, Survival};
 pub use prediction::expected::{Expectation, Expected, SteadyLoad};

@@ -3,6 +3,8 @@
 //! [`delay`] provides reproducible delay distributions and the model of an ordered link, which labnode, the proxy, the
 //! simulation and the predictions share. The TCP [`proxy`] applies these delays, and network faults, to the links of any
 //! system. Both wait on a [`clock::Clock`], which is either real or virtual.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 #![warn(missing_docs)]
 
 #[cfg(target_os = "linux")]

@@ -7,6 +7,8 @@
 //! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
 //! figures, using the plot types in [`charts`]. `layout::outline` merges both into a [`document::Document`], which [`page`]
 //! lays out as two pages: the report and its details. `notes` adds the author's own text.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 pub mod charts;
 mod divergent_keys;
@@ -26,13 +28,11 @@ use std::path::PathBuf;
 
 use labctl_core::data::DataError;
 
-#[doc(hidden)]
 pub use divergent_keys::DivergentKeys;
 pub use exports::files;
 pub use exports::summary_json::SCHEMA;
 pub use layout::templates::Templates;
 pub use layout::{document, figures, number, page};
-#[doc(hidden)]
 pub use notes::{Notes, NotesError};
 pub use options::Presentation;
 pub use prose::labels;

@@ -18,9 +18,7 @@ pub struct Presentation {
     pub project: Option<String>,
     pub templates: Templates,
     /// The directory from which `templates` were loaded.
-    #[doc(hidden)]
     pub templates_dir: Option<PathBuf>,
-    #[doc(hidden)]
     pub notes: Option<Notes>,
     /// The directory that contains `W1`, `W2` and so on, relative to the report. Enables links to the node dumps.
     pub data_dir: Option<PathBuf>,
@@ -40,7 +38,6 @@ impl Presentation {
     }
 
     /// Reads the notes in a project's directory, if it has any. Their links are relative to the report's location.
-    #[doc(hidden)]
     pub fn read_notes(&self, project: &Path) -> Result<Option<Notes>, NotesError> {
         Notes::read(project, &self.relative_to_report(project).unwrap_or_default())
     }

@@ -54,7 +54,6 @@ pub struct Rendered {
     /// The summary laid out for a terminal of 100 columns.
     pub terminal: String,
     /// The problems in the author's notes. Each starts with the file and the line.
-    #[doc(hidden)]
     pub notes_warnings: Vec<String>,
     terminal_summary: TerminalSummary,
     figures: Figures,
@@ -206,7 +205,6 @@ impl Rendered {
     }
 
     /// Like [`Self::terminal`], for a terminal that may have fewer columns.
-    #[doc(hidden)]
     pub fn terminal_within(&self, columns: usize) -> String {
         self.terminal_summary.text(columns)
     }

@@ -11,9 +11,10 @@
 //! [`discovery`] finds the [`mapping`] of a student's nodes from their Compose file, and [`probe`] tests a mapping.
 //!
 //! [`sim`] runs the same workload in virtual time against labnode, the reference implementation of a replicated store.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 pub mod catalog;
-#[doc(hidden)]
 pub mod control;
 pub mod discovery;
 pub mod execute;
@@ -23,9 +24,7 @@ pub mod mapping;
 pub mod nodes;
 pub mod probe;
 pub mod sim;
-#[doc(hidden)]
 pub mod sources;
-#[doc(hidden)]
 pub mod start;
 
 pub use labctl_systems as systems;

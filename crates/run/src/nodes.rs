@@ -71,7 +71,6 @@ pub async fn choose_backend(
 
 /// Whether clusters of one experiment are small and known to share nothing. A user's local processes have the same working
 /// directory in every cluster, and may keep their data in it.
-#[doc(hidden)]
 pub fn are_independent(experiment: &Experiment, backend: &dyn Backend) -> bool {
     backend.only_one_at_a_time().is_none()
         && match experiment.system.kind.as_str() {
@@ -134,13 +133,11 @@ impl SharedCluster {
     }
 
     /// Stops and removes the nodes.
-    #[doc(hidden)]
     pub async fn stop(&self) -> Result<(), ClusterError> {
         self.with(|cluster| cluster.down()).await
     }
 
     /// Stops the nodes and runs `next`, at the same time if `may_overlap`. Both have finished when this returns.
-    #[doc(hidden)]
     pub async fn stop_before<T>(&self, next: impl Future<Output = T>, may_overlap: bool) -> Result<T, ClusterError> {
         if !may_overlap {
             self.stop().await?;
@@ -151,7 +148,6 @@ impl SharedCluster {
     }
 
     /// Kills, pauses or resumes several nodes at once.
-    #[doc(hidden)]
     pub async fn inject_all(
         &self,
         nodes: Vec<NodeId>,
@@ -173,7 +169,6 @@ impl SharedCluster {
     }
 
     /// The last lines of a node's log, for a message. `None` if the log is empty, or labctl did not start the node.
-    #[doc(hidden)]
     pub async fn end_of_log(&self, node: NodeId) -> Option<String> {
         let name = node.to_string();
         let log = self.with(|cluster| cluster.logs()).await.remove(&name).filter(|log| !log.trim_ascii().is_empty())?;
@@ -240,7 +235,6 @@ impl Injector for FaultInjector {
 
 impl FaultInjector {
     /// Kills, pauses or resumes several nodes at once. Resumed nodes respond by the time this returns.
-    #[doc(hidden)]
     pub async fn inject_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), ClusterError> {
         self.cluster.inject_all(nodes.to_vec(), act, &self.cancel).await?;
         if act == NodeAction::Thaw {
@@ -293,7 +287,6 @@ pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &Can
 }
 
 /// Like [`check_nodes`], after a failure that a crash may have caused. `failed` is the node whose request failed.
-#[doc(hidden)]
 pub async fn await_exit(
     cluster: &SharedCluster,
     failed: Option<NodeId>,

@@ -2,6 +2,8 @@
 //!
 //! A [`SystemKind`] parses a system's settings and builds a [`System`], which describes the nodes to start. Once they
 //! run, a [`Session`] sends them requests. Start with `traits.rs` and `session.rs`; `redis/` is a complete example.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod adapter;
 mod cassandra;
@@ -11,9 +13,7 @@ mod delays;
 mod etcd;
 mod exclusive_pool;
 mod explained;
-#[doc(hidden)]
 pub mod fake;
-#[doc(hidden)]
 pub mod http;
 pub mod labnode;
 mod leadership;

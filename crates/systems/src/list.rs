@@ -76,14 +76,12 @@ pub fn system_of(experiment: &Experiment) -> Result<Arc<dyn System>, SystemError
 }
 
 /// The smallest W at which an experiment's system, with its settings, is documented to lose no acknowledged write.
-#[doc(hidden)]
 #[must_use]
 pub fn documented_guarantee(experiment: &Experiment) -> Option<u32> {
     system_of(experiment).ok()?.failover()?.none_lost_from
 }
 
 /// The capabilities of a kind of system with its default settings. `None` if the kind is unknown or requires settings.
-#[doc(hidden)]
 #[must_use]
 pub fn default_capabilities(kind: &str) -> Option<Capabilities> {
     let name = SystemName::try_from(kind.to_owned()).ok()?;

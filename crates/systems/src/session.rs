@@ -127,7 +127,6 @@ pub trait Session: Send + Sync {
     }
 
     /// Whether [`Self::read`] uses the followers' dumps, because they do not serve the read request.
-    #[doc(hidden)]
     fn reads_from_dumps(&self) -> bool {
         false
     }
@@ -155,7 +154,6 @@ pub trait Session: Send + Sync {
     }
 
     /// A node whose latest request ended in a server error or a broken connection, which its log may explain.
-    #[doc(hidden)]
     fn failing_node(&self) -> Option<NodeId> {
         None
     }

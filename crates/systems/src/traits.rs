@@ -99,7 +99,6 @@ pub trait System: Debug + Send + Sync {
     }
 
     /// Whether a user's Compose project runs only the nodes and their dependencies.
-    #[doc(hidden)]
     fn isolates_project(&self) -> bool {
         false
     }

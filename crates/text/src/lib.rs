@@ -37,7 +37,6 @@ pub fn count(number: u64, noun: &str) -> String {
 }
 
 /// Joins items with commas: `f1, f2`.
-#[doc(hidden)]
 pub fn list(items: impl IntoIterator<Item = impl Display>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
@@ -94,7 +93,6 @@ pub fn escape_xml(text: &str) -> String {
 }
 
 /// Removes ANSI control sequences, such as colour codes.
-#[doc(hidden)]
 pub fn without_colours(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let mut plain = parts.next().unwrap_or_default().to_owned();
@@ -107,7 +105,6 @@ pub fn without_colours(text: &str) -> String {
 
 /// Replaces each control character by a space, apart from line ends and tabs, so that another program's output cannot
 /// control the user's terminal. A carriage return that does not end a line would overwrite it.
-#[doc(hidden)]
 pub fn without_controls(text: &str) -> String {
     text.replace("\r\n", "\n").replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), " ")
 }

@@ -2,6 +2,8 @@
 //!
 //! Every prediction in a report repeats this model thousands of times. It is a separate crate so that the quick build
 //! can optimize it without optimizing the rest of the analysis.
+//!
+//! This crate is internal to labctl, and its interface may change in any release.
 
 mod loss;
 

@@ -5,14 +5,14 @@ use std::path::Path;
 use anyhow::{Context, bail};
 use labctl_advice::sources::{self, ProbeFile};
 use labctl_advice::{Basis, MeasuredRun, Question, Scope};
+use labctl_core::config::{Expect, ExperimentName};
 use labctl_core::input::without_passwords;
+use labctl_core::model::Store;
 use labctl_measure::Measurement;
 
 use crate::commands::cli::{Advise, Paths};
 use crate::commands::output::note;
 use crate::commands::{experiments, lab, saved};
-use crate::config::{Expect, ExperimentName};
-use crate::model::Store;
 
 /// The question, and the saved measurement that supplied its round trips, if any.
 pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<(Question, Option<Measurement>)> {

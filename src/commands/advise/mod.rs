@@ -9,15 +9,15 @@ use std::path::Path;
 
 use anyhow::{Context, bail};
 use labctl_advice::{Advice, Question, advise, experiment_outline, experiment_toml};
+use labctl_core::config::Config;
+use labctl_core::programs::shell_word;
+use labctl_core::suggestion::Suggestion;
 use labctl_measure::{Assessment, STOPPED_EARLY};
+use labctl_metrics::{LEAST_ROUNDS, LimitKind, QuorumChoice};
+use labctl_run::systems::KINDS;
 
 use super::output::{check_output, note, say_advice, say_json, write_figure, write_file};
 use crate::commands::cli::{Advise, Exit, Format, Paths};
-use crate::config::Config;
-use crate::metrics::{LEAST_ROUNDS, LimitKind, QuorumChoice};
-use crate::programs::shell_word;
-use crate::systems::KINDS;
-use labctl_core::suggestion::Suggestion;
 
 pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     let inputs = args.ping.iter().chain(&args.experiment).chain([&paths.config]);

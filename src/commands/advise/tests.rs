@@ -5,15 +5,14 @@ use std::thread::{self, available_parallelism};
 
 use labctl_advice::advise;
 use labctl_advice::sources::from_experiment;
+use labctl_core::config::{AfterLeaderDeath, Expect, Experiment, ExperimentName, FollowerNetwork, Survive};
+use labctl_core::model::{LinkOrder, NodeId, Quorum, Zones, named_stream};
+use labctl_metrics::{FailoverFigures, Latency};
+use labctl_run::sim::simulate;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
-
-use crate::config::{AfterLeaderDeath, Expect, Experiment, ExperimentName, FollowerNetwork, Survive};
-use crate::metrics::{FailoverFigures, Latency};
-use crate::model::{LinkOrder, NodeId, Quorum, Zones, named_stream};
-use crate::sim::simulate;
 
 /// Fault-free runs per network. The advice is refuted if the p99 of every run exceeds the limit by 10%.
 const ROUNDS: u64 = 4;

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
+use labctl_core::config::{ExperimentName, Successor, Survive};
+use labctl_core::model::{Distribution, Followers, Millis, Store};
 
 use super::Format;
 use super::time::positive_millis;
-use crate::config::{ExperimentName, Successor, Survive};
-use crate::model::{Distribution, Followers, Millis, Store};
 
 /// `labctl advise`.
 #[derive(Debug, Args)]

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use labctl_core::config::{BackendChoice, CheckName, MAX_SEED};
 
 use super::time::with_unit;
 use super::{Format, Jobs};
-use crate::config::{BackendChoice, CheckName, MAX_SEED};
 
 /// `labctl conformance`.
 #[derive(Debug, Args)]

@@ -1,9 +1,8 @@
 //! The arguments of `labctl init`.
 
 use clap::{Args, ValueEnum};
-
-use crate::config::ExperimentName;
-use crate::model::{Followers, Millis};
+use labctl_core::config::ExperimentName;
+use labctl_core::model::{Followers, Millis};
 
 /// `labctl init`. It discovers omitted values from a Compose file, or prompts for them on a terminal.
 #[derive(Debug, Clone, Default, PartialEq, Args)]

@@ -6,11 +6,11 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, value_parser};
+use labctl_core::config::{Successor, Survive};
+use labctl_core::model::Millis;
 
 use super::Format;
 use super::time::{positive_millis, seconds};
-use crate::config::{Successor, Survive};
-use crate::model::Millis;
 
 /// `labctl measure`.
 #[derive(Debug, Args)]

@@ -21,6 +21,10 @@ use std::str::FromStr;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use labctl_core::config::ExperimentName;
+use labctl_core::model::{Quorum, RunAs, StopSignal};
+
+use self::time::whole_millis;
 
 pub(crate) use self::advise::Advise;
 pub(crate) use self::conformance::Conformance;
@@ -34,9 +38,6 @@ pub(crate) use self::runs::{
     Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, Seed, StalenessArgs, Up,
 };
 pub(super) use self::time::millis;
-use self::time::whole_millis;
-use crate::config::ExperimentName;
-use crate::model::{Quorum, RunAs, StopSignal};
 
 /// Measures how the write quorum affects latency, consistency and durability in a replicated key-value store
 #[derive(Debug, Parser)]
@@ -56,7 +57,6 @@ impl Cli {
 }
 
 /// The definition of every subcommand, for the help, the completions and the reference.
-#[doc(hidden)]
 pub fn definition() -> clap::Command {
     Cli::command()
 }

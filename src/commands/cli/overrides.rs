@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use clap::Args;
+use labctl_core::config::{Concurrency, KeyCount, Overrides, Timeout, WriteCount};
+use labctl_core::model::{Accepted as _, Followers, LinkOrder, Millis, ReplicationOrder};
 
 use super::predict::{link, order};
 use super::time::{MILLISECOND, SECOND, time};
-use crate::config::{Concurrency, KeyCount, Overrides, Timeout, WriteCount};
-use crate::model::{Accepted as _, Followers, LinkOrder, Millis, ReplicationOrder};
 
 const HEADING: &str = "Experiment overrides";
 

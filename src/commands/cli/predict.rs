@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use labctl_core::config::{Concurrency, ExperimentName, KeyCount, MAX_SEED, Pacing, WriteCount};
+use labctl_core::model::{Distribution, Followers, LinkOrder, Quorum, ReplicationOrder, Shard};
 
 use super::{Format, whole_millis};
-use crate::config::{Concurrency, ExperimentName, KeyCount, MAX_SEED, Pacing, WriteCount};
-use crate::model::{Distribution, Followers, LinkOrder, Quorum, ReplicationOrder, Shard};
 
 /// `labctl explore`. Each setting takes a list of values; omitted settings keep the experiment's value.
 #[derive(Debug, Args)]

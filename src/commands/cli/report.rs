@@ -3,8 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-
-use crate::config::CoverLine;
+use labctl_core::config::CoverLine;
 
 /// The report's title, author and templates.
 #[derive(Debug, Args)]
@@ -16,9 +15,6 @@ pub(crate) struct ReportOptions {
     /// title [default: `author` in `[report]`]
     #[arg(long = "author", value_name = "NAME", value_parser = line_or_empty)]
     pub author_lines: Vec<String>,
-    /// The author of options that a program has constructed. The command line sets `author_lines` instead.
-    #[arg(skip)]
-    pub author: Option<String>,
     /// Directory of report templates that replace the built-in templates of the same name
     #[arg(long, value_name = "DIR")]
     pub templates: Option<PathBuf>,

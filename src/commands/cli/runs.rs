@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::{Args, ValueEnum};
+use labctl_core::config::{BackendChoice, ExperimentName, MAX_SEED};
+use labctl_core::model::{Millis, Quorum, ReadQuorum};
 
 use super::report::ReportOptions;
 use super::{ExperimentSelection, Format, OverrideArgs, QuorumSelection, millis};
-use crate::config::{BackendChoice, ExperimentName, MAX_SEED};
-use crate::model::{Millis, Quorum, ReadQuorum};
 
 const MAX_ROUNDS: i64 = 100;
 /// A random seed is below this limit, so that it is easy to type again.

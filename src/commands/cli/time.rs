@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use labctl_core::model::parse_time;
-
-use crate::model::{Accepted as _, Millis};
+use labctl_core::model::{Accepted as _, Millis, parse_time};
 
 pub(super) const MILLISECOND: Duration = Duration::from_millis(1);
 pub(super) const SECOND: Duration = Duration::from_secs(1);

@@ -9,8 +9,17 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail, ensure};
 use indicatif::ProgressBar;
+use labctl_core::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
+use labctl_core::data::Lock;
+use labctl_core::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
 use labctl_core::suggestion::Suggestion;
+use labctl_explore::{
+    ExplorationFiles, Grid, Invocation, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata,
+    Work, explore, merged, part_file, warnings, write_report,
+};
 use labctl_run::machine::{self, Task};
+use labctl_run::sim::{SimError, can_simulate};
+use labctl_run::systems::system_of;
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -19,15 +28,6 @@ use super::output::{bar_style, bars, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat};
 use crate::commands::cli::{Exit, Explore, Format, Paths};
-use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
-use crate::data::Lock;
-use crate::explore::{
-    ExplorationFiles, Grid, Invocation, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata,
-    Work, explore, merged, part_file, warnings, write_report,
-};
-use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
-use crate::sim::{SimError, can_simulate};
-use crate::systems::system_of;
 
 /// The largest grid. Every shard keeps all points in memory, at a few kilobytes each.
 const MAX_POINTS: usize = 100_000;

@@ -1,8 +1,8 @@
 //! The results of `labctl explore` on the terminal: one table of N and W per combination of the other settings.
 
-use crate::commands::output::wrapped;
-use crate::commands::output::{say, table_of_figures};
-use crate::explore::{PointConditions, PointRow};
+use labctl_explore::{PointConditions, PointRow};
+
+use crate::commands::output::{say, table_of_figures, wrapped};
 
 /// A column's heading, and the function that formats its cells.
 type Column = (&'static str, fn(&PointRow) -> String);

@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use anyhow::Context;
+use labctl_core::config::ExperimentName;
+use labctl_core::model::{Followers, Millis};
 use labctl_run::discovery::nodes_in;
 use labctl_run::mapping::{
     self, Api, Compose, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment, QuorumSetting,
@@ -11,8 +13,6 @@ use labctl_run::mapping::{
 
 use super::questions::{self, Questions};
 use crate::commands::cli::{DelayUnit, DelayedBy, Init, Interface, QuorumTold, millis};
-use crate::config::ExperimentName;
-use crate::model::{Followers, Millis};
 
 /// Combines the flags with the user's answers.
 pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Description> {

@@ -4,14 +4,14 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context;
+use labctl_core::config::{Config, Section};
 use labctl_core::input::decode;
+use labctl_run::catalog;
+use labctl_run::systems::KINDS;
 
-use crate::catalog;
 use crate::commands::cli::ExperimentSelection;
 use crate::commands::experiments::unknown;
 use crate::commands::output::{say, write_file};
-use crate::config::{Config, Section};
-use crate::systems::KINDS;
 
 pub(super) fn select(selection: Option<&ExperimentSelection>) -> anyhow::Result<Vec<Section<'static>>> {
     match selection {

@@ -11,17 +11,17 @@ use std::io::{self, ErrorKind, IsTerminal};
 use std::path::Path;
 
 use anyhow::{anyhow, bail};
+use labctl_core::config::{Problem, parse};
 use labctl_core::input::without_passwords;
 use labctl_core::suggestion::Suggestion;
+use labctl_run::catalog;
 use labctl_run::mapping::render;
+use labctl_run::systems::KINDS;
 
 use self::ask::collect;
 use self::questions::Questions;
 use super::output::{say, write_file};
-use crate::catalog;
 use crate::commands::cli::{Exit, Init, Interface, Paths};
-use crate::config::{Problem, parse};
-use crate::systems::KINDS;
 
 /// Creates an `experiments.toml`, or copies built-in experiments into an existing one.
 pub(super) async fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {

@@ -2,10 +2,10 @@
 
 use labctl_core::model::file_list;
 use labctl_core::suggestion::Suggestion;
+use labctl_report::number::listed;
 
 use crate::commands::cli::Paths;
 use crate::lab::{Gaps, Remedy, Situation, State};
-use crate::report::number::listed;
 
 /// The state, followed by its command if `advises`.
 pub(super) fn line(paths: &Paths, state: &State, advises: bool) -> String {

@@ -3,17 +3,17 @@
 use std::path::Path;
 use std::sync::Mutex;
 
+use labctl_core::config::{Config, Experiment, ExperimentName, Network};
+use labctl_core::data::DataFolder;
+use labctl_core::model::{LinkOrder, ignore_poison};
+use labctl_run::catalog;
 use labctl_run::discovery::ComposeValues;
 
-use crate::catalog;
 use crate::commands::cli::Paths;
 use crate::commands::exit::NextSteps;
 use crate::commands::output::note;
 use crate::commands::{experiments, own_nodes};
-use crate::config::{Config, Experiment, ExperimentName, Network};
-use crate::data::DataFolder;
 use crate::lab::Definition;
-use crate::model::{LinkOrder, ignore_poison};
 
 pub(crate) struct Lab {
     pub paths: Paths,

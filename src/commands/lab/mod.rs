@@ -6,14 +6,15 @@ mod file;
 
 use std::path::Path;
 
+use labctl_core::data::{DataError, DataFolder, SavedExperiment};
+use labctl_core::model::Quorum;
 use labctl_run::execute::Plan;
 
-pub(super) use self::file::Lab;
 use super::exit;
 use crate::commands::cli::{Exit, Paths};
-use crate::data::{DataError, DataFolder, SavedExperiment};
 use crate::lab::{Invocation, Planned, Results, State, remember_flags};
-use crate::model::Quorum;
+
+pub(super) use self::file::Lab;
 
 /// Runs a command that works from saved data, and then prints the closing lines.
 pub(super) fn with<T>(paths: &Paths, command: impl FnOnce(&Lab) -> anyhow::Result<T>) -> anyhow::Result<T> {

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
+use labctl_core::config::{Config, Overrides};
 use labctl_core::suggestion::Suggestion;
+use labctl_report::number::list_of_choices;
 use labctl_run::discovery::{Hints, Located, SAVE_ADVICE};
 use tokio_util::sync::CancellationToken;
 
@@ -11,8 +13,6 @@ use crate::commands::cli::{Exit, ExperimentSelection, Paths, Run};
 use crate::commands::output::{note, say};
 use crate::commands::own_nodes;
 use crate::commands::signals::Activity;
-use crate::config::{Config, Overrides};
-use crate::report::number::list_of_choices;
 
 /// The Compose files that the command may use instead of the configuration or the catalog.
 pub(super) fn candidates(paths: &Paths, args: &Run) -> Option<Located> {

@@ -1,14 +1,14 @@
 //! Checks runs against `expect.consistent_at` and `expect.guarantees`.
 
+use labctl_core::config::Expect;
+use labctl_core::data::{DataError, RunData, SavedExperiment};
+use labctl_core::model::Quorum;
+use labctl_metrics::{Convergence, RunConsistency, UnmetGuarantee};
 use labctl_run::execute::Plan;
 
 use crate::commands::check_consistency::{exit_unless_consistent, missed_expectation, timed_out_messages};
 use crate::commands::check_history::describe_unmet;
 use crate::commands::cli::Exit;
-use crate::config::Expect;
-use crate::data::{DataError, RunData, SavedExperiment};
-use crate::metrics::{Convergence, RunConsistency, UnmetGuarantee};
-use crate::model::Quorum;
 
 /// An expectation that a run missed.
 pub(super) struct Violation {

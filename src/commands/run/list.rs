@@ -1,15 +1,16 @@
 //! `labctl run --list`: one line per experiment.
 
-use labctl_core::input::text_of;
-use labctl_text::truncated;
-use serde_json::json;
 use std::collections::BTreeSet;
 
-use crate::catalog;
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::{Config, Experiment, ExperimentName, Section, sections};
+use labctl_core::input::text_of;
+use labctl_run::catalog;
+use labctl_text::truncated;
+use serde_json::json;
+
 use crate::commands::cli::{Format, Paths};
 use crate::commands::output::{say, say_json};
-use crate::config::{Config, Experiment, ExperimentName, Section, sections};
-use labctl_core::collections::CollectBTree as _;
 
 /// Longer purposes are truncated, so that each experiment fits on one line.
 const MAX_PURPOSE_CHARS: usize = 86;

@@ -15,7 +15,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
+use labctl_clusters::ClusterError;
+use labctl_core::config::Config;
+use labctl_core::data::{DataFolder, SavedExperiment};
 use labctl_core::suggestion::Suggestion;
+use labctl_report::Presentation;
 use labctl_run::execute::{Plan, Schedule};
 use labctl_run::machine;
 use tokio::task::spawn_blocking;
@@ -29,12 +33,8 @@ use super::lab::{self, Lab};
 use super::output::{self, note, say, say_json};
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat, own_text, report};
-use crate::clusters::ClusterError;
 use crate::commands::cli::{Exit, Format, Paths, Run, Seed};
-use crate::config::Config;
-use crate::data::{DataFolder, SavedExperiment};
 use crate::lab::Results;
-use crate::report::Presentation;
 
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {

@@ -3,18 +3,18 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use labctl_core::config::{Config, Experiment, ExperimentName, Overrides, SystemConfig};
+use labctl_core::data::DataFolder;
+use labctl_grading::AssignmentTests;
 use labctl_run::discovery;
 use labctl_run::execute::{Plan, Round};
+use labctl_run::systems::KINDS;
 
 use super::drawn_seed;
 use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run, Seed};
 use crate::commands::container;
 use crate::commands::experiments::{self, network_in_words};
 use crate::commands::output::{self, note};
-use crate::config::{Config, Experiment, ExperimentName, Overrides, SystemConfig};
-use crate::conformance::AssignmentTests;
-use crate::data::DataFolder;
-use crate::systems::KINDS;
 
 /// The plans of the selected experiments, with the options applied. Prints the experiments' warnings.
 pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyhow::Result<Vec<Plan>> {

@@ -7,14 +7,14 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
+use labctl_core::data::{RunData, Unreadable, WriteOutcome, WriteRow};
+use labctl_core::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 use labctl_core::suggestion::Suggestion;
+use labctl_metrics::{NothingWritten, Summary, is_gone};
 use labctl_run::execute::RunObserver;
+use labctl_run::load::Progress;
 
 use crate::commands::output::{bar_style, bars, note};
-use crate::data::{RunData, Unreadable, WriteOutcome, WriteRow};
-use crate::load::Progress;
-use crate::metrics::{NothingWritten, Summary, is_gone};
-use crate::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 
 const REDRAW: Duration = Duration::from_millis(100);
 
@@ -213,7 +213,7 @@ fn not_compared(run: &RunData) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Micros, TimeSpan, WriteId};
+    use labctl_core::model::{Micros, TimeSpan, WriteId};
 
     fn bar() -> Bar {
         Bar::new(1.try_into().unwrap(), 100, Suggestion::new("probe"))

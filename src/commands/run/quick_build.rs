@@ -1,11 +1,10 @@
 //! Warns if an unoptimized labctl would distort an experiment.
 
+use labctl_clusters::OwnContainer;
+use labctl_core::config::Experiment;
+use labctl_core::model::Quorum;
+use labctl_metrics::Prediction;
 use labctl_run::execute::expected_rate_per_s;
-
-use crate::clusters::OwnContainer;
-use crate::config::Experiment;
-use crate::metrics::Prediction;
-use crate::model::Quorum;
 
 /// A quick build adds up to 2 ms to a write, which is a tenth of this latency.
 const MIN_LATENCY_MS: f64 = 20.0;
@@ -34,7 +33,7 @@ fn is_distorted(experiment: &Experiment, quorum: Quorum) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::uniform_ms;
+    use labctl_core::model::uniform_ms;
 
     fn warns(experiment: &Experiment) -> bool {
         warning(experiment, &experiment.quorums).is_some()

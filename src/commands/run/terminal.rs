@@ -3,29 +3,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use labctl_clusters::Backend;
+use labctl_core::config::{Config, ExperimentName};
+use labctl_core::data::{
+    BuildProfile, IntegrationTest, IntegrationTests, LEADER, Lock, Manifest, RunData, SavedGrade, TestOutcome,
+};
+use labctl_core::model::{NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
 use labctl_core::suggestion::Suggestion;
+use labctl_metrics::{
+    Distortion, MissingEvidence, NothingWritten, Overhead, RunConsistency, Summary, WriteFailures, faults_left_out,
+};
+use labctl_report::files::shows_any;
+use labctl_report::number::listed;
 use labctl_run::execute::{FinishedRun, Observer, Round, RunObserver};
 use labctl_run::machine;
 use serde::Serialize;
 
 use super::progress::{Bar, result_line};
 use super::{expectations, plan, quick_build};
-use crate::clusters::Backend;
 use crate::commands::cli::{Exit, Format, Run};
 use crate::commands::lab::Lab;
 use crate::commands::output::{note, note_once, paths_as_text, say};
 use crate::commands::signals::Activity;
 use crate::commands::{own_text, report};
-use crate::config::{Config, ExperimentName};
-use crate::data::{
-    BuildProfile, IntegrationTest, IntegrationTests, LEADER, Lock, Manifest, RunData, SavedGrade, TestOutcome,
-};
-use crate::metrics::{
-    Distortion, MissingEvidence, NothingWritten, Overhead, RunConsistency, Summary, WriteFailures, faults_left_out,
-};
-use crate::model::{NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
-use crate::report::files::shows_any;
-use crate::report::number::listed;
 
 /// The result of one round of an experiment, as printed by `--format json`.
 #[derive(Serialize)]

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::input::{MIB, read_text, text_of};
 use labctl_core::model::{SystemName, sha256};
 use labctl_core::suggestion::Suggestion;
@@ -9,7 +10,6 @@ use labctl_run::discovery::{self, ComposeValues};
 use labctl_run::execute::Plan;
 
 use crate::commands::cli::Paths;
-use crate::config::{BackendChoice, Experiment};
 
 /// Only the repository's own file contains this variable.
 const MARKER: &str = "LABNODE_IMAGE";

@@ -5,10 +5,10 @@ use std::net::TcpStream;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use labctl::clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Owner, projects_left};
-use labctl::config::Experiment;
-use labctl::systems::System as _;
-use labctl::systems::labnode::LabNode;
+use labctl_clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Owner, projects_left};
+use labctl_core::config::Experiment;
+use labctl_run::systems::System as _;
+use labctl_run::systems::labnode::LabNode;
 use labctl_test_support::docker::{assert_nothing_left, left, project_label};
 use labctl_test_support::fake_docker::Fake;
 use labctl_test_support::program;

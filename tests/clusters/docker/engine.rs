@@ -3,8 +3,8 @@
 use std::process::Command;
 use std::sync::OnceLock;
 
-use labctl::clusters::{ClusterError, Deployment, Docker, OwnImage, Programs};
-use labctl::systems::labnode::LabNode;
+use labctl_clusters::{ClusterError, Deployment, Docker, OwnImage, Programs};
+use labctl_run::systems::labnode::LabNode;
 use labctl_test_support::{program, require};
 use tokio_util::sync::CancellationToken;
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use labctl::clusters::{Cluster, Deployment};
+use labctl_clusters::{Cluster, Deployment};
 use labctl_test_support::wait::wait_until;
 use tokio_util::sync::CancellationToken;
 

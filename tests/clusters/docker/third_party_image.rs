@@ -6,9 +6,9 @@ use std::net::TcpStream;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use labctl::clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment};
-use labctl::config::Experiment;
-use labctl::model::{
+use labctl_clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment};
+use labctl_core::config::Experiment;
+use labctl_core::model::{
     ContainerSpec, Dialer, ImageSource, ImageSpec, Lifecycle, NodeAction, NodeId, NodeProgram, NodeSpec, Place,
     Readiness, Text, uniform_ms,
 };

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use labctl::clusters::{Cluster, ComposeCluster, Programs, images_built_from, remove_images};
+use labctl_clusters::{Cluster, ComposeCluster, Programs, images_built_from, remove_images};
 use labctl_test_support::docker::project_label;
 use tokio_util::sync::CancellationToken;
 

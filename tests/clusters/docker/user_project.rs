@@ -2,18 +2,17 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::OnceLock;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
-use labctl::clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, Programs};
-use labctl::config::Experiment;
-use labctl::model::{
+use labctl_clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, Programs};
+use labctl_core::config::Experiment;
+use labctl_core::model::{
     ContainerSpec, Dialer, Lifecycle, NodeAction, NodeId, NodeProgram, NodeSpec, Place, ProjectSpec, Readiness, Text,
     uniform_ms,
 };
@@ -170,7 +169,7 @@ pub(crate) fn composes(folder: &Path) -> Vec<Programs> {
     fs::write(&client, "#!/bin/sh\n[ \"$1\" = compose ] && exit 1\nexec docker \"$@\"\n").unwrap();
     fs::set_permissions(&client, fs::Permissions::from_mode(0o755)).unwrap();
     let both = [Programs::default(), Programs { docker: client.into(), ..Programs::default() }];
-    both.into_iter().filter(|programs| labctl::clusters::probe(programs, &CancellationToken::new()).is_ok()).collect()
+    both.into_iter().filter(|programs| labctl_clusters::probe(programs, &CancellationToken::new()).is_ok()).collect()
 }
 
 #[test]

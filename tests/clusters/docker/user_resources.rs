@@ -6,8 +6,8 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use labctl::clusters::Cluster;
-use labctl::model::ProjectSpec;
+use labctl_clusters::Cluster;
+use labctl_core::model::ProjectSpec;
 use labctl_test_support::docker::{assert_nothing_left, project_label};
 use tokio_util::sync::CancellationToken;
 

@@ -1,9 +1,9 @@
 //! Unusual working directories on a real engine.
 
-use labctl::clusters::{Cluster, ClusterSpec, ComposeCluster, Deployment};
-use labctl::config::Experiment;
-use labctl::systems::System as _;
-use labctl::systems::labnode::LabNode;
+use labctl_clusters::{Cluster, ClusterSpec, ComposeCluster, Deployment};
+use labctl_core::config::Experiment;
+use labctl_run::systems::System as _;
+use labctl_run::systems::labnode::LabNode;
 use tokio_util::sync::CancellationToken;
 
 use super::engine::deployment;

@@ -4,14 +4,13 @@ mod nodes;
 mod pause;
 
 use std::ffi::OsString;
-use std::fs;
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
-use std::thread;
 use std::time::Duration;
+use std::{fs, thread};
 
-use labctl::clusters::{Cluster, ClusterError, ProcessCluster};
-use labctl::model::{NodeAction, NodeProgram, NodeSpec, Place, Text};
+use labctl_clusters::{Cluster, ClusterError, ProcessCluster};
+use labctl_core::model::{NodeAction, NodeProgram, NodeSpec, Place, Text};
 use labctl_test_support::program;
 use labctl_test_support::wait::wait_until;
 use rustix::process::{Pid, Signal, kill_process};
@@ -227,7 +226,7 @@ fn follower_dials_the_leader_through_its_proxy() {
 fn node_may_announce_its_address() {
     let scripts = Scripts::new();
     let mut spec = scripts.listening(LEADER, "echo not yet");
-    spec.readiness = labctl::model::Readiness::Announces("listening on ".to_owned());
+    spec.readiness = labctl_core::model::Readiness::Announces("listening on ".to_owned());
     let endpoints = cluster(vec![spec], true).up(&no_cancel()).unwrap();
     assert!(!endpoints.leader.ends_with(":0") && endpoints.leader.starts_with("127.0.0.1:"), "{}", endpoints.leader);
 }

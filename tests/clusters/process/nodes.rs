@@ -6,9 +6,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use labctl::clusters::{ClusterSpec, ProcessCluster};
-use labctl::config::Experiment;
-use labctl::model::{Dialer, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Readiness, Text};
+use labctl_clusters::{ClusterSpec, ProcessCluster};
+use labctl_core::config::Experiment;
+use labctl_core::model::{Dialer, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Readiness, Text};
 use labctl_test_support::program;
 use labctl_test_support::wait::wait_until;
 use tempfile::TempDir;

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use labctl::clusters::Cluster;
-use labctl::model::NodeAction;
+use labctl_clusters::Cluster;
+use labctl_core::model::NodeAction;
 use labctl_test_support::require;
 use labctl_test_support::wait::wait_until;
 

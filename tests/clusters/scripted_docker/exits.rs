@@ -1,6 +1,6 @@
 //! The description of a container that is not running.
 
-use labctl::clusters::Cluster as _;
+use labctl_clusters::Cluster as _;
 use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use labctl::clusters::{BuiltImage, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, OwnImage};
-use labctl::config::Experiment;
-use labctl::model::{ContainerSpec, Dialer, ImageSource, ImageSpec};
-use labctl::systems::System as _;
-use labctl::systems::labnode::LabNode;
+use labctl_clusters::{BuiltImage, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, OwnImage};
+use labctl_core::config::Experiment;
+use labctl_core::model::{ContainerSpec, Dialer, ImageSource, ImageSpec};
+use labctl_run::systems::System as _;
+use labctl_run::systems::labnode::LabNode;
 use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
 

@@ -7,20 +7,19 @@ mod platforms;
 mod ports;
 mod removal;
 
-use std::fs;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
-use labctl::clusters::{
+use labctl_clusters::{
     Backend as _, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, OwnImage, Owner, Programs,
     Unavailable,
 };
-use labctl::config::Experiment;
-use labctl::load::RecordError;
-use labctl::model::{NodeAction, NodeId};
-use labctl::systems::System as _;
-use labctl::systems::labnode::LabNode;
+use labctl_core::config::Experiment;
+use labctl_core::model::{NodeAction, NodeId};
+use labctl_run::load::RecordError;
 use labctl_run::nodes::{SharedCluster, explain};
+use labctl_run::systems::System as _;
+use labctl_run::systems::labnode::LabNode;
 use labctl_test_support::fake_docker::Fake;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use labctl::clusters::{Deployment, OwnImage};
-use labctl::model::ContainerSpec;
+use labctl_clusters::{Deployment, OwnImage};
+use labctl_core::model::ContainerSpec;
 use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
 

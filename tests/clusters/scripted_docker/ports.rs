@@ -1,11 +1,10 @@
 //! The wait for published ports that the engine lists late.
 
-use std::fs;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
-use labctl::clusters::{Cluster, ClusterError};
-use labctl::model::{NodeAction, NodeId};
+use labctl_clusters::{Cluster, ClusterError};
+use labctl_core::model::{NodeAction, NodeId};
 use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
 
@@ -54,10 +53,10 @@ fn a_start_waits_for_late_ports() {
 #[test]
 #[cfg(target_os = "linux")] // Other systems build the proxies' image from source.
 fn a_start_waits_for_the_ports_that_proxies_publish() {
-    use labctl::clusters::{ClusterSpec, ComposeCluster, Deployment, OwnImage};
-    use labctl::config::Config;
-    use labctl::model::Dialer;
-    use labctl::systems::KINDS;
+    use labctl_clusters::{ClusterSpec, ComposeCluster, Deployment, OwnImage};
+    use labctl_core::config::Config;
+    use labctl_core::model::Dialer;
+    use labctl_run::systems::KINDS;
 
     let text = "default = 'e'\n[experiment.e]\nfollowers = 2\nquorums = [2]\n\
                 fault = [{ at = 0, until = 10, node = 'leader', kind = 'partition', from = 'all' }]";

@@ -1,6 +1,6 @@
 //! Removing clusters and finding abandoned ones.
 
-use labctl::clusters::{Cluster, Owner, projects_left};
+use labctl_clusters::{Cluster, Owner, projects_left};
 use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
 

@@ -3,11 +3,11 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use labctl::config;
-use labctl::data::{LoadCost, OneKey, RunData, without_trace};
-use labctl::model::{ReplicationOrder, TimeSpan};
-use labctl::report::Rendered;
-use labctl::sim::simulate;
+use labctl_core::config;
+use labctl_core::data::{LoadCost, OneKey, RunData, without_trace};
+use labctl_core::model::{ReplicationOrder, TimeSpan};
+use labctl_report::Rendered;
+use labctl_run::sim::simulate;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio_util::sync::CancellationToken;
@@ -188,7 +188,7 @@ impl Case {
 
     fn shipped_toml(&self) -> String {
         let (min_ms, max_ms) = self.delay_range_ms().unwrap();
-        let mut lines: Vec<String> = labctl::catalog::LAB.lines().map(str::to_owned).collect();
+        let mut lines: Vec<String> = labctl_run::catalog::LAB.lines().map(str::to_owned).collect();
         for setting in [
             format!("followers = {}", self.followers),
             format!("quorums = {:?}", self.quorums),
@@ -254,7 +254,7 @@ impl Case {
     /// Simulates every run, saves it below `root`, and returns the report on the saved files.
     pub(super) fn report(&self, root: &Path) -> Rendered {
         let config =
-            config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+            config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl_run::systems::KINDS).unwrap();
         let mut experiment = config.experiments[&config.default].clone();
         let mut all = Vec::new();
         for round in 1..=self.rounds {

@@ -26,7 +26,7 @@ pub(crate) mod text;
 use std::ops::Range;
 use std::panic::catch_unwind;
 
-use labctl::report::Rendered;
+use labctl_report::Rendered;
 
 use self::cases::Case;
 use self::raw::Results;

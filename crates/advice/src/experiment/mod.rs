@@ -41,7 +41,6 @@ pub fn experiment_toml(question: &Question, advice: &Advice) -> Result<String, A
 }
 
 /// Sentences on the runs of the experiment, followed by the [`experiment_caveats`].
-#[doc(hidden)]
 pub fn experiment_outline(question: &Question, advice: &Advice) -> Vec<String> {
     let run_s = workload::steady().writes.get() / RATE_PER_S;
     let runs = (LEAST_ROUNDS * quorums(question, advice).len()) as u32;
@@ -57,7 +56,6 @@ pub fn experiment_outline(question: &Question, advice: &Advice) -> Vec<String> {
 }
 
 /// Sentences on how the experiment differs from the question, to print beside the command that runs it.
-#[doc(hidden)]
 pub fn experiment_caveats(question: &Question) -> Vec<String> {
     let mut lines = Vec::new();
     lines.extend(

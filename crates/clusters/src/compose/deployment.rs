@@ -85,7 +85,6 @@ impl Deployment {
 }
 
 /// Whether the project itself is at fault: its file is missing, Compose rejects it, or it lacks a node's service.
-#[doc(hidden)]
 pub fn is_invalid_project(project: &ProjectSpec, nodes: &[NodeSpec]) -> bool {
     let never = CancellationToken::new();
     let Ok(docker) = Docker::with_engine(Programs::default(), String::new(), &never) else { return false };

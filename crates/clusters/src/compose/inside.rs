@@ -37,7 +37,6 @@ struct Mount {
 
 impl OwnContainer {
     /// The command that runs labctl's image, if this process runs in that image.
-    #[doc(hidden)]
     pub fn image_command() -> Option<&'static str> {
         if Host::this() == Host::Image { Some(docker_run!()) } else { None }
     }

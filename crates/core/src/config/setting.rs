@@ -71,7 +71,6 @@ macro_rules! settings {
             }
 
             /// Each key with its documentation and the source text of its default.
-            #[doc(hidden)]
             #[allow(dead_code, reason = "not every table has generated documentation")]
             pub fn help() -> Vec<(&'static str, String, &'static str)> {
                 vec![$((

@@ -121,7 +121,6 @@ impl SystemSettings {
     }
 
     /// The user's configuration file and experiment. `None` for settings that were discovered, built in or saved.
-    #[doc(hidden)]
     pub fn origin(&self) -> Option<&(PathBuf, ExperimentName)> {
         self.origin.as_deref()
     }
@@ -223,7 +222,6 @@ impl SystemSettings {
     }
 
     /// Removes the fingerprints, which a configuration file cannot contain, and returns them by variable.
-    #[doc(hidden)]
     pub fn take_fingerprints(&mut self) -> Map<String, Value> {
         match self.settings.remove(FINGERPRINTS) {
             Some(Value::Object(fingerprints)) => fingerprints,

@@ -68,7 +68,6 @@ impl Conditions {
     }
 
     /// The conditions of the newest run or, if no run has a timestamp, the most common conditions.
-    #[doc(hidden)]
     pub fn prevailing<'a>(runs: impl IntoIterator<Item = &'a Manifest>) -> Option<Self> {
         let mut ranks: BTreeMap<Self, (Option<Timestamp>, usize)> = BTreeMap::new();
         for run in runs {
@@ -80,7 +79,6 @@ impl Conditions {
     }
 
     /// Like [`Self::difference`], for the settings alone. The backend and the environment are ignored.
-    #[doc(hidden)]
     pub fn setting_difference(ours: &Experiment, theirs: &Experiment) -> Option<String> {
         let [mut ours, mut theirs] = [ours, theirs].map(|side| Self::new(side, "", None));
         for side in [&mut ours, &mut theirs] {
@@ -91,7 +89,6 @@ impl Conditions {
 
     /// The difference in `quorums`, if they listed the run's W when it was made and no longer do. A W that was only named on
     /// the command line was never listed.
-    #[doc(hidden)]
     pub fn removed_quorum(run: &Manifest, experiment: &Experiment) -> Option<String> {
         let (ours, theirs) = (&run.config.quorums, &experiment.quorums);
         if !ours.contains(&run.quorum) || theirs.contains(&run.quorum) {
@@ -105,7 +102,6 @@ impl Conditions {
         Self { seed: other.seed, ..self.clone() } == *other
     }
 
-    #[doc(hidden)]
     pub fn differ_only_in_seed(&self, other: &Self) -> bool {
         self != other && self.are_of_one_experiment(other)
     }

@@ -31,7 +31,6 @@ pub struct DataFolder {
 impl DataFolder {
     /// The file next to the lab's runs that lists the flags with which they were made. A simulation records no command
     /// line, and a setting that differs from the configuration's may come from a flag or from an earlier configuration.
-    #[doc(hidden)]
     pub const FLAGS_FILE: &str = ".flags";
 
     pub fn at(path: impl Into<PathBuf>) -> Self {
@@ -89,7 +88,6 @@ impl DataFolder {
     }
 
     /// The manifests of the readable runs, sorted by quorum.
-    #[doc(hidden)]
     pub fn manifests(&self) -> Vec<Manifest> {
         self.runs().unwrap_or_default().iter().filter_map(|(_, run)| read::manifest(run).ok()).collect()
     }
@@ -163,7 +161,6 @@ impl DataFolder {
     }
 
     /// The ID of the process that has locked the directory with [`Self::lock`], if any.
-    #[doc(hidden)]
     pub fn holder(root: &Path) -> Option<u32> {
         Lock::holder(root, LOCK)
     }

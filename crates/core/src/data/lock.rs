@@ -71,7 +71,6 @@ impl Lock {
     }
 
     /// Like [`Self::take`], but leaves no file behind.
-    #[doc(hidden)]
     pub fn take_temporary(root: &Path, name: &str) -> Result<Self, DataError> {
         loop {
             let mut lock = Self::take(root, name)?;

@@ -185,7 +185,6 @@ impl Manifest {
     }
 
     /// Identifies the version of the user's code that the run measured.
-    #[doc(hidden)]
     pub fn fingerprint(&self) -> Option<&Fingerprint> {
         self.project.as_ref()?.fingerprint.as_ref()
     }

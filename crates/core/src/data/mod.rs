@@ -34,11 +34,9 @@ use std::io::{self, ErrorKind};
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::thread;
-#[doc(hidden)]
 pub use without_trace::without_trace;
 
 pub use aside::{Archive, ArchiveRequest};
-#[doc(hidden)]
 pub use checksums::{Checksums, sha256_of_text};
 pub use conditions::{Conditions, seed_of_round};
 pub use cross_check::{Contradiction, RunFile};
@@ -58,7 +56,6 @@ pub use placement::{NewRuns, Placement};
 pub use requests::{RequestKind, ServedRequests};
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 pub use saved::{SavedExperiment, SavedRun};
-#[doc(hidden)]
 pub use versions::{OutdatedRuns, without_added_files};
 pub use write::StagedRun;
 
@@ -81,11 +78,9 @@ pub const LEADER: &str = "leader";
 const ARCHIVE_PREFIX: &str = "aside.";
 
 /// The log with an excerpt of a user's Compose file, which the report quotes.
-#[doc(hidden)]
 pub const COMPOSE_LOG: &str = "compose-excerpt";
 
 /// The log with one write to a user's node and its response, which the report quotes.
-#[doc(hidden)]
 pub const EXAMPLE_WRITE_LOG: &str = "example-write";
 
 /// The contents of one run directory.
@@ -126,7 +121,6 @@ impl RunData {
     }
 
     /// Removes the values of credentials and variables from error messages, logs and the nodes' data.
-    #[doc(hidden)]
     pub fn redact(&mut self) {
         let secrets = self.manifest.config.system.settings.secrets();
         if secrets.is_empty() {
@@ -211,7 +205,6 @@ pub enum DataError {
 
 impl DataError {
     /// The `what` of [`Self::Missing`] if repeating the run would replace the file.
-    #[doc(hidden)]
     pub const MISSING_FROM_RUN: &str = "missing; repeat the run at this W";
 
     /// Returns a function that adds the path and the attempted action to an I/O error.

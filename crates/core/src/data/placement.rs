@@ -99,7 +99,6 @@ impl Placement {
     }
 
     /// Also archives the runs of every round whose W has been removed from the experiment.
-    #[doc(hidden)]
     pub fn add_removed_quorums(&mut self, experiment: &Experiment) -> Result<(), DataError> {
         let first = DataFolder::at(&self.folder);
         for round in first.rounds()?.into_iter().chain([first]) {
@@ -151,7 +150,6 @@ impl Placement {
     }
 
     /// How the conditions of the runs to archive differ from the new ones.
-    #[doc(hidden)]
     pub fn difference(&self) -> String {
         let distinct: BTreeSet<&str> = self.incompatible.iter().map(|(_, text)| text.as_str()).collect_btree();
         distinct.into_iter().collect::<Vec<_>>().join("; ")

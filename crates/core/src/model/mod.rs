@@ -46,7 +46,6 @@ pub use node_spec::{
 pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};
 pub use packed::pack_fields;
 pub use packed::{Pack, Packed};
-#[doc(hidden)]
 pub use project::{Fingerprint, Project, file_list};
 pub use replication::uniform_between;
 pub use replication::{
@@ -63,7 +62,6 @@ pub use system::{
 };
 pub use text::{Place, Text};
 pub use time::{Micros, TIME_LIMIT, TimeSpan};
-#[doc(hidden)]
 pub use time_text::parse_time;
 pub use trace::{ArrivalRow, ReplicationRow};
 pub use zones::Zones;

@@ -56,13 +56,11 @@ impl Fingerprint {
     }
 
     /// Records the directories that were searched, as paths within the project. The project itself is the empty path.
-    #[doc(hidden)]
     #[must_use]
     pub fn in_folders(self, folders: BTreeSet<String>) -> Self {
         Self { folders: Some(folders), ..self }
     }
 
-    #[doc(hidden)]
     pub fn has(&self, file: &str) -> bool {
         self.files.contains_key(file)
     }

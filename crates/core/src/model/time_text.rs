@@ -5,7 +5,6 @@ use std::time::Duration;
 use jiff::SignedDuration;
 
 /// Parses a time such as `250ms`, `1.5s` or `1h30m`. A number without a unit is refused.
-#[doc(hidden)]
 pub fn parse_time(text: &str) -> Option<Duration> {
     let text = text.trim();
     // A program may write more than the nine decimals that jiff accepts.

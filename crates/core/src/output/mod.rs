@@ -93,13 +93,11 @@ pub fn write_all<'a>(files: impl IntoIterator<Item = (impl AsRef<Path>, &'a [u8]
 }
 
 /// Removes the temporary files that a killed labctl left in `folder`.
-#[doc(hidden)]
 pub fn remove_stale_files(folder: &Path) {
     temporary::remove_stale(folder);
 }
 
 /// The absolute path of the file that a write to `path` replaces or creates.
-#[doc(hidden)]
 pub fn target_of(path: &Path) -> io::Result<PathBuf> {
     std::path::absolute(follow_links(path)?)
 }

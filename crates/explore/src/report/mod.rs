@@ -100,7 +100,6 @@ fn section(id: &'static str, heading: &'static str, blocks: Vec<Block>) -> Secti
 }
 
 /// Caveats that affect the interpretation of the results.
-#[doc(hidden)]
 pub fn warnings(points: &[PointRow]) -> Vec<String> {
     let unsettled: u64 = points.iter().map(|point| point.figures.unsettled_runs).sum();
     let lost: u64 = points.iter().map(|point| point.figures.failed + point.figures.unknown).sum();

@@ -76,7 +76,6 @@ impl Roster {
         Ok(roster)
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn student_count(&self) -> usize {
         self.submissions.len()

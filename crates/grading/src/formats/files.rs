@@ -61,7 +61,6 @@ impl<'a> GradeFiles<'a> {
     }
 
     /// Like [`Self::open`], but waits for another grading until the grader's deadline.
-    #[doc(hidden)]
     pub async fn open_when_free(
         outputs: &'a [OutputFile],
         marking: &'a Marking,
@@ -174,7 +173,6 @@ impl<'a> GradeFiles<'a> {
 
     /// Saves the results of single nodes, which were checked in `folder`. If the record belongs to a class, they merge
     /// into it. Otherwise they replace it.
-    #[doc(hidden)]
     pub fn save_nodes(mut self, earlier: Vec<Grade>, nodes: &[Grade], folder: Option<&Path>) -> anyhow::Result<()> {
         let is_superseded = earlier.iter().all(|earlier| nodes.iter().any(|node| node.supersedes(earlier)));
         let grades = self.merge(earlier, nodes, folder);

@@ -41,7 +41,6 @@ impl Grader<'_> {
     ///
     /// # Errors
     /// If discovery is incomplete, and in the cases of [`Assignment::candidate`].
-    #[doc(hidden)]
     pub async fn submission(
         &self,
         assignment: &Assignment<'_>,
@@ -58,7 +57,6 @@ impl Grader<'_> {
     ///
     /// # Errors
     /// If the nodes do not start or discovery is incomplete.
-    #[doc(hidden)]
     pub async fn lab(&self, assignment: &Assignment<'_>, compose_file: &Path) -> anyhow::Result<Candidate> {
         self.discover(assignment, Lab { file: compose_file, folder: None }).await
     }

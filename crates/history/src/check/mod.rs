@@ -43,7 +43,6 @@ pub struct Options {
     pub memory_limit_bytes: usize,
     /// The memory that the process can spare beyond [`History::memory_needed`]. Unlike the memory limit, it also
     /// covers the search's copies of the operations.
-    #[doc(hidden)]
     pub spare_memory_bytes: usize,
     /// Called with the name of a key when its search has used one second.
     pub on_long_search: fn(&str),

@@ -53,7 +53,6 @@ impl Mechanism {
     }
 
     /// The mechanism that the workload provides if every message arrives.
-    #[doc(hidden)]
     pub fn of_workload(workload: &Workload, waits_for_all: bool) -> Option<Self> {
         let concurrency = workload.concurrency.get();
         // A batch no larger than the number of keys writes none of them twice.

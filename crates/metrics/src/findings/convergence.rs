@@ -70,7 +70,6 @@ pub struct Convergence {
     /// The follower values that differed when the last write completed. `None` unless every round has a count.
     pub behind_at_last_ack: Option<u64>,
     /// The follower values that were compared when the last write completed.
-    #[doc(hidden)]
     #[serde(skip)]
     pub compared_at_last_ack: u64,
     /// The followers that could not be read in some round. The counts do not include them.

@@ -8,7 +8,6 @@ use crate::latency::change::Direction;
 
 /// The summary, the conclusions and the table of hypotheses all render these verdicts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Verdicts {
     pub latency: LatencyVerdict,
     pub consistency: ConsistencyVerdict,
@@ -18,7 +17,6 @@ pub struct Verdicts {
 /// How did latency change with W, and why?
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum LatencyVerdict {
     /// It rises, and the wait for the W-th fastest follower predicts the means.
     Follows,
@@ -57,7 +55,6 @@ impl LatencyVerdict {
 /// Did the followers match the leader at every W and, if not, why?
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum ConsistencyVerdict {
     /// No value diverged at any W that could be compared.
     Matched,
@@ -83,7 +80,6 @@ pub enum ConsistencyVerdict {
 /// Does W = N by itself guarantee consistency? It never does: a guarantee always needs a mechanism as well.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "verdict", content = "mechanism", rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum FullQuorumVerdict {
     Diverged,
     /// The followers matched, but their design, a trace, a simulation or the race at another W shows that they need not.

@@ -29,7 +29,6 @@ pub struct LatencyChange {
     pub predicted_rise_ms: Option<f64>,
     pub direction: Direction,
     /// The part of the rise that the delays explain. Present only if a busy machine could explain most of the rise.
-    #[doc(hidden)]
     pub explained_ms: Option<f64>,
     pub(crate) means_ms: [f64; 2],
     pub(crate) has_several_rounds: bool,

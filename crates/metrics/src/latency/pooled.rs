@@ -110,7 +110,6 @@ pub struct PooledLatency {
     /// With [`Exclusion::Interrupted`], the statistics cover only the writes acknowledged before the first fault.
     pub exclusion: Option<Exclusion>,
     /// The mean that the delays in the trace predict: that of each acknowledged write's W-th smallest round trip.
-    #[doc(hidden)]
     pub drawn_mean_ms: Option<f64>,
     /// Whether the machine was saturated or stalled in some round.
     pub(crate) was_disturbed: bool,
@@ -139,13 +138,11 @@ impl PooledLatency {
     }
 
     /// Whether a saturated machine added so much overhead that one run gives no confidence interval.
-    #[doc(hidden)]
     pub fn is_distorted_by_load(&self) -> bool {
         self.correlation == Some(Correlation::BusyMachine)
     }
 
     /// Why the mean has no confidence interval, as the start of a sentence. `None` if it has one.
-    #[doc(hidden)]
     pub fn missing_interval(&self) -> Option<&'static str> {
         let reason = self.correlation.map_or("Too few writes succeeded", Correlation::reason);
         if self.mean.interval_ms.lower.is_none() { Some(reason) } else { None }

@@ -8,7 +8,6 @@ use super::verdict::JudgedLimit;
 use super::{latency, survival};
 
 /// One limit and its value.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub enum LimitKind {
     Median(Millis),

@@ -6,7 +6,6 @@ use crate::loss::survival::Survival;
 use crate::statistics::bounds::Bounds;
 
 /// The results of one run that can show a loss.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub struct LossEvidence<'a> {
     pub survival: &'a Survival,
@@ -15,7 +14,6 @@ pub struct LossEvidence<'a> {
 }
 
 /// The acknowledged writes that one run lost.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub struct MeasuredLoss {
     pub writes: Bounds<u64>,

@@ -49,7 +49,6 @@ pub fn maybe<T>(value: Option<T>, format: impl Fn(T) -> String) -> String {
 }
 
 /// Formats a count that appears beside the total of another count. If it exceeds that total, it gets its own: `76 of 80`.
-#[doc(hidden)]
 pub fn beside_total(part: u64, own_total: u64, shown_total: u64, format: impl Fn(u64) -> String) -> String {
     if part > shown_total { format!("{} of {}", format(part), format(own_total)) } else { format(part) }
 }

@@ -44,7 +44,6 @@ impl<'a> NamedSystems<'a> {
     }
 
     /// Supplies the totals at the last acknowledgement. Without them, the overview assumes the final totals.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_totals(self, totals: &'a LastAckTotals) -> Self {
         Self { totals: Some(totals), ..self }

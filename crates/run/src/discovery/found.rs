@@ -34,7 +34,6 @@ impl Discovered {
     }
 
     /// What the starts of discovery have shown about these nodes.
-    #[doc(hidden)]
     pub fn formation(&self) -> Formation {
         self.formation.clone()
     }
@@ -54,7 +53,6 @@ pub enum Purpose {
 }
 
 /// The part of a mapping that the caller depends on.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
     /// The requests, which one cluster at W = 1 reveals. The variables and the response to a missed quorum are guesses.
@@ -63,7 +61,6 @@ pub enum Scope {
 }
 
 /// The backend and the last cluster of a discovery, which the caller must reuse or stop.
-#[doc(hidden)]
 pub struct Leftover {
     pub backend: Arc<dyn Backend>,
     pub cluster: SharedCluster,

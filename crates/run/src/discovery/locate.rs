@@ -23,7 +23,6 @@ const MAX_FILES: usize = 50;
 const ARCHIVE_ENDINGS: [&str; 8] = [".zip", ".tar", ".gz", ".tgz", ".xz", ".bz2", ".7z", ".rar"];
 
 /// The result of searching a directory and its subdirectories.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Located {
     /// The labs on the highest level that has any.
@@ -65,7 +64,6 @@ pub fn find_lab(folder: &Path) -> Result<PathBuf, DiscoveryError> {
 
 /// Searches the user's own directory. Other repositories below it are not part of their project, and neither are the
 /// subdirectories of their home directory.
-#[doc(hidden)]
 pub fn locate(folder: &Path) -> Located {
     let home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
     let is_general = folder.canonicalize().is_ok_and(|folder| folder.parent().is_none() || Some(folder) == home);
@@ -96,7 +94,6 @@ impl Located {
 }
 
 /// The error for a directory that contains only archives, as a download from a learning platform often does.
-#[doc(hidden)]
 pub fn packed_submission(folder: &Path) -> Option<Incomplete> {
     let mut archives = Vec::new();
     for entry in fs::read_dir(folder).ok()?.flatten() {

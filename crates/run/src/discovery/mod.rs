@@ -39,7 +39,6 @@ pub use self::ports::GuessedPort;
 use self::services::Nodes;
 
 /// The advice that follows a discovery whose result is not saved.
-#[doc(hidden)]
 pub const SAVE_ADVICE: &str = "`labctl init` saves this result, so that later commands skip the discovery";
 
 /// Builds the images of a Compose file, starts its nodes, and returns their mapping and the last cluster.

@@ -31,7 +31,6 @@ pub use local::{MeasuredRun, Measurement};
 pub use observer::{FinishedRun, Observer};
 pub use plan::{Plan, TestSuite};
 pub use round::Round;
-#[doc(hidden)]
 pub use round::expected_rate_per_s;
 pub use schedule::{Schedule, run_experiment};
 pub use turns::{Overlap, Turn, Turns};

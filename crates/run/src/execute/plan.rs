@@ -36,13 +36,11 @@ pub struct Plan {
     pub tests: Option<&'static dyn TestSuite>,
     pub swarm: Option<SwarmSettings>,
     /// The name of the directory that contains the user's own node, unless the user has named the system.
-    #[doc(hidden)]
     pub project_name: Option<String>,
 }
 
 impl Plan {
     /// Fails if the runs, or their report, would not fit in memory.
-    #[doc(hidden)]
     pub fn check_memory(&self, has_report: bool) -> anyhow::Result<()> {
         let jobs = self.jobs.map_or(1, |jobs| jobs.get() as usize);
         let task = Task::Run { quorums: &self.quorums, jobs, has_report };

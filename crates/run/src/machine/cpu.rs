@@ -7,7 +7,6 @@ use labctl_core::platform;
 use rustix::process::getpriority_process;
 
 /// Ticks of all CPUs since boot, from `/proc/stat`.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CpuTicks {
     idle: u64,

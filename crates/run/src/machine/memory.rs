@@ -74,7 +74,6 @@ pub fn check_file_memory(needed_bytes: u64) -> Result<(), MemoryError> {
 }
 
 /// The memory that this process can still take: the least that the machine, its own limits and its container leave.
-#[doc(hidden)]
 pub fn usable_memory_mib() -> Option<u64> {
     let container = fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|limit| limit.trim().parse().ok());
     let limits = [

@@ -19,7 +19,6 @@ pub struct Trial {
     pub session: Arc<dyn Session>,
     pub clock: Clock,
     pub(crate) followers: Followers,
-    #[doc(hidden)]
     pub cluster: SharedCluster,
     system: Arc<dyn System>,
     pub(crate) experiment: Experiment,
@@ -103,7 +102,6 @@ impl Trial {
     }
 
     /// Starts a cluster unless it is running already, and waits until its nodes respond.
-    #[doc(hidden)]
     pub async fn connect(
         backend: &dyn Backend,
         cluster: SharedCluster,

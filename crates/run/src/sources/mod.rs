@@ -24,7 +24,6 @@ use self::kinds::{is_build_file, is_setting, is_skipped, is_source, name_of, nam
 use self::settings::{Settings, record_file};
 
 /// Numbers the rules that select a submission's files. Increase it whenever they change.
-#[doc(hidden)]
 pub const SELECTION: u32 = 1;
 
 const MAX_FILES: usize = 1_000;

@@ -161,7 +161,6 @@ impl HttpClient {
     }
 
     /// Updates the node addresses.
-    #[doc(hidden)]
     pub fn redirect(&self, endpoints: &Endpoints) {
         self.urls.redirect(endpoints);
     }

@@ -11,7 +11,6 @@ pub use labctl_network::limits;
 pub use labnode::program;
 
 pub use self::client::{ANSWER_MARGIN, Client, DirectClient, READ_LIMIT};
-#[doc(hidden)]
 pub use self::client::{SHORTEST_WRITE, unanswered};
 pub use self::http::LabNodeClient;
 pub use self::node::{LabNode, LabNodeKind, environment};

@@ -124,7 +124,6 @@ pub(super) fn diagnose<'a>(log: &'a str, is_submitted: &dyn Fn(&str) -> bool) ->
 }
 
 /// The last line of a program's output that reports a failure of the network.
-#[doc(hidden)]
 pub fn network_error(output: &str) -> Option<&str> {
     let kinds = [CONNECTION_ERRORS, TLS_ERRORS, NAME_ERRORS, SERVER_ERRORS];
     output.lines().rfind(|line| kinds.iter().any(|phrases| mentions(line, phrases)) || has_server_status(line))

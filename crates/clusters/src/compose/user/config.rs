@@ -31,7 +31,6 @@ const PROJECT_VARIABLES: [&str; 4] =
 
 /// The first file that `docker compose up` reads in `folder`. labctl refers to the whole project by this file, because
 /// `compose config` does not list the files that it has read.
-#[doc(hidden)]
 pub fn default_compose_file(folder: &Path) -> Option<PathBuf> {
     match listed_files(folder) {
         Some(files) => files.into_iter().next(),
@@ -221,7 +220,6 @@ pub(super) fn missing_file(compose_file: &Path, why: &str) -> Option<String> {
 }
 
 /// Reads users' projects without starting them. Every method blocks until Compose exits.
-#[doc(hidden)]
 pub struct ProjectReader {
     pub(in crate::compose) docker: Docker,
     pub(in crate::compose) cancel: CancellationToken,

@@ -13,7 +13,6 @@ use labctl_core::input::text_of;
 const MAX_RECIPES: usize = 100;
 
 /// All paths are absolute. Some may not exist.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct ProjectInputs {
     /// The Compose files and Dockerfiles.

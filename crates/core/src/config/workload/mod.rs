@@ -129,7 +129,6 @@ const OPEN_CONCURRENCY: Concurrency = Concurrency::constant(1_000);
 
 impl Workload {
     /// The defaults of a workload with this pacing.
-    #[doc(hidden)]
     pub fn with_pacing(pacing: Option<Pacing>) -> Self {
         let default = Self::default();
         match pacing {

@@ -40,13 +40,10 @@ pub struct StoreModel {
     /// The maximum number of network round trips per write.
     pub max_round_trips: u32,
     /// The name of one W in the store's own notation, such as `QUORUM` or `w: 3`, if it has one.
-    #[doc(hidden)]
     pub term: fn(quorum: u32, followers: u32) -> Option<String>,
     /// The conditions on which the result at every W depends, for this number of nodes.
-    #[doc(hidden)]
     pub premises: fn(nodes: u32) -> Vec<String>,
     /// A sentence on how to keep the leader away from a distant node, if the store elects its leader.
-    #[doc(hidden)]
     pub leader_placement: Option<&'static str>,
     pub(super) instructions: fn(&SettingRequest<'_>) -> Instructions,
 }

@@ -18,7 +18,6 @@ use std::str::FromStr;
 
 pub use self::definition::{Instructions, SettingRequest, Step, StoreModel, Target};
 pub use self::postgres::{check_standby_name, quote_standby_name};
-#[doc(hidden)]
 pub use self::redis::{info_field, info_replicas};
 pub use self::rules::Rules;
 use super::accepted::{Accepted, either};

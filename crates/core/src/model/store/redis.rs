@@ -20,14 +20,12 @@ pub(super) const REDIS: StoreModel = StoreModel {
 pub(super) const VALKEY: StoreModel = StoreModel { name: "valkey", title: "Valkey", tested: false, ..REDIS };
 
 /// The value of a `name:value` line in the output of `INFO`.
-#[doc(hidden)]
 pub fn info_field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
     info.lines().find_map(|line| line.trim_end().strip_prefix(name)?.strip_prefix(':'))
 }
 
 /// The fields of each line such as `slave0:ip=f1,port=6379,state=online,offset=42,lag=0`. Other lines that start with
 /// `slave` give no fields.
-#[doc(hidden)]
 pub fn info_replicas(info: &str) -> impl Iterator<Item = BTreeMap<&str, &str>> {
     let lines = info.lines().filter_map(|line| line.trim_end().strip_prefix("slave")?.split_once(':'));
     lines.map(|(_, fields)| fields.split(',').filter_map(|field| field.split_once('=')).collect_btree())

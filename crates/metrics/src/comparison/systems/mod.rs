@@ -83,7 +83,6 @@ impl ComparedSystem {
 
 /// The totals of [`SystemRun::behind_at_last_ack`]. They differ from [`SystemRun::pairs`] if the keys or the readable nodes
 /// changed after the last acknowledgement.
-#[doc(hidden)]
 #[derive(Debug, Clone)]
 pub struct LastAckTotals(BTreeMap<(usize, u32), u64>);
 

@@ -173,7 +173,6 @@ pub fn keeps_order(config: &Experiment) -> bool {
 }
 
 /// Whether every write crosses the link before a timeout of `limit_ms`.
-#[doc(hidden)]
 pub fn delivers_within(link: &LinkDelays, limit_ms: f64) -> bool {
     match link.write.upper_bound_ms() {
         Some(max_ms) => max_ms < limit_ms,
