@@ -3,8 +3,8 @@
 use std::env;
 use std::process::ExitCode;
 
+use crate::cli::definition;
 use crate::commands;
-use crate::commands::cli::definition;
 
 /// Runs an internal command, such as `node`, if this process was started with one, and returns its exit code.
 ///

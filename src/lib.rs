@@ -7,9 +7,13 @@
 //! `docs/architecture.md` describes.
 
 mod analysis;
+mod cli;
 pub mod commands;
+mod container;
+mod exit;
 mod helper;
 mod lab;
+mod terminal;
 
 pub use analysis::analyze;
 pub use helper::run_if_helper;

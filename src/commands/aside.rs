@@ -7,9 +7,9 @@ use indicatif::DecimalBytes;
 use labctl_core::data::{Archive, DataFolder};
 use labctl_core::suggestion::Suggestion;
 
-use super::output::{note, say, say_json, table_of_words};
 use super::report;
-use crate::commands::cli::{Aside, Exit, Format, Paths};
+use crate::cli::{Aside, Exit, Format, Paths};
+use crate::terminal::output::{note, say, say_json, table_of_words};
 
 /// Lists or removes archived runs and reports.
 pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {

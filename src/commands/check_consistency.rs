@@ -5,17 +5,17 @@ use std::io;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{Contradiction, Manifest, ReplicationOutcome, RunData, SavedExperiment};
 use labctl_metrics::{Bounds, Convergence, RunConsistency, Survival, UnmetGuarantee, Verdict};
-use labctl_report::number::{beside_total, bounds, count, listed};
+use labctl_report::number::{beside_total, bounds};
 use labctl_report::{DivergentKeys, labels};
+use labctl_text::{count, listed};
 use serde::Serialize;
 
 use super::check_history::describe_unmet;
-use super::lab::{self, Lab};
-use super::output::{note, say, say_json};
 use super::saved;
-use super::wrapping::{GLUE, columns, fit_line};
-use crate::commands::cli::{CheckConsistency, Exit, Format};
-use crate::lab::Planned;
+use crate::cli::{CheckConsistency, Exit, Format};
+use crate::lab::{self, Lab, Planned};
+use crate::terminal::output::{note, say, say_json};
+use crate::terminal::wrapping::{GLUE, columns, fit_line};
 
 /// One quorum as `--format json` prints it. `consistency` and `survival` describe the first round.
 #[derive(Serialize)]

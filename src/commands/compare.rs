@@ -16,9 +16,9 @@ use labctl_run::sim::simulate;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{Layout, check_output, note, paths_as_text, say, write_figure};
 use super::saved;
-use crate::commands::cli::{Compare, CompareFormat, Exit};
+use crate::cli::{Compare, CompareFormat, Exit};
+use crate::terminal::output::{Layout, check_output, note, paths_as_text, say, write_figure};
 
 /// Compares two sets of runs in detail, or several systems in an overview.
 pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {

@@ -6,8 +6,8 @@ use clap_complete::{Shell, generate};
 use labctl_core::model::STORES;
 use labctl_run::catalog;
 
-use super::output::verbatim;
-use crate::commands::cli::{Exit, definition};
+use crate::cli::{Exit, definition};
+use crate::terminal::output::verbatim;
 
 pub(super) fn print(shell: Shell) -> Exit {
     // The generators would offer hidden commands, so they get a definition without them.

@@ -16,11 +16,12 @@ use labctl_run::execute::Plan;
 use labctl_run::systems::{KINDS, system_of};
 use tokio_util::sync::CancellationToken;
 
-use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat, own_nodes};
-use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
+use crate::cli::{Conformance, Exit, Format, Jobs, Paths};
+use crate::lab::{experiments, own_nodes};
+use crate::terminal::heartbeat;
+use crate::terminal::output::{check_output, note, say, say_json, table_of_words};
 
 const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv --write 'markdown=feedback/{node}.md'";
 

@@ -8,13 +8,13 @@ use labctl_clusters::{BACKENDS, ClusterError, DoctorLine, ImageLimit, check_buil
 use labctl_core::config::{BackendChoice, Config, SystemConfig, default_settings};
 use labctl_core::model::SystemName;
 use labctl_core::suggestion::Suggestion;
-use labctl_report::number::count;
 use labctl_run::machine;
 use labctl_run::systems::{KINDS, Presence, system_of};
+use labctl_text::count;
 
-use super::experiments;
-use super::output::say;
-use crate::commands::cli::{Exit, Paths};
+use crate::cli::{Exit, Paths};
+use crate::lab::experiments;
+use crate::terminal::output::say;
 
 /// The leader and five followers of `labctl up`.
 const PORT_COUNT: u16 = 6;

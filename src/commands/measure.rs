@@ -14,10 +14,11 @@ use labctl_metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{bar_style, bars, note, say, say_advice, say_json, verbatim};
+use super::advise;
 use super::signals::{Activity, cancel_on_signal};
-use super::{advise, heartbeat};
-use crate::commands::cli::{Exit, Format, Measure, Paths};
+use crate::cli::{Exit, Format, Measure, Paths};
+use crate::terminal::heartbeat;
+use crate::terminal::output::{bar_style, bars, note, say, say_advice, say_json, verbatim};
 
 /// The subdirectory of the data and report directories that holds one directory per measurement.
 pub(super) const DIRECTORY: &str = "measure";

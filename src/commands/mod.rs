@@ -2,27 +2,16 @@
 
 mod advise;
 mod aside;
-mod bar_target;
 mod check_consistency;
 mod check_history;
-pub mod cli;
 mod compare;
 mod completions;
 mod conformance;
-mod container;
-mod cover;
 mod doctor;
-mod exit;
-mod experiments;
 mod explore;
-mod heartbeat;
 mod init;
-mod lab;
 mod measure;
 mod nodes;
-mod output;
-mod own_nodes;
-mod own_text;
 mod probe;
 mod process_list;
 mod report;
@@ -31,7 +20,6 @@ mod saved;
 mod signals;
 mod staleness;
 mod up;
-mod wrapping;
 
 use std::env;
 use std::ffi::OsString;
@@ -45,8 +33,13 @@ use labctl_core::data::DataFolder;
 use labctl_run::execute::remote;
 use labctl_run::systems::{program, run_filters};
 
-use self::output::note;
-use crate::commands::cli::{Cli, Command, Exit, Paths};
+use crate::cli::{Cli, Command, Paths};
+use crate::terminal::output::note;
+
+pub use crate::cli::{Exit, definition};
+use crate::lab::{self, experiments};
+use crate::terminal::output;
+use crate::{container, exit};
 
 /// Runs the command in the arguments of this process.
 pub fn main() -> ExitCode {
@@ -141,6 +134,6 @@ fn block_on<T>(future: impl Future<Output = T>) -> anyhow::Result<T> {
 
 /// Writes a manual page for each command.
 fn manual(folder: &Path) -> anyhow::Result<Exit> {
-    clap_mangen::generate_to(cli::definition(), folder).with_context(|| folder.display().to_string())?;
+    clap_mangen::generate_to(definition(), folder).with_context(|| folder.display().to_string())?;
     Ok(Exit::Success)
 }

@@ -8,7 +8,7 @@ use labctl_core::model::NodeSpec;
 use labctl_run::systems::System;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{self, note_once};
+use crate::terminal::output::{self, note_once};
 
 pub(super) use labctl_run::nodes::end_processes;
 

@@ -10,10 +10,11 @@ use labctl_run::systems::{Explained, KINDS, Rule, system_of};
 use serde::Serialize;
 
 use super::nodes::choose_backend;
-use super::output::{note, say, say_json};
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat, own_nodes};
-use crate::commands::cli::{Exit, Format, Paths, Probe};
+use crate::cli::{Exit, Format, Paths, Probe};
+use crate::lab::{experiments, own_nodes};
+use crate::terminal::heartbeat;
+use crate::terminal::output::{note, say, say_json};
 
 /// Starts the system, probes it, and prints the results.
 pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {

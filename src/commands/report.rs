@@ -10,13 +10,13 @@ use labctl_core::programs::shell_word;
 use labctl_metrics::QuorumChoice;
 use labctl_report::{Answer, Presentation, Rendered, ReportError, Templates};
 
-use super::cover::ChosenCover;
-use super::lab::{self, Lab};
-use super::output::{note, say, say_json};
-use super::wrapping::columns;
-use super::{own_text, saved};
+use super::saved;
 use crate::analysis::analyze;
-use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
+use crate::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
+use crate::lab::cover::ChosenCover;
+use crate::lab::{self, Lab, own_text};
+use crate::terminal::output::{note, say, say_json};
+use crate::terminal::wrapping::columns;
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
 const LOCK: &str = ".report.lock";

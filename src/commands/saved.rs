@@ -6,9 +6,9 @@ use labctl_core::config::ExperimentName;
 use labctl_core::data::{DataError, DataFolder, LeftOut, SavedExperiment};
 use labctl_core::suggestion::Suggestion;
 
-use super::experiments;
-use super::output::note;
-use crate::commands::cli::{ExperimentSelection, Paths};
+use crate::cli::{ExperimentSelection, Paths};
+use crate::lab::experiments;
+use crate::terminal::output::note;
 
 /// The number of contradictions printed per run. The rest are only counted.
 const MAX_PRINTED: usize = 10;

@@ -12,7 +12,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::output::note;
+use crate::terminal::output::note;
 
 /// The step that labctl will finish before it exits, shown in the message after Ctrl-C. Clones share the value.
 #[derive(Debug, Clone)]

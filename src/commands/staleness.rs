@@ -9,10 +9,10 @@ use labctl_report::number::{bounds, share};
 use labctl_report::visible_after;
 use serde::Serialize;
 
-use super::lab::{self, Lab};
-use super::output::{note, say, say_json, table_of_figures};
 use super::saved;
-use crate::commands::cli::{Exit, Format, StalenessArgs};
+use crate::cli::{Exit, Format, StalenessArgs};
+use crate::lab::{self, Lab};
+use crate::terminal::output::{note, say, say_json, table_of_figures};
 
 /// One run as `--format json` prints it.
 #[derive(Serialize)]

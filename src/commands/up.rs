@@ -16,10 +16,12 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{note, say, verbatim};
+use super::nodes;
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat, nodes};
-use crate::commands::cli::{Exit, Paths, Up};
+use crate::cli::{Exit, Paths, Up};
+use crate::lab::experiments;
+use crate::terminal::heartbeat;
+use crate::terminal::output::{note, say, verbatim};
 
 /// The lock file that `labctl up` holds in the data directory while it runs nodes as child processes.
 const UP_LOCK: &str = ".up";

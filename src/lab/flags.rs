@@ -79,7 +79,7 @@ mod tests {
     use clap::Args as _;
 
     use super::*;
-    use crate::commands::cli::OverrideArgs;
+    use crate::cli::OverrideArgs;
     use labctl_core::config::Config;
 
     #[test]

@@ -19,13 +19,14 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
         &["collections", "paths", "platform", "programs", "suggestion", "output", "input", "model", "config", "data"],
     ),
     ("crates/run/src", &["load", "sim"]),
+    ("src", &["cli", "container", "terminal", "exit", "analysis", "lab", "commands"]),
 ];
 
 /// Modules that may use only themselves and the listed modules of the workspace.
 const ALLOWED_BELOW: &[(&str, &str, &[&str])] = &[
     ("crates/report/src", "charts", &["labctl_canvas", "labctl_core::model"]),
     ("crates/clusters/src", "network", &["labctl_core::config", "labctl_core::model"]),
-    ("src", "commands/cli", &["labctl_core::config", "labctl_core::model"]),
+    ("src", "cli", &["labctl_core::config", "labctl_core::model"]),
 ];
 
 /// The only modules that may use `labnode`, in the crates that depend on it.

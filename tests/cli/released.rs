@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use labctl::commands::cli::definition;
+use labctl::commands::definition;
 use labctl_core::config::{Config, Marking};
 use labctl_core::data::config_sha256;
 use labctl_run::systems::KINDS;

@@ -1,6 +1,6 @@
 //! The help text, completions, and hints for common mistakes.
 
-use labctl::commands::cli::definition;
+use labctl::commands::definition;
 
 use crate::lab::{Lab, SMALL};
 

@@ -2,7 +2,7 @@
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
-use labctl::commands::cli::{Exit, definition};
+use labctl::commands::{Exit, definition};
 
 use crate::generated::{assert_current, header, row};
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::str::FromStr;
 
-use labctl::commands::cli::definition;
+use labctl::commands::definition;
 use labctl_advice::round_trips;
 use labctl_clusters::Service;
 use labctl_core::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive};

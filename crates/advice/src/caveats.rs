@@ -4,15 +4,14 @@ use labctl_core::config::{Successor, Survive, Workload};
 use labctl_core::model::LinkOrder;
 use labctl_core::model::store::Rules;
 use labctl_metrics::in_three_digits;
-use labctl_report::number::{count, listed};
+use labctl_text::{count, listed};
 
 use crate::evaluate::{QuorumRow, median};
 use crate::gap::Scope;
-use crate::guarantee;
-use crate::leader_move;
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
 use crate::workload::{self, RATE_PER_S};
+use crate::{guarantee, leader_move};
 
 /// The conditions under which `row`, a quorum of the `voters`, meets the limits.
 pub fn conditions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Vec<String> {

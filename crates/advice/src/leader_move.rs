@@ -11,7 +11,7 @@
 //! With followers at 1 and 150 ms and W = 1, that is 150 + (150 - 1) = 299 ms for the distant follower.
 
 use labctl_metrics::in_three_digits;
-use labctl_report::number::list_of_choices;
+use labctl_text::list_of_choices;
 
 use crate::evaluate::QuorumRow;
 use crate::latency::{Sampled, WriteLatency};

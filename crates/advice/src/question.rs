@@ -7,7 +7,7 @@ use labctl_core::input::excerpt;
 use labctl_core::model::store::{Rules, StoreModel, check_standby_name};
 use labctl_core::model::{Followers, Millis, NodeId, Zones};
 use labctl_core::programs::shell_word;
-use labctl_report::number::count;
+use labctl_text::count;
 
 use crate::gap::Scope;
 use crate::guarantee;

@@ -2,7 +2,7 @@
 
 use labctl_core::model::store::{Instructions, Rules, SettingRequest, StoreModel};
 use labctl_metrics::{JudgedQuorums, LimitVerdict, QuorumChoice};
-use labctl_report::number::capitalized;
+use labctl_text::capitalized;
 
 use crate::caveats;
 use crate::evaluate::{Evaluator, QuorumRow, median};

@@ -4,7 +4,7 @@ use labctl_advice::{Advice, AdviceError, Question, advise};
 use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Instructions;
 use labctl_metrics::{LimitKind, LimitVerdict, QuorumChoice};
-use labctl_report::number::{capitalized, count};
+use labctl_text::{capitalized, count};
 
 use crate::advisor::{Advisor, Plan, Undescribed};
 use crate::configuration::{Configuration, Store};

@@ -3,7 +3,7 @@
 use labctl_advice::{Question, QuorumRow, Replica, WriteLatency, evaluate};
 use labctl_core::config::{Expect, Survive};
 use labctl_metrics::{LimitKind, LimitVerdict, decisive};
-use labctl_report::number::listed;
+use labctl_text::listed;
 
 use crate::fallback::Fallback;
 use crate::latency::{latency_row, sort_slowest_first, without_nearest};

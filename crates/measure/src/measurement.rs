@@ -5,7 +5,7 @@ use std::time::Duration;
 use labctl_advice::{Delay, Question, Replica};
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::in_three_digits;
-use labctl_report::number::count;
+use labctl_text::count;
 use serde::{Deserialize, Serialize};
 
 use crate::configuration::Configuration;

@@ -2,7 +2,7 @@
 
 use labctl_core::config::Survive;
 use labctl_metrics::{JudgedLimit, LimitKind, LimitVerdict, QuorumChoice, in_three_digits};
-use labctl_report::number::{count, listed};
+use labctl_text::{count, listed};
 use serde_json::{Value, json};
 
 use crate::assessment::{Assessment, FIXED_SETTING};

@@ -5,8 +5,8 @@ use std::path::Path;
 use labctl_advice::{Advice, FollowerRow, QuorumRow};
 use labctl_metrics::{LimitVerdict, decisive};
 use labctl_report::document::{Block, Document, Section, Table};
-use labctl_report::number::listed;
 use labctl_report::{ReportError, files, page};
+use labctl_text::listed;
 
 use crate::assessment::Assessment;
 use crate::latency::format_estimate;

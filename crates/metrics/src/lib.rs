@@ -85,7 +85,7 @@ pub use latency::overhead::{
 };
 pub use latency::pooled::{Exclusion, MIN_WRITES_FOR_TREND, PooledLatency};
 pub(crate) use latency::samples::LatencySamples;
-pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_lives};
+pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_timelines};
 pub use limits::{
     FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99,
     LimitFacts, LimitKind, LimitVerdict, QuorumChoice, RoundTime, decisive, in_three_digits, judge,

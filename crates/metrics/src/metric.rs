@@ -320,7 +320,7 @@ fn lost(run: &RunAnalysis, is_guaranteed: bool, successor: fn(&LossAtDeath) -> L
         return without(run, &[Need::Arrivals, Need::Received]);
     };
     let bounds = successor(&durability.loss).mean_writes;
-    let source = if run.is_outside { "the polls" } else { "the traces" };
+    let source = if run.is_polled { "the polls" } else { "the traces" };
     // Polling is not accurate to more than one decimal.
     let (value, why_not) = if format!("{:.1}", bounds.lower) == format!("{:.1}", bounds.upper) {
         (Some(bounds.upper), None)

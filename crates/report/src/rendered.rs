@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use labctl_metrics::{ClaimKind, ExperimentAnalysis, SummaryRow};
+use labctl_text::capitalized;
 use tera::{Context, Tera, TeraResult};
 
 use crate::exports::first_round::{FirstRound, summary_csv};
@@ -11,7 +12,6 @@ use crate::exports::summary_json;
 use crate::facts::{Facts, declaration_hint};
 use crate::layout::document::{Document, Link};
 use crate::layout::figures::Figures;
-use crate::layout::number::capitalized;
 use crate::layout::outline;
 use crate::layout::templates::{HTML, MARKDOWN};
 use crate::notes::Notes;
@@ -84,42 +84,42 @@ impl ReportFiles {
     }
 }
 
-fn render(mut report: ExperimentAnalysis, presentation: &Presentation) -> Result<Rendered, ReportError> {
-    let first_round = FirstRound::new(&report, presentation);
-    let run_warnings = warnings(&report);
-    let notes = data_warnings(&report);
+fn render(mut analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<Rendered, ReportError> {
+    let first_round = FirstRound::new(&analysis, presentation);
+    let run_warnings = warnings(&analysis);
+    let notes = data_warnings(&analysis);
     let all_warnings = [notes.as_slice(), &run_warnings].concat();
-    let reads: Vec<_> = report.all_rounds().flat_map(|run| &run.reads).cloned().collect();
+    let reads: Vec<_> = analysis.all_rounds().flat_map(|run| &run.reads).cloned().collect();
     let reads: Vec<_> = reads.iter().collect();
-    let facts = Facts::new(&report, &reads, &first_round).ok_or(ReportError::NoRuns)?;
+    let facts = Facts::new(&analysis, &reads, &first_round).ok_or(ReportError::NoRuns)?;
     let tera = presentation.templates.prose()?;
     let (context, evidence) = facts.with_wording(&tera)?;
     let prose = Prose::render(&tera, context)?;
-    if let Some(claim) = report.claims.iter_mut().find(|claim| claim.kind == ClaimKind::ConsistentAtN) {
+    if let Some(claim) = analysis.claims.iter_mut().find(|claim| claim.kind == ClaimKind::ConsistentAtN) {
         claim.sentence = format!("{}.", capitalized(&evidence));
     }
 
     let recipe =
-        report.runs.first().and_then(|run| recipe(&run.manifest, report.configured.as_ref(), presentation).ok());
+        analysis.runs.first().and_then(|run| recipe(&run.manifest, analysis.configured.as_ref(), presentation).ok());
     let mut figures = Figures::default();
     let mut exhibits = Exhibits::new(
-        &report,
-        Inputs { summary: &report.rows, reads: &reads, presentation, recipe: recipe.as_ref() },
+        &analysis,
+        Inputs { summary: &analysis.rows, reads: &reads, presentation, recipe: recipe.as_ref() },
         &mut figures,
     )?;
-    let mut document = front_matter(&report, notes, presentation);
+    let mut document = front_matter(&analysis, notes, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
     let appendices = document.split_off_details();
-    let own_notes = notes_with_figures(presentation, &quotable_rows(&report), &figures)?;
+    let own_notes = notes_with_figures(presentation, &quotable_rows(&analysis), &figures)?;
     let own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
     let templates = &presentation.templates;
     let html = page::render(templates, HTML, &document, Some(link("Details", "details.html")), own_text.style())?;
     let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
 
     let mut terminal_findings = prose.findings;
-    terminal_findings.extend(declaration_hint(&report, &report.rows));
+    terminal_findings.extend(declaration_hint(&analysis, &analysis.rows));
     terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
-    let table = SummaryTable::new(&report, &report.rows);
+    let table = SummaryTable::new(&analysis, &analysis.rows);
     let terminal_summary = TerminalSummary {
         headline: prose.headline.clone(),
         reads: terminal_reads(&reads),
@@ -131,9 +131,9 @@ fn render(mut report: ExperimentAnalysis, presentation: &Presentation) -> Result
         markdown: own_text.insert_markdown(markdown),
         details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")), "")?,
         details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")), "")?,
-        csv: summary_csv(&report),
-        json: summary_json::json(&report, &prose.headline, &report.rows, &all_warnings, &first_round, &reads)?,
-        metrics: metrics_csv(&report),
+        csv: summary_csv(&analysis),
+        json: summary_json::json(&analysis, &prose.headline, &analysis.rows, &all_warnings, &first_round, &reads)?,
+        metrics: metrics_csv(&analysis),
         recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
         terminal: terminal_summary.text(usize::MAX),
         notes_warnings: own_notes.map(|notes| notes.warnings).unwrap_or_default(),
@@ -143,10 +143,10 @@ fn render(mut report: ExperimentAnalysis, presentation: &Presentation) -> Result
             columns: table.headings,
             rows: table.rows,
             notes: table.notes,
-            csv: answer_csv(&report.rows, &report.limits),
-            choice: report.limits.choice(),
+            csv: answer_csv(&analysis.rows, &analysis.limits),
+            choice: analysis.limits.choice(),
         },
-        summary: report.rows,
+        summary: analysis.rows,
         figures,
     })
 }
@@ -168,12 +168,12 @@ fn link(text: &str, file: &str) -> Link {
     Link { text: text.to_owned(), href: Some(file.to_owned()) }
 }
 
-fn front_matter(report: &ExperimentAnalysis, notes: Vec<String>, presentation: &Presentation) -> Document {
+fn front_matter(analysis: &ExperimentAnalysis, notes: Vec<String>, presentation: &Presentation) -> Document {
     Document {
         title: presentation.title.clone().unwrap_or_else(|| DEFAULT_TITLE.to_owned()),
         author: presentation.author.clone(),
-        subtitle: method::subtitle(report, presentation.project.as_deref()),
-        warnings: total_failures(report, presentation).chain(notes).chain(failures(report)).collect(),
+        subtitle: method::subtitle(analysis, presentation.project.as_deref()),
+        warnings: total_failures(analysis, presentation).chain(notes).chain(failures(analysis)).collect(),
         ..Document::default()
     }
 }

@@ -41,6 +41,30 @@ pub fn list(items: impl IntoIterator<Item = impl Display>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
+/// `a`, `a and b`, `a, b and c`. Returns an empty string if there are no items.
+pub fn listed(items: impl IntoIterator<Item = impl Display>) -> String {
+    joined(items, "and")
+}
+
+/// `a`, `a or b`, `a, b or c`.
+pub fn list_of_choices(items: impl IntoIterator<Item = impl Display>) -> String {
+    joined(items, "or")
+}
+
+fn joined(items: impl IntoIterator<Item = impl Display>, last_word: &str) -> String {
+    let mut items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    match items.pop() {
+        Some(last) if !items.is_empty() => format!("{} {last_word} {last}", items.join(", ")),
+        only => only.unwrap_or_default(),
+    }
+}
+
+/// Converts the first letter to upper case.
+pub fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
 /// The first `max_chars` characters of `text`, followed by `...` if the text continues.
 ///
 /// The masking of credentials relies on the dots to recognize a credential that was cut short.
@@ -124,6 +148,20 @@ pub fn escaped_name(name: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nouns_agree_with_their_number() {
+        assert_eq!(count(0, "write"), "0 writes");
+        assert_eq!(count(1, "write"), "1 write");
+        assert_eq!(count(20_000, "write"), "20,000 writes");
+        assert_eq!(grouped(1_234_567), "1,234,567");
+        assert_eq!(grouped(999), "999");
+    }
+
+    #[test]
+    fn lists_end_in_and() {
+        assert_eq!([0, 1, 2, 3].map(|n| listed(&["a", "b", "c"][..n])), ["", "a", "a and b", "a, b and c"]);
+    }
 
     #[test]
     fn an_escaped_name_is_one_printable_line() {

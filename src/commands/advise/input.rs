@@ -10,9 +10,11 @@ use labctl_core::input::without_passwords;
 use labctl_core::model::Store;
 use labctl_measure::Measurement;
 
-use crate::commands::cli::{Advise, Paths};
-use crate::commands::output::note;
-use crate::commands::{experiments, lab, saved};
+use crate::cli::{Advise, Paths};
+use crate::commands::saved;
+use crate::lab;
+use crate::lab::experiments;
+use crate::terminal::output::note;
 
 /// The question, and the saved measurement that supplied its round trips, if any.
 pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<(Question, Option<Measurement>)> {

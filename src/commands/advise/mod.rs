@@ -16,8 +16,8 @@ use labctl_measure::{Assessment, STOPPED_EARLY};
 use labctl_metrics::{LEAST_ROUNDS, LimitKind, QuorumChoice};
 use labctl_run::systems::KINDS;
 
-use super::output::{check_output, note, say_advice, say_json, write_figure, write_file};
-use crate::commands::cli::{Advise, Exit, Format, Paths};
+use crate::cli::{Advise, Exit, Format, Paths};
+use crate::terminal::output::{check_output, note, say_advice, say_json, write_figure, write_file};
 
 pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     let inputs = args.ping.iter().chain(&args.experiment).chain([&paths.config]);

@@ -11,8 +11,8 @@ use labctl_run::machine;
 use rustix::time::{ClockId, clock_gettime};
 
 use super::{files, text};
-use crate::commands::cli::{CheckHistory, Exit};
-use crate::commands::output::{check_output, note, write_file};
+use crate::cli::{CheckHistory, Exit};
+use crate::terminal::output::{check_output, note, write_file};
 
 /// The memory for buffers, pictures and messages, whatever the size of the history.
 const RESERVED_MIB: u64 = 8;

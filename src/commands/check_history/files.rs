@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use labctl_core::input::HistoryFileError;
-use labctl_report::number::list_of_choices;
+use labctl_text::list_of_choices;
 
 const RECORDED: &str = "history.csv";
 /// Files that accompany the history of a labctl run.

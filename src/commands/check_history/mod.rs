@@ -9,8 +9,8 @@ use anyhow::{Context, bail, ensure};
 use labctl_metrics::UnmetGuarantee;
 
 use self::check::{analyse, check_json_memory, conclude};
-use super::output::{check_output, say_json};
-use crate::commands::cli::{CheckHistory, Exit, Format};
+use crate::cli::{CheckHistory, Exit, Format};
+use crate::terminal::output::{check_output, say_json};
 
 pub(super) fn run(args: &CheckHistory) -> anyhow::Result<Exit> {
     let files = files::find([&args.file].into_iter().chain(&args.more_files))?;

@@ -1,15 +1,15 @@
 //! Checks several histories, and sums them up in one line each.
 
 use labctl_history::{Analysis, Guarantee};
-use labctl_report::number::listed;
+use labctl_text::listed;
 use serde::Serialize;
 
 use super::check::{analyse, check_json_memory, conclude};
 use super::files::{self, HistoryFile};
 use super::text;
-use crate::commands::cli::{CheckHistory, Exit, Format};
-use crate::commands::exit;
-use crate::commands::output::{note, say, say_json};
+use crate::cli::{CheckHistory, Exit, Format};
+use crate::exit;
+use crate::terminal::output::{note, say, say_json};
 
 /// The exit codes of single files, from the one that takes precedence.
 const PRECEDENCE: [Exit; 5] = [Exit::Machine, Exit::Usage, Exit::Expectation, Exit::Incomplete, Exit::Success];

@@ -3,9 +3,9 @@
 use labctl_core::input::excerpt;
 use labctl_core::programs::shell_word;
 use labctl_history::{Analysis, Counterexample, Guarantee, GuaranteeResult, KeyResult, Limit};
-use labctl_report::number::{count, listed};
+use labctl_text::{count, listed};
 
-use crate::commands::output::{say, table_of_words};
+use crate::terminal::output::{say, table_of_words};
 
 const MAX_LISTED_KEYS: usize = 8;
 

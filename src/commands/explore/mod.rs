@@ -24,10 +24,11 @@ use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{bar_style, bars, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat};
-use crate::commands::cli::{Exit, Explore, Format, Paths};
+use crate::cli::{Exit, Explore, Format, Paths};
+use crate::lab::experiments;
+use crate::terminal::heartbeat;
+use crate::terminal::output::{bar_style, bars, note, paths_as_text, say, say_json};
 
 /// The largest grid. Every shard keeps all points in memory, at a few kilobytes each.
 const MAX_POINTS: usize = 100_000;
@@ -42,7 +43,7 @@ struct Finished<'a> {
 
 /// Simulates the points of the grid that have no results yet, and reports on all of them.
 pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
-    super::container::check_mounted(&args.out)?;
+    crate::container::check_mounted(&args.out)?;
     if args.merge {
         return merge(paths, args).await;
     }

@@ -2,7 +2,7 @@
 
 use labctl_explore::{PointConditions, PointRow};
 
-use crate::commands::output::{say, table_of_figures, wrapped};
+use crate::terminal::output::{say, table_of_figures, wrapped};
 
 /// A column's heading, and the function that formats its cells.
 type Column = (&'static str, fn(&PointRow) -> String);

@@ -12,7 +12,7 @@ use labctl_run::mapping::{
 };
 
 use super::questions::{self, Questions};
-use crate::commands::cli::{DelayUnit, DelayedBy, Init, Interface, QuorumTold, millis};
+use crate::cli::{DelayUnit, DelayedBy, Init, Interface, QuorumTold, millis};
 
 /// Combines the flags with the user's answers.
 pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Description> {

@@ -9,9 +9,9 @@ use labctl_core::input::decode;
 use labctl_run::catalog;
 use labctl_run::systems::KINDS;
 
-use crate::commands::cli::ExperimentSelection;
-use crate::commands::experiments::unknown;
-use crate::commands::output::{say, write_file};
+use crate::cli::ExperimentSelection;
+use crate::lab::experiments::unknown;
+use crate::terminal::output::{say, write_file};
 
 pub(super) fn select(selection: Option<&ExperimentSelection>) -> anyhow::Result<Vec<Section<'static>>> {
     match selection {

@@ -9,10 +9,11 @@ use labctl_run::mapping::{Description, Dump, RequestText, Start, concurrency_for
 
 use super::ask::{delay_unit, delay_variables};
 use super::questions;
-use crate::commands::cli::{DelayedBy, Init, QuorumTold};
-use crate::commands::output::note;
+use crate::cli::{DelayedBy, Init, QuorumTold};
 use crate::commands::signals::{self, Activity};
-use crate::commands::{heartbeat, own_nodes};
+use crate::lab::own_nodes;
+use crate::terminal::heartbeat;
+use crate::terminal::output::note;
 
 /// The Compose file from which to discover the mapping, or `None` if the flags or prompts describe the system.
 pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {

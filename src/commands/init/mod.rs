@@ -20,8 +20,8 @@ use labctl_run::systems::KINDS;
 
 use self::ask::collect;
 use self::questions::Questions;
-use super::output::{say, write_file};
-use crate::commands::cli::{Exit, Init, Interface, Paths};
+use crate::cli::{Exit, Init, Interface, Paths};
+use crate::terminal::output::{say, write_file};
 
 /// Creates an `experiments.toml`, or copies built-in experiments into an existing one.
 pub(super) async fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {

@@ -1,7 +1,7 @@
 use clap::Parser;
 
 use super::*;
-use crate::commands::cli::{Cli, Command};
+use crate::cli::{Cli, Command};
 
 /// The arguments after `labctl init`.
 fn args(arguments: &[&str]) -> Init {

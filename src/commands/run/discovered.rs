@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use anyhow::ensure;
 use labctl_core::config::{Config, Overrides};
 use labctl_core::suggestion::Suggestion;
-use labctl_report::number::list_of_choices;
 use labctl_run::discovery::{Hints, Located, SAVE_ADVICE};
+use labctl_text::list_of_choices;
 use tokio_util::sync::CancellationToken;
 
-use crate::commands::cli::{Exit, ExperimentSelection, Paths, Run};
-use crate::commands::output::{note, say};
-use crate::commands::own_nodes;
+use crate::cli::{Exit, ExperimentSelection, Paths, Run};
 use crate::commands::signals::Activity;
+use crate::lab::own_nodes;
+use crate::terminal::output::{note, say};
 
 /// The Compose files that the command may use instead of the configuration or the catalog.
 pub(super) fn candidates(paths: &Paths, args: &Run) -> Option<Located> {

@@ -3,8 +3,8 @@
 use labctl_core::input::read_file;
 use labctl_run::execute::Plan;
 
-use crate::commands::cli::{QuorumSelection, Run, Seed};
-use crate::commands::output::{note, write_file};
+use crate::cli::{QuorumSelection, Run, Seed};
+use crate::terminal::output::{note, write_file};
 
 /// The file next to an experiment's runs that contains the seed.
 const FILE: &str = ".drawn-seed";

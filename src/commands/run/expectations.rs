@@ -6,9 +6,9 @@ use labctl_core::model::Quorum;
 use labctl_metrics::{Convergence, RunConsistency, UnmetGuarantee};
 use labctl_run::execute::Plan;
 
+use crate::cli::Exit;
 use crate::commands::check_consistency::{exit_unless_consistent, missed_expectation, timed_out_messages};
 use crate::commands::check_history::describe_unmet;
-use crate::commands::cli::Exit;
 
 /// An expectation that a run missed.
 pub(super) struct Violation {

@@ -14,10 +14,10 @@ use labctl_run::sources::MissingFiles;
 use tokio_util::sync::CancellationToken;
 
 use super::terminal::RoundResult;
-use crate::commands::cli::{Exit, Run};
+use crate::cli::{Exit, Run};
 use crate::commands::conformance::MeasuredNodes;
-use crate::commands::lab::Lab;
-use crate::commands::output::note;
+use crate::lab::Lab;
+use crate::terminal::output::note;
 
 /// Refuses a command whose runs could not be graded, before they start.
 pub(super) fn check_plans(plans: &[Plan]) -> anyhow::Result<()> {

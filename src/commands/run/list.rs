@@ -9,8 +9,8 @@ use labctl_run::catalog;
 use labctl_text::truncated;
 use serde_json::json;
 
-use crate::commands::cli::{Format, Paths};
-use crate::commands::output::{say, say_json};
+use crate::cli::{Format, Paths};
+use crate::terminal::output::{say, say_json};
 
 /// Longer purposes are truncated, so that each experiment fits on one line.
 const MAX_PURPOSE_CHARS: usize = 86;

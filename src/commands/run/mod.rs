@@ -28,13 +28,13 @@ use tokio_util::sync::CancellationToken;
 use self::grade::Grading;
 use self::plan::report_folder;
 use self::terminal::{Archived, Outcome, RoundResult, Terminal};
-use super::cover::ChosenCover;
-use super::lab::{self, Lab};
-use super::output::{self, note, say, say_json};
+use super::report;
 use super::signals::{self, Activity};
-use super::{experiments, heartbeat, own_text, report};
-use crate::commands::cli::{Exit, Format, Paths, Run, Seed};
-use crate::lab::Results;
+use crate::cli::{Exit, Format, Paths, Run, Seed};
+use crate::lab::cover::ChosenCover;
+use crate::lab::{self, Lab, Results, experiments, own_text};
+use crate::terminal::heartbeat;
+use crate::terminal::output::{self, note, say, say_json};
 
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {

@@ -11,10 +11,10 @@ use labctl_run::execute::{Plan, Round};
 use labctl_run::systems::KINDS;
 
 use super::drawn_seed;
-use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run, Seed};
-use crate::commands::container;
-use crate::commands::experiments::{self, network_in_words};
-use crate::commands::output::{self, note};
+use crate::cli::{Jobs, Paths, QuorumSelection, Run, Seed};
+use crate::container;
+use crate::lab::experiments::{self, network_in_words};
+use crate::terminal::output::{self, note};
 
 /// The plans of the selected experiments, with the options applied. Prints the experiments' warnings.
 pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyhow::Result<Vec<Plan>> {

@@ -14,7 +14,7 @@ use labctl_metrics::{NothingWritten, Summary, is_gone};
 use labctl_run::execute::RunObserver;
 use labctl_run::load::Progress;
 
-use crate::commands::output::{bar_style, bars, note};
+use crate::terminal::output::{bar_style, bars, note};
 
 const REDRAW: Duration = Duration::from_millis(100);
 

@@ -14,18 +14,18 @@ use labctl_metrics::{
     Distortion, MissingEvidence, NothingWritten, Overhead, RunConsistency, Summary, WriteFailures, faults_left_out,
 };
 use labctl_report::files::shows_any;
-use labctl_report::number::listed;
 use labctl_run::execute::{FinishedRun, Observer, Round, RunObserver};
 use labctl_run::machine;
+use labctl_text::listed;
 use serde::Serialize;
 
 use super::progress::{Bar, result_line};
 use super::{expectations, plan, quick_build};
-use crate::commands::cli::{Exit, Format, Run};
-use crate::commands::lab::Lab;
-use crate::commands::output::{note, note_once, paths_as_text, say};
+use crate::cli::{Exit, Format, Run};
+use crate::commands::report;
 use crate::commands::signals::Activity;
-use crate::commands::{own_text, report};
+use crate::lab::{Lab, own_text};
+use crate::terminal::output::{note, note_once, paths_as_text, say};
 
 /// The result of one round of an experiment, as printed by `--format json`.
 #[derive(Serialize)]

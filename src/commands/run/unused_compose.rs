@@ -9,7 +9,7 @@ use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{self, ComposeValues};
 use labctl_run::execute::Plan;
 
-use crate::commands::cli::Paths;
+use crate::cli::Paths;
 
 /// Only the repository's own file contains this variable.
 const MARKER: &str = "LABNODE_IMAGE";

@@ -11,8 +11,8 @@ use labctl_core::input::excerpt;
 use labctl_core::model::SystemName;
 use labctl_core::model::store::Rules;
 use labctl_metrics::{LEAST_ROUNDS, delivers_within};
-use labctl_report::number::{count, listed};
 use labctl_systems::default_capabilities;
+use labctl_text::{count, listed};
 use serde::Serialize;
 
 use crate::latency::Curve;

@@ -1,7 +1,7 @@
 //! The advice as terminal text.
 
 use labctl_metrics::{LimitVerdict, QuorumChoice};
-use labctl_report::number::listed;
+use labctl_text::listed;
 
 use crate::evaluate::QuorumRow;
 use crate::gap::Scope;

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use serde::{Deserialize, Serialize};
-
-use crate::{PointConditions, PointRow};
 use labctl_core::config::KeyOrder;
 use labctl_core::model::Distribution;
 use labctl_core::suggestion::Suggestion;
-use labctl_report::number::{count, grouped, list};
+use labctl_text::{count, grouped, listed};
+use serde::{Deserialize, Serialize};
+
+use crate::{PointConditions, PointRow};
 
 /// Describes each setting except N and W. The points of one panel share these settings.
 fn setting_labels(conditions: &PointConditions) -> [String; 7] {
@@ -89,12 +89,12 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
     };
     let followers = distinct(points, |conditions| conditions.followers.to_string());
     let axes: Vec<String> =
-        (0..7).map(|axis| list(&distinct(points, |conditions| setting_labels(conditions)[axis].clone()))).collect();
+        (0..7).map(|axis| listed(distinct(points, |conditions| setting_labels(conditions)[axis].clone()))).collect();
     format!(
         "Experiment {}, simulated in virtual time: {} followers; {}. {} per point (combination of settings), seeds {} \
          to {}.",
         first.experiment,
-        list(&followers),
+        listed(followers),
         axes.join("; "),
         count(first.seeds, "run"),
         first.seed,

@@ -2,10 +2,12 @@
 
 use std::fmt;
 
+use labctl_metrics::{Interval, chance};
+use labctl_report::number::{fixed, percent};
+use labctl_text::count;
+
 use super::conditions::{ConditionGroup, condition_groups};
 use crate::PointRow;
-use labctl_metrics::{Interval, chance};
-use labctl_report::number::{count, fixed, percent};
 
 /// The half-width of a 95% confidence interval in standard errors, for large samples.
 const Z: f64 = 1.96;

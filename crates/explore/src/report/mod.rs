@@ -7,19 +7,21 @@ mod tests;
 
 use std::path::{Path, PathBuf};
 
-pub use self::conditions::Invocation;
-use self::conditions::condition_groups;
-use self::measures::{CRASH, DIVERGENCE, FAILOVER, LATENCY, Measure, STALENESS, Trend, VISIBLE};
-use super::PointRow;
 use labctl_metrics::chance;
-use labctl_report::ReportError;
 use labctl_report::charts::Hue;
 use labctl_report::charts::against_quorum::{Line, Measured};
 use labctl_report::charts::small_multiples::{Multiples, Panel};
 use labctl_report::document::{Block, Document, Section, Table};
 use labctl_report::figures::{Figures, Legend, whiskers};
-use labctl_report::number::{count, fixed, grouped, interval, maybe, ms, percent};
-use labctl_report::{files, page};
+use labctl_report::number::{fixed, interval, maybe, ms, percent};
+use labctl_report::{ReportError, files, page};
+use labctl_text::{count, grouped};
+
+use self::conditions::condition_groups;
+use self::measures::{CRASH, DIVERGENCE, FAILOVER, LATENCY, Measure, STALENESS, Trend, VISIBLE};
+use super::PointRow;
+
+pub use self::conditions::Invocation;
 
 /// One color per follower count. Colors repeat after six, but each line also has a label.
 const HUES: [Hue; 6] = [Hue::Blue, Hue::Vermillion, Hue::Green, Hue::Purple, Hue::Orange, Hue::Sky];

@@ -3,7 +3,7 @@
 use labctl_advice::Question;
 use labctl_core::config::{Successor, Survive};
 use labctl_core::input::excerpt;
-use labctl_report::number::{list_of_choices, listed};
+use labctl_text::{list_of_choices, listed};
 
 use super::description::{Description, Override, Sender, ServerSettings, Source, is_asynchronous};
 use super::manager::{Manager, Provider};

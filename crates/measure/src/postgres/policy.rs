@@ -1,7 +1,7 @@
 //! Derives the acknowledgements that a commit requires from `synchronous_standby_names` and `synchronous_commit`.
 
 use labctl_core::input::excerpt;
-use labctl_report::number::listed;
+use labctl_text::listed;
 
 use super::description::{Description, ServerSettings, is_asynchronous};
 use super::manager::{CLOUDNATIVEPG, Manager};

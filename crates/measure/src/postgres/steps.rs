@@ -3,7 +3,7 @@
 use labctl_core::input::excerpt;
 use labctl_core::model::store::Instructions;
 use labctl_core::programs::shell_word;
-use labctl_report::number::listed;
+use labctl_text::listed;
 
 use super::description::{Description, Override, ServerSettings, Setting, Source, literal};
 use super::manager::Manager;

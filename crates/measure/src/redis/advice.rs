@@ -3,7 +3,7 @@
 use labctl_advice::{Advice, Question, advise, conditions};
 use labctl_core::config::Survive;
 use labctl_core::model::store::{Instructions, SettingRequest, Step, StoreModel, Target};
-use labctl_report::number::{count, listed};
+use labctl_text::{count, listed};
 
 use super::description::Description;
 use crate::advisor::{Advisor, Plan, step};

@@ -11,7 +11,7 @@ mod tests;
 
 use std::time::{Duration, Instant};
 
-use labctl_report::number::count;
+use labctl_text::count;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, RedisConnectionInfo, RedisError, RedisResult, Value};
 use tokio::io::AsyncReadExt as _;
@@ -21,7 +21,6 @@ use tokio_util::sync::CancellationToken;
 use self::commands::{Command, Key};
 use self::description::Description;
 use self::info::Info;
-pub(crate) use self::settings::Settings;
 use self::shard::Shard;
 use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
@@ -29,6 +28,8 @@ use crate::measurement::Cluster;
 use crate::probe_user;
 use crate::tls::CLIENT_CERTIFICATE_ADVICE;
 use crate::transport::{Driver, Stream};
+
+pub(crate) use self::settings::Settings;
 
 /// The time for a new connection and the message with which a full server closes it.
 const GREETING_WAIT: Duration = Duration::from_millis(500);

@@ -75,7 +75,7 @@ fn unacknowledged_fraction(rounds: &[&RunAnalysis]) -> f64 {
     for run in rounds {
         if !run.fault_periods().any(|period| period.node.is_leader()) {
             failed += run.latency.failed + run.latency.unknown;
-            sent += run.course.writes;
+            sent += run.series.writes;
         }
     }
     failed as f64 / sent.max(1) as f64

@@ -176,7 +176,7 @@ impl ExperimentAnalysis {
         for run in self.rounds_at(quorum) {
             let (acknowledged, rate) = (run.latency.n as f64, run.load?.rate_per_s);
             let duration_s = if rate > 0.0 { acknowledged / rate } else { run.manifest.load_us.as_secs() };
-            total += run.course.writes as f64 / duration_s;
+            total += run.series.writes as f64 / duration_s;
         }
         Some(total / self.rounds_at(quorum).count() as f64)
     }

@@ -25,7 +25,7 @@ fn row(analysis: &ExperimentAnalysis, first: &RunAnalysis, finding: &Convergence
     SummaryRow {
         quorum: first.quorum,
         rounds: rounds.len(),
-        writes: rounds.iter().map(|run| run.course.writes).sum(),
+        writes: rounds.iter().map(|run| run.series.writes).sum(),
         failed_writes: failures.count(),
         latency: latency(analysis.latency_at(first.quorum), &rounds),
         writes_per_s: rounds.iter().map(|run| Some(run.load?.rate_per_s / rounds.len() as f64)).sum(),
@@ -88,7 +88,7 @@ fn failures_tolerated(first: &RunAnalysis, rounds: &[&RunAnalysis]) -> Sourced<u
         return Sourced::Unavailable("no write was acknowledged".to_owned());
     }
     let is_contradicted = rounds.iter().filter_map(|run| run.faults.as_ref()).any(|faults| {
-        let faulty: BTreeSet<_> = faults.figures.spells.iter().map(|period| period.node).collect_btree();
+        let faulty: BTreeSet<_> = faults.figures.periods.iter().map(|period| period.node).collect_btree();
         faults.figures.missed > 0 && faulty.len() <= spare as usize && !faulty.iter().any(|node| node.is_leader())
     });
     if is_contradicted {

@@ -129,7 +129,7 @@ impl ExperimentAnalysis {
         let config = &run.manifest.config;
         let is_sound = self.diagnoses.is_empty() && self.tests().is_none_or(|tests| tests.failed().next().is_none());
         let is_complete = self.rounds_at(run.quorum).all(|round| {
-            round.latency.n == round.course.writes && round.durability().is_none_or(|found| found.breach.is_none())
+            round.latency.n == round.series.writes && round.durability().is_none_or(|found| found.breach.is_none())
         });
         let waits = !run.manifest.capabilities().ignores_quorum;
         let is_traced = run.withheld(&[Need::Trace]).is_none();

@@ -194,10 +194,5 @@ pub(super) fn duration(ms: f64) -> String {
 
 /// Formats quorums, e.g. "W = 1, 2 and 4".
 pub(super) fn quorum_list(quorums: &[u32]) -> String {
-    let names: Vec<String> = quorums.iter().map(u32::to_string).collect();
-    match names.split_last() {
-        None => "no W".to_owned(),
-        Some((last, [])) => format!("W = {last}"),
-        Some((last, first)) => format!("W = {} and {last}", first.join(", ")),
-    }
+    if quorums.is_empty() { "no W".to_owned() } else { format!("W = {}", labctl_text::listed(quorums)) }
 }

@@ -303,7 +303,7 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
     };
     mentions(&lab, "The latencies of consecutive writes are correlated");
     let figures =
-        FaultFigures { quorum: 5, spells: Vec::new(), met: 40, missed: 0, returned: Vec::new(), leader_loss: None };
+        FaultFigures { quorum: 5, periods: Vec::new(), met: 40, missed: 0, returned: Vec::new(), leader_loss: None };
     lab.runs[4].faults = Some(crate::FaultReport { figures, writes: Vec::new() });
     mentions(&lab, "The latencies of consecutive writes are correlated");
     lab.runs[4].load.as_mut().unwrap().is_saturated = Some(true);

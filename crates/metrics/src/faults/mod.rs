@@ -22,7 +22,8 @@ pub struct FaultFigures {
     /// W.
     pub quorum: u32,
     /// The faults, in order of start time.
-    pub spells: Vec<FaultPeriod>,
+    #[serde(rename = "spells")]
+    pub periods: Vec<FaultPeriod>,
     /// The number of writes in flight during at least one fault.
     pub met: u64,
     /// The number of affected writes that were not acknowledged.
@@ -112,27 +113,28 @@ pub struct RecoveredFollower {
 impl FaultFigures {
     /// Returns `None` if no faults were injected.
     pub fn of(run: &RunData, consistency: &RunConsistency) -> Option<Self> {
-        let spells = fault_spans(run);
-        let met: Vec<&WriteRow> = run.writes.iter().filter(|row| spells.iter().any(|span| span.affects(row))).collect();
-        let death = spells.iter().find(|span| span.row.node.is_leader() && span.row.kind.ends_the_node());
+        let periods = fault_spans(run);
+        let met: Vec<&WriteRow> =
+            run.writes.iter().filter(|row| periods.iter().any(|span| span.affects(row))).collect();
+        let death = periods.iter().find(|span| span.row.node.is_leader() && span.row.kind.ends_the_node());
         let death = death.filter(|_| Need::Trace.is_met(run));
-        let has_recovered = |node: NodeId| spells.iter().any(|span| span.row.node == node && span.ended_us.is_some());
+        let has_recovered = |node: NodeId| periods.iter().any(|span| span.row.node == node && span.ended_us.is_some());
         let returned = consistency.settled.followers.iter().filter(|follower| has_recovered(follower.follower));
-        (!spells.is_empty()).then(|| Self {
+        (!periods.is_empty()).then(|| Self {
             quorum: run.manifest.quorum.get(),
             met: met.len() as u64,
             missed: met.iter().filter(|row| row.outcome != WriteOutcome::Ok).count() as u64,
             returned: returned.map(|follower| RecoveredFollower::new(run, follower, consistency)).collect(),
             leader_loss: death.map(|death| LeaderLoss::new(run, death.row.begun_us)),
-            spells: spells.iter().map(|span| FaultPeriod::new(run, span)).collect(),
+            periods: periods.iter().map(|span| FaultPeriod::new(run, span)).collect(),
         })
     }
 }
 
 /// Returns a predicate that selects the writes not affected by any fault.
 pub(crate) fn undisturbed(run: &RunData) -> impl Fn(&WriteRow) -> bool {
-    let spells = fault_spans(run);
-    move |row| !spells.iter().any(|span| span.affects(row))
+    let periods = fault_spans(run);
+    move |row| !periods.iter().any(|span| span.affects(row))
 }
 
 /// A fault's injection event and the time of its recovery.

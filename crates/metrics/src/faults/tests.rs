@@ -41,8 +41,8 @@ fn a_fault_lasts_until_its_matching_recovery_event() {
         row(5, "f1", FaultEvent::Heal),
         row(6, "f1", FaultEvent::Stop),
     ];
-    let spells = figures(&run).spells;
-    let seen: Vec<_> = spells.iter().map(|period| (period.kind, period.begun_ms, period.ended_ms)).collect();
+    let periods = figures(&run).periods;
+    let seen: Vec<_> = periods.iter().map(|period| (period.kind, period.begun_ms, period.ended_ms)).collect();
     assert_eq!(
         seen,
         [
@@ -63,7 +63,7 @@ fn counts_writes_in_flight_during_a_fault() {
     run.writes[1].outcome = WriteOutcome::Failed;
     run.writes[2].outcome = WriteOutcome::Failed;
     run.writes[3].outcome = WriteOutcome::Failed;
-    let met = figures(&run).spells[0].writes;
+    let met = figures(&run).periods[0].writes;
     assert_eq!((met.ok, met.failed, met.unknown), (0, 2, 0));
     assert_eq!(met.failed_after, Some(Spread { min_ms: 25.0, median_ms: 32.5, max_ms: 40.0 }));
     assert_eq!((met.failed_after_sent, met.unknown_after), (None, None));
@@ -89,7 +89,7 @@ fn failure_is_timed_from_the_message_that_made_the_quorum_unreachable() {
         (copy.sent_us, copy.acked_us, copy.outcome) = (Some(sent_us), None, ReplicationOutcome::Failed);
     }
     let expected_ms = (answered_us - begun_us - TimeSpan::new(30_000)).as_ms();
-    let spread = |run: &RunData| figures(run).spells[0].writes.failed_after_sent;
+    let spread = |run: &RunData| figures(run).periods[0].writes.failed_after_sent;
     assert_eq!(spread(&run).map(|spread| spread.median_ms), Some(expected_ms));
     run.manifest.quorum = 6.try_into().unwrap();
     assert_eq!(spread(&run), None);
@@ -109,9 +109,9 @@ fn counts_messages_lost_during_the_fault() {
             if lost.write == WriteId::new(2) { ReplicationOutcome::Failed } else { ReplicationOutcome::Timeout };
     }
     // Write 0 timed out before the fault and write 3 started after it, so only two of f5's messages count.
-    assert_eq!(figures(&run).spells[0].lost_copies, Some(LostCopies { failed: 1, timeout: 1 }));
+    assert_eq!(figures(&run).periods[0].lost_copies, Some(LostCopies { failed: 1, timeout: 1 }));
     run.replication.clear();
-    assert_eq!(figures(&run).spells[0].lost_copies, None);
+    assert_eq!(figures(&run).periods[0].lost_copies, None);
 }
 
 #[test]

@@ -67,7 +67,7 @@ pub struct FollowerLeg {
 
 /// The timelines of a run's median and slowest acknowledged writes. A tie for slowest goes to the earliest write. Empty
 /// if no write was acknowledged.
-pub fn write_lives(history: &ReplicationHistory<'_>) -> Vec<WriteTimeline> {
+pub fn write_timelines(history: &ReplicationHistory<'_>) -> Vec<WriteTimeline> {
     let (run, copies) = (history.run, history.copies());
     let mut ok: Vec<&WriteRow> = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).collect();
     let worst = ok.iter().copied().min_by_key(|row| (Reverse(row.latency_us), row.write));
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn selects_the_median_and_the_slowest_write() {
-        let timelines = write_lives(&ReplicationHistory::of(&run(3)));
+        let timelines = write_timelines(&ReplicationHistory::of(&run(3)));
         let selected: Vec<_> =
             timelines.iter().map(|timeline| (timeline.exemplar, timeline.write.get(), timeline.latency_ms)).collect();
         assert_eq!(selected, [(Exemplar::Median, 0, 35.0), (Exemplar::Worst, 2, 45.0)]);
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn acknowledgements_are_ranked_and_the_first_w_make_the_quorum() {
-        let timeline = &write_lives(&ReplicationHistory::of(&run(3)))[1];
+        let timeline = &write_timelines(&ReplicationHistory::of(&run(3)))[1];
         assert_eq!(timeline.quorum_ms, Some(30.0));
         let legs: Vec<_> = timeline.followers.iter().map(|leg| (leg.follower, leg.ack_rank, leg.in_quorum)).collect();
         let expected = [
@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn quorum_zero_waits_for_no_follower() {
-        let timeline = &write_lives(&ReplicationHistory::of(&run(0)))[0];
+        let timeline = &write_timelines(&ReplicationHistory::of(&run(0)))[0];
         assert_eq!((timeline.quorum_ms, timeline.followers.iter().any(|leg| leg.in_quorum)), (None, false));
     }
 
@@ -186,7 +186,7 @@ mod tests {
         for row in run.replication.edit().iter_mut().filter(|row| row.follower == NodeId::Follower(3)) {
             (row.acked_us, row.outcome) = (None, ReplicationOutcome::Timeout);
         }
-        let leg = &write_lives(&ReplicationHistory::of(&run))[0].followers[3];
+        let leg = &write_timelines(&ReplicationHistory::of(&run))[0].followers[3];
         assert_eq!((leg.arrived_ms, leg.acked_ms, leg.ack_rank), (None, None, None));
         assert_eq!((leg.sent_ms, leg.outcome), (Some(20.0), Some(ReplicationOutcome::Timeout)));
     }
@@ -196,7 +196,7 @@ mod tests {
         let mut run = run(2);
         run.arrivals.clear();
         run.replication.clear();
-        let timeline = &write_lives(&ReplicationHistory::of(&run))[0];
+        let timeline = &write_timelines(&ReplicationHistory::of(&run))[0];
         assert_eq!((timeline.latency_ms, timeline.quorum_ms, timeline.followers.len()), (35.0, None, 5));
         assert!(timeline.followers.iter().all(|leg| leg.outcome.is_none() && leg.delay_ms.is_none()));
     }
@@ -205,17 +205,20 @@ mod tests {
     fn handles_ties_single_writes_and_empty_runs() {
         let same = (0..4).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 9_000, &[1_000; 5])).build();
         assert_eq!(
-            write_lives(&ReplicationHistory::of(&same)).iter().map(|timeline| timeline.write.get()).collect::<Vec<_>>(),
+            write_timelines(&ReplicationHistory::of(&same))
+                .iter()
+                .map(|timeline| timeline.write.get())
+                .collect::<Vec<_>>(),
             [1, 0]
         );
         let single = RunBuilder::new(1).write_with_delays(7, 9_000, &[1_000; 5]).build();
         assert_eq!(
-            write_lives(&ReplicationHistory::of(&single))
+            write_timelines(&ReplicationHistory::of(&single))
                 .iter()
                 .map(|timeline| timeline.write.get())
                 .collect::<Vec<_>>(),
             [7, 7]
         );
-        assert_eq!(write_lives(&ReplicationHistory::of(&RunBuilder::new(1).build())), []);
+        assert_eq!(write_timelines(&ReplicationHistory::of(&RunBuilder::new(1).build())), []);
     }
 }

@@ -26,7 +26,7 @@ pub struct MeasuredLoss {
 impl LossEvidence<'_> {
     /// Whether the leader was killed or stopped.
     pub fn leader_failed(self) -> bool {
-        let mut periods = self.faults.iter().flat_map(|faults| &faults.spells);
+        let mut periods = self.faults.iter().flat_map(|faults| &faults.periods);
         self.failover.is_some() || periods.any(|period| period.node.is_leader() && period.kind.ends_the_node())
     }
 

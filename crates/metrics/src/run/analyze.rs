@@ -10,7 +10,7 @@ use crate::{
     ArrivalFigures, ClientReads, Distortion, Expected, FailoverFigures, FaultFigures, LastWrites, Latency,
     LatencySamples, LeaderEvidence, Load, Mechanism, Need, NothingWritten, Overhead, Overtaking, Pairable,
     PollingResults, ReplicationHistory, RunConsistency, Sample, Spacing, Survival, Withheld, WriteFailures,
-    faults_left_out, keeps_order, ok_latencies, write_lives, write_overheads,
+    faults_left_out, keeps_order, ok_latencies, write_overheads, write_timelines,
 };
 
 /// How much of a run is analyzed. Each depth includes the earlier ones; the results of a later one remain empty.
@@ -68,7 +68,7 @@ impl RunAnalysis {
             || if Need::Trace.is_met(run) { Some(history.copies().tally().overwritten_writes) } else { None },
             || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
         );
-        let course = WriteSeries::from_run(run);
+        let series = WriteSeries::from_run(run);
         let faults = FaultFigures::of(run, &consistency);
         let analysis = Self {
             quorum: latency.quorum,
@@ -80,12 +80,12 @@ impl RunAnalysis {
             distortion: Distortion::of(run, &overhead),
             overhead: OverheadReport { figures: overhead, values_ms: Vec::new() },
             consistency: ConsistencyReport::totals(&consistency),
-            faults: faults.map(|figures| FaultReport { figures, writes: course.plotted.clone() }),
+            faults: faults.map(|figures| FaultReport { figures, writes: series.plotted.clone() }),
             failover: FailoverFigures::of(run),
             faults_left_out: faults_left_out(run),
             survival,
             manifest: run.manifest.clone(),
-            course,
+            series,
             withheld: Withheld::all(run),
             has_trace: !run.replication.is_empty() || run.writes.is_empty(),
             has_stores: !run.settled.is_empty(),
@@ -98,10 +98,10 @@ impl RunAnalysis {
             loses_nothing: false,
             expected: None,
             arrivals: None,
-            outside: None,
-            is_outside: false,
+            polling: None,
+            is_polled: false,
             has_arrivals: false,
-            lives: Vec::new(),
+            timelines: Vec::new(),
             evidence: None,
             overtaking: None,
             values: FinalValues::default(),
@@ -120,18 +120,18 @@ impl RunAnalysis {
 
     fn add_arrivals(&mut self, history: &ReplicationHistory<'_>) {
         let run = history.run;
-        self.outside = PollingResults::of(run);
+        self.polling = PollingResults::of(run);
         if self.withheld(&[Need::Trace]).is_none() {
             self.arrivals = Some(ArrivalFigures::from_copies(history.copies()));
             // The followers' traces record arrivals even if the leader's trace was lost.
             self.has_arrivals = self.has_trace || has_follower_traces(run);
             return;
         }
-        self.has_arrivals = self.outside.is_some();
+        self.has_arrivals = self.polling.is_some();
         if self.withheld(&[Need::Arrivals]).is_none() {
             // Move these metrics out of the polling results, so that they are not serialized twice.
-            self.arrivals = self.outside.as_mut().and_then(|polled| polled.figures.take());
-            self.is_outside = self.has_arrivals;
+            self.arrivals = self.polling.as_mut().and_then(|polled| polled.figures.take());
+            self.is_polled = self.has_arrivals;
         }
     }
 
@@ -139,7 +139,7 @@ impl RunAnalysis {
         self.evidence = Some(LeaderEvidence::of(history, &self.latency));
         if self.withheld(&[Need::Trace]).is_none() {
             self.arrivals = self.arrivals.take().map(|arrivals| arrivals.with_model(history.run));
-            self.lives = write_lives(history);
+            self.timelines = write_timelines(history);
         }
     }
 

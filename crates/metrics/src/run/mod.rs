@@ -64,19 +64,20 @@ pub struct RunAnalysis {
     #[serde(flatten)]
     pub arrivals: Option<ArrivalFigures>,
     /// The results of polling the followers, if they were polled.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub outside: Option<PollingResults>,
+    #[serde(rename = "outside", skip_serializing_if = "Option::is_none")]
+    pub polling: Option<PollingResults>,
     /// Acknowledged writes that are missing from the final dumps.
     pub survival: Survival,
     /// Timelines of the median and the slowest write. Empty without a trace.
-    pub lives: Vec<WriteTimeline>,
+    #[serde(rename = "lives")]
+    pub timelines: Vec<WriteTimeline>,
     /// The model's predictions. Absent if the workload is too large to simulate.
     pub expected: Option<Expected>,
     /// The configuration and environment of the run.
     pub manifest: Manifest,
     /// The writes to plot.
     #[serde(skip)]
-    pub course: WriteSeries,
+    pub series: WriteSeries,
     /// The input to the leader checks, at [`Depth::Report`].
     #[serde(skip)]
     pub evidence: Option<LeaderEvidence>,
@@ -88,7 +89,7 @@ pub struct RunAnalysis {
     pub has_trace: bool,
     /// Whether lag, staleness and durability come from polling instead of a trace.
     #[serde(skip)]
-    pub is_outside: bool,
+    pub is_polled: bool,
     /// Whether arrival times were recorded, by a trace or by polling.
     #[serde(skip)]
     pub has_arrivals: bool,
@@ -240,7 +241,7 @@ impl RunAnalysis {
     }
 
     pub fn fault_periods(&self) -> impl Iterator<Item = &FaultPeriod> {
-        self.faults.iter().flat_map(|faults| &faults.figures.spells)
+        self.faults.iter().flat_map(|faults| &faults.figures.periods)
     }
 
     pub fn loss(&self) -> LossEvidence<'_> {

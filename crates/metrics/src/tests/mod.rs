@@ -148,7 +148,7 @@ fn analyze_all(runs: &[RunData], others: &[RunData]) -> String {
     let experiment = ExperimentFigures::with_trials(runs, |_| Some(2)).unwrap();
     let analyze = |run: &RunData| {
         let evidence = LeaderEvidence::of(&ReplicationHistory::of(run), &Latency::of(run));
-        (evidence, Lag::of(run), Durability::of(run), write_lives(&ReplicationHistory::of(run)))
+        (evidence, Lag::of(run), Durability::of(run), write_timelines(&ReplicationHistory::of(run)))
     };
     let each: Vec<_> = runs.iter().map(analyze).collect();
     let evidence: Vec<LeaderEvidence> = each.iter().map(|(evidence, ..)| *evidence).collect();

@@ -31,14 +31,14 @@ pub(crate) struct FirstRound {
 }
 
 impl FirstRound {
-    pub(crate) fn new(report: &ExperimentAnalysis, presentation: &Presentation) -> Self {
+    pub(crate) fn new(analysis: &ExperimentAnalysis, presentation: &Presentation) -> Self {
         let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
-        let findings = with_finding.map(|topic| (topic.id, topic.finding(report)));
+        let findings = with_finding.map(|topic| (topic.id, topic.finding(analysis)));
         Self {
-            answer: total_failures(report, presentation)
-                .chain(TOPICS.iter().filter_map(|topic| topic.main_results(report)))
+            answer: total_failures(analysis, presentation)
+                .chain(TOPICS.iter().filter_map(|topic| topic.main_results(analysis)))
                 .collect(),
-            method: method(&report.runs),
+            method: method(&analysis.runs),
             findings: findings.chain(FORMER_TOPICS.map(|id| (id, None))).collect_btree(),
         }
     }
@@ -74,10 +74,10 @@ const SUMMARY: &[(&str, Metric, Content)] = &[
 ];
 
 /// Returns the contents of `summary.csv`. An unavailable value is an empty field.
-pub(crate) fn summary_csv(report: &ExperimentAnalysis) -> String {
+pub(crate) fn summary_csv(analysis: &ExperimentAnalysis) -> String {
     let names = once("quorum").chain(SUMMARY.iter().map(|(name, ..)| *name));
     let mut rows = vec![Vec::from_iter(names.map(str::to_owned))];
-    for run in &report.runs {
+    for run in &analysis.runs {
         let fields = SUMMARY.iter().map(|(_, metric, content)| match *content {
             Content::Value(decimals) => field(metric.measure(run).value, decimals),
             Content::Prediction => field(metric.measure(run).predicted, 3),

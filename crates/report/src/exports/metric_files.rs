@@ -11,15 +11,15 @@ pub(crate) fn field(value: Option<f64>, decimals: usize) -> String {
 }
 
 /// Returns the contents of `metrics.csv`: one row per run, applicable metric and part, with later rounds last.
-pub(crate) fn metrics_csv(report: &ExperimentAnalysis) -> String {
+pub(crate) fn metrics_csv(analysis: &ExperimentAnalysis) -> String {
     let header = "experiment,round,w,part,metric,unit,value,low,high,range,predicted,samples,why_not";
     let mut records = vec![Vec::from_iter(header.split(',').map(str::to_owned))];
-    for run in report.runs.iter().chain(&report.rounds) {
+    for run in analysis.runs.iter().chain(&analysis.rounds) {
         for metric in METRICS {
             let parts = metric.parts_of.map(|parts_of| parts_of(run)).unwrap_or_default();
             let rows = std::iter::once((String::new(), metric.measure(run))).chain(parts);
             for (part, value) in rows.filter(|(_, value)| *value != MetricValue::default()) {
-                records.push(row(report, run, metric, part, value));
+                records.push(row(analysis, run, metric, part, value));
             }
         }
     }
@@ -27,7 +27,7 @@ pub(crate) fn metrics_csv(report: &ExperimentAnalysis) -> String {
 }
 
 fn row(
-    report: &ExperimentAnalysis,
+    analysis: &ExperimentAnalysis,
     run: &RunAnalysis,
     metric: &Metric,
     part: String,
@@ -39,7 +39,7 @@ fn row(
         None => (None, None, ""),
     };
     vec![
-        report.experiment.to_string(),
+        analysis.experiment.to_string(),
         run.round.to_string(),
         run.quorum.to_string(),
         part,

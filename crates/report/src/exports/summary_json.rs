@@ -37,7 +37,7 @@ pub(crate) struct SummaryFile<'a> {
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "findings_schema"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
     #[serde(flatten)]
-    report: &'a ExperimentAnalysis,
+    analysis: &'a ExperimentAnalysis,
     /// The results of the workload's reads, per run and read quorum. Absent if there were none.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     client_reads: &'a [&'a ClientReads],
@@ -70,7 +70,7 @@ fn findings_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 
 /// Returns the contents of `summary.json`, with fields in declaration order.
 pub(crate) fn json(
-    report: &ExperimentAnalysis,
+    analysis: &ExperimentAnalysis,
     headline: &str,
     rows: &[SummaryRow],
     warnings: &[String],
@@ -79,7 +79,7 @@ pub(crate) fn json(
 ) -> Result<String, serde_json::Error> {
     let FirstRound { answer, method, findings } = first_round;
     let answer = answer.join(" ");
-    to_json(&SummaryFile { schema: SCHEMA, headline, rows, answer, method, warnings, findings, report, client_reads })
+    to_json(&SummaryFile { schema: SCHEMA, headline, rows, answer, method, warnings, findings, analysis, client_reads })
 }
 
 fn to_json(value: &impl Serialize) -> Result<String, serde_json::Error> {

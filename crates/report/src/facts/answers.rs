@@ -4,10 +4,11 @@ use labctl_metrics::{
     Claim, ClaimFinding, ConsistencyVerdict, Evidence, ExperimentAnalysis, FullQuorumVerdict, LatencyVerdict,
     Mechanism, RunAnalysis, Verdicts, tail_narrows,
 };
+use labctl_text::grouped;
 use serde::Serialize;
 
 use crate::labels;
-use crate::layout::number::{grouped, percent};
+use crate::layout::number::percent;
 
 /// `wording.md` adds `latency_statement`, `consistency_statement` and `full_quorum.reason`.
 #[derive(Serialize)]
@@ -63,30 +64,30 @@ struct Tail {
 }
 
 impl Answers {
-    pub(super) fn new(report: &ExperimentAnalysis, is_lab_subject: bool) -> Self {
-        let Verdicts { latency, consistency, full_quorum } = report.verdicts();
-        let at_n = FullQuorum::new(report, full_quorum);
+    pub(super) fn new(analysis: &ExperimentAnalysis, is_lab_subject: bool) -> Self {
+        let Verdicts { latency, consistency, full_quorum } = analysis.verdicts();
+        let at_n = FullQuorum::new(analysis, full_quorum);
         Self {
             latency,
             consistency,
-            nothing_written: report.is_nothing_written(),
+            nothing_written: analysis.is_nothing_written(),
             full_quorum: if is_lab_subject { Some(at_n.clone()) } else { None },
             at_n,
-            tail: if is_lab_subject { report.claims.iter().find_map(Tail::new) } else { None },
+            tail: if is_lab_subject { analysis.claims.iter().find_map(Tail::new) } else { None },
         }
     }
 }
 
 impl FullQuorum {
-    fn new(report: &ExperimentAnalysis, verdict: FullQuorumVerdict) -> Self {
-        let finding = report.at_full_quorum().map(|(_, finding)| finding);
-        let quorum = report.runs.last().map_or(0, RunAnalysis::followers);
-        let values = report.causes.last_writes(|other| other == quorum);
+    fn new(analysis: &ExperimentAnalysis, verdict: FullQuorumVerdict) -> Self {
+        let finding = analysis.at_full_quorum().map(|(_, finding)| finding);
+        let quorum = analysis.runs.last().map_or(0, RunAnalysis::followers);
+        let values = analysis.causes.last_writes(|other| other == quorum);
         let overwritten = finding.and_then(|finding| finding.overwritten);
-        let is_log = report.runs.iter().any(RunAnalysis::is_append_log);
+        let is_log = analysis.runs.iter().any(RunAnalysis::is_append_log);
         Self {
             verdict,
-            label: labels::full_quorum(verdict, report.lacks_counterexample()),
+            label: labels::full_quorum(verdict, analysis.lacks_counterexample()),
             is_refuted: verdict.is_guaranteed() == Some(false),
             guarantee: match verdict {
                 FullQuorumVerdict::Presumed(Mechanism::NoOverlap) if is_log => {
@@ -102,7 +103,7 @@ impl FullQuorum {
             compared: grouped(values.compared),
             of_failed_writes: unless_zero(values.of_failed_writes),
             overwritten: overwritten.and_then(unless_zero),
-            is_unlikely: report.is_race_unlikely(),
+            is_unlikely: analysis.is_race_unlikely(),
             allows_race: finding.is_some_and(|finding| finding.allows_race),
         }
     }

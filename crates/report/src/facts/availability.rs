@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 
 use labctl_metrics::{FailureCause, RunAnalysis, SummaryRow, WriteFailures};
+use labctl_text::{count, grouped, listed};
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums, total_share};
 use super::user_text::code_in_paragraph;
-use crate::layout::number::{count, grouped, listed};
 
 #[derive(Serialize)]
 pub(super) struct Availability {

@@ -2,9 +2,9 @@
 
 use labctl_core::data::IntegrationTest::{ImpossibleQuorum, NotLate};
 use labctl_metrics::{Bounds, Convergence, ConvergenceState, ExperimentAnalysis, LeaderDefect, RunAnalysis};
+use labctl_text::listed;
 use serde::Serialize;
 
-use crate::layout::number::listed;
 use crate::prose::several_runs::group_quorums;
 use crate::topics::verified;
 
@@ -66,21 +66,21 @@ impl Outcome {
 }
 
 impl Checks {
-    pub(super) fn new(report: &ExperimentAnalysis) -> Self {
+    pub(super) fn new(analysis: &ExperimentAnalysis) -> Self {
         let all = [
-            ("acknowledged", outcomes(report, acknowledged)),
-            ("quorum", outcomes(report, quorum)),
-            ("drained", outcomes(report, drained)),
-            ("retained", outcomes(report, retained)),
-            ("no_foreign_values", outcomes(report, no_foreign_values)),
-            ("converged", report.convergence.iter().map(|finding| (finding.quorum, converged(finding))).collect()),
-            ("failover", outcomes(report, failover)),
+            ("acknowledged", outcomes(analysis, acknowledged)),
+            ("quorum", outcomes(analysis, quorum)),
+            ("drained", outcomes(analysis, drained)),
+            ("retained", outcomes(analysis, retained)),
+            ("no_foreign_values", outcomes(analysis, no_foreign_values)),
+            ("converged", analysis.convergence.iter().map(|finding| (finding.quorum, converged(finding))).collect()),
+            ("failover", outcomes(analysis, failover)),
         ];
         let failed =
             all.iter().filter(|(_, outcomes)| !failed_at(outcomes).is_empty()).map(|(name, _)| *name).collect();
         let [acknowledged, quorum, drained, retained, no_foreign_values, converged, failover] =
             all.map(|(_, outcomes)| outcomes);
-        let has_failover = report.all_rounds().any(|run| run.failover.is_some());
+        let has_failover = analysis.all_rounds().any(|run| run.failover.is_some());
         Self {
             acknowledged: describe(&acknowledged),
             quorum: describe(&quorum),
@@ -90,35 +90,35 @@ impl Checks {
             converged: describe(&converged),
             failover: if has_failover { Some(describe(&failover)) } else { None },
             quorum_violated_at: listed(failed_at(&quorum)),
-            quorum_evidence: quorum_evidence(report),
+            quorum_evidence: quorum_evidence(analysis),
             failed,
-            has_diagnoses: !report.diagnoses.is_empty(),
-            is_quorum_in_doubt: is_quorum_in_doubt(report),
+            has_diagnoses: !analysis.diagnoses.is_empty(),
+            is_quorum_in_doubt: is_quorum_in_doubt(analysis),
         }
     }
 }
 
-fn is_quorum_in_doubt(report: &ExperimentAnalysis) -> bool {
+fn is_quorum_in_doubt(analysis: &ExperimentAnalysis) -> bool {
     // A leader that cancels replication still waits for the W fastest followers.
-    report.diagnoses.iter().any(|found| found.fault != LeaderDefect::CancelsAtQuorum)
-        || report.tests().is_some_and(|tests| tests.has_failed(ImpossibleQuorum) || tests.has_failed(NotLate))
-        || report.all_rounds().any(|run| quorum(run) == Outcome::Failed)
+    analysis.diagnoses.iter().any(|found| found.fault != LeaderDefect::CancelsAtQuorum)
+        || analysis.tests().is_some_and(|tests| tests.has_failed(ImpossibleQuorum) || tests.has_failed(NotLate))
+        || analysis.all_rounds().any(|run| quorum(run) == Outcome::Failed)
 }
 
-fn quorum_evidence(report: &ExperimentAnalysis) -> Option<String> {
-    let all: Vec<_> = report.all_rounds().filter(|run| run.quorum > 0).filter_map(RunAnalysis::durability).collect();
+fn quorum_evidence(analysis: &ExperimentAnalysis) -> Option<String> {
+    let all: Vec<_> = analysis.all_rounds().filter(|run| run.quorum > 0).filter_map(RunAnalysis::durability).collect();
     if all.is_empty() || all.iter().any(|found| found.breach.is_some()) {
         return None;
     }
     let checked = all.iter().map(|found| found.checked).sum();
     let unchecked = all.iter().map(|found| found.unchecked).sum();
-    Some(verified(checked, unchecked, report.runs.iter().any(|run| run.is_outside)))
+    Some(verified(checked, unchecked, analysis.runs.iter().any(|run| run.is_polled)))
 }
 
-fn outcomes(report: &ExperimentAnalysis, check: fn(&RunAnalysis) -> Outcome) -> Vec<(u32, Outcome)> {
+fn outcomes(analysis: &ExperimentAnalysis, check: fn(&RunAnalysis) -> Outcome) -> Vec<(u32, Outcome)> {
     let mut outcomes = Vec::new();
-    for first in &report.runs {
-        let worst = report.rounds_at(first.quorum).map(check).max();
+    for first in &analysis.runs {
+        let worst = analysis.rounds_at(first.quorum).map(check).max();
         outcomes.extend(worst.map(|outcome| (first.quorum, outcome)));
     }
     outcomes
@@ -138,7 +138,7 @@ fn describe(outcomes: &[(u32, Outcome)]) -> String {
 }
 
 const fn acknowledged(run: &RunAnalysis) -> Outcome {
-    Outcome::passed_if(run.latency.n == run.course.writes)
+    Outcome::passed_if(run.latency.n == run.series.writes)
 }
 
 fn failover(run: &RunAnalysis) -> Outcome {

@@ -8,12 +8,13 @@ use labctl_metrics::{
     CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, ExperimentAnalysis, FollowerOrder,
     LatencyTrend, Mechanism, Outlook, SteadyLoad, SummaryRow, decline,
 };
+use labctl_text::{grouped, listed};
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
 use super::matches::{Match, matches, outlook};
 use super::race::RaceFacts;
-use crate::layout::number::{beside_total, compact_ms, fixed, grouped, listed, maybe, per_second, percent, seconds};
+use crate::layout::number::{beside_total, compact_ms, fixed, maybe, per_second, percent, seconds};
 
 #[derive(Serialize)]
 pub(super) struct Consistency {
@@ -138,27 +139,27 @@ struct ConstantRate {
 }
 
 impl Consistency {
-    pub(super) fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Self {
-        let by_cause = report.cause_counts();
-        let verdict = report.verdicts().consistency;
-        let probably_reordered = by_cause.unknown > 0 && report.causes.divergence == Some(DivergenceFit::Race);
-        let is_quorum_only = report.causes.divergence == Some(DivergenceFit::QuorumOnly);
-        let last = report.causes.last_writes(|_| true);
-        let unexplained = report.unexplained_values(|_| true);
-        let causes = ranked_causes(report, by_cause, unexplained);
-        let example = report.race.as_ref().map(RaceFacts::new);
-        let decline = decline(&report.convergence).map(|ends| ends.map(describe_share).join(" to "));
-        let pace = Pace::new(report, rows);
+    pub(super) fn new(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Self {
+        let by_cause = analysis.cause_counts();
+        let verdict = analysis.verdicts().consistency;
+        let probably_reordered = by_cause.unknown > 0 && analysis.causes.divergence == Some(DivergenceFit::Race);
+        let is_quorum_only = analysis.causes.divergence == Some(DivergenceFit::QuorumOnly);
+        let last = analysis.causes.last_writes(|_| true);
+        let unexplained = analysis.unexplained_values(|_| true);
+        let causes = ranked_causes(analysis, by_cause, unexplained);
+        let example = analysis.race.as_ref().map(RaceFacts::new);
+        let decline = decline(&analysis.convergence).map(|ends| ends.map(describe_share).join(" to "));
+        let pace = Pace::new(analysis, rows);
         let main_cause = causes.first().map_or("", |(_, (name, _))| name);
         let mechanism = rows.first().and_then(|row| row.convergence);
-        let has_improbable_match = rows.iter().any(|row| outlook(report, row) == Some(Outlook::Improbable));
+        let has_improbable_match = rows.iter().any(|row| outlook(analysis, row) == Some(Outlook::Improbable));
         Self {
             divergent: at_each_quorum(rows, divergent_share),
             fell_with_rate: decline.is_some()
                 && main_cause == "reordering"
-                && !report.has_faults()
+                && !analysis.has_faults()
                 && !has_improbable_match
-                && report.latency_trend.as_ref().is_some_and(LatencyTrend::rises)
+                && analysis.latency_trend.as_ref().is_some_and(LatencyTrend::rises)
                 && pace.as_ref().is_some_and(|pace| pace.slows),
             has_improbable_match,
             decline,
@@ -166,9 +167,9 @@ impl Consistency {
             diverged_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Diverged),
             matched_at: quorums(rows, |row| row.consistency.has_matched()),
             unguaranteed_at: quorums(rows, |row| row.consistency.state == ConvergenceState::Matched),
-            matches: matches(report, rows, false),
-            match_causes: matches(report, rows, true),
-            has_absent_followers: report
+            matches: matches(analysis, rows, false),
+            match_causes: matches(analysis, rows, true),
+            has_absent_followers: analysis
                 .convergence
                 .iter()
                 .any(|found| found.has_matched() && !found.absent.is_empty()),
@@ -176,16 +177,16 @@ impl Consistency {
             mechanism: if rows.iter().all(|row| row.convergence == mechanism) { mechanism } else { None },
             lucky: rows
                 .iter()
-                .zip(&report.runs)
+                .zip(&analysis.runs)
                 .rfind(|(row, run)| row.quorum <= run.followers())
-                .and_then(|(row, _)| LuckyRun::new(report, row)),
+                .and_then(|(row, _)| LuckyRun::new(analysis, row)),
             race: example.clone().filter(RaceFacts::has_arrivals),
             example,
             causes: describe_causes(&causes),
             main_cause,
             by_cause,
             only_reordering: verdict == ConsistencyVerdict::Reordering,
-            has_race: report.has_race(),
+            has_race: analysis.has_race(),
             is_quorum_only,
             probably_cancelled: verdict == ConsistencyVerdict::Cancellation,
             probably_reordered,
@@ -194,21 +195,21 @@ impl Consistency {
             older: last.older,
             newer: last.newer,
             missing: last.missing,
-            quiet_s: quiet_period_before_missing_values(report, rows).map(seconds),
-            keeps_newest: report.one_key == Some(OneKey::Converged),
-            one_key: report.one_key,
-            ordering: report.ordering(),
-            ordering_source: match report.ordering() {
+            quiet_s: quiet_period_before_missing_values(analysis, rows).map(seconds),
+            keeps_newest: analysis.one_key == Some(OneKey::Converged),
+            one_key: analysis.one_key,
+            ordering: analysis.ordering(),
+            ordering_source: match analysis.ordering() {
                 FollowerOrder::Unknown => "unknown",
-                FollowerOrder::Arrival if report.has_observed_reordering() => "measured",
+                FollowerOrder::Arrival if analysis.has_observed_reordering() => "measured",
                 _ => "declared",
             },
-            contradicts_declared_order: report.ordering() == FollowerOrder::Arrival
-                && report.runs.iter().any(|run| declares_versions(&run.manifest)),
-            table: rows.iter().filter_map(|row| ConsistencyRow::new(report, row)).collect(),
-            constant_rate: report.steady.map(ConstantRate::new),
-            has_token: report.runs.iter().any(|run| run.manifest.run_token.is_some()),
-            has_dumps: report.runs.iter().any(|run| run.has_stores),
+            contradicts_declared_order: analysis.ordering() == FollowerOrder::Arrival
+                && analysis.runs.iter().any(|run| declares_versions(&run.manifest)),
+            table: rows.iter().filter_map(|row| ConsistencyRow::new(analysis, row)).collect(),
+            constant_rate: analysis.steady.map(ConstantRate::new),
+            has_token: analysis.runs.iter().any(|run| run.manifest.run_token.is_some()),
+            has_dumps: analysis.runs.iter().any(|run| run.has_stores),
         }
     }
 }
@@ -228,33 +229,33 @@ fn describe_share(finding: &Convergence) -> String {
 }
 
 /// The longest quiet period at the quorums where a missing value may only have been late.
-fn quiet_period_before_missing_values(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<TimeSpan> {
+fn quiet_period_before_missing_values(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<TimeSpan> {
     let mut longest = None;
     for row in rows {
-        let missing = report.causes.last_writes(|quorum| quorum == row.quorum).missing;
-        if missing > row.causes.erased && report.unexplained_values(|quorum| quorum == row.quorum) > 0 {
-            longest = longest.max(report.rounds_at(row.quorum).filter_map(|run| run.manifest.quiet_us).max());
+        let missing = analysis.causes.last_writes(|quorum| quorum == row.quorum).missing;
+        if missing > row.causes.erased && analysis.unexplained_values(|quorum| quorum == row.quorum) > 0 {
+            longest = longest.max(analysis.rounds_at(row.quorum).filter_map(|run| run.manifest.quiet_us).max());
         }
     }
     longest
 }
 
-fn last_gap_ms(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<f64> {
-    report.causes.last_writes(|quorum| quorum == row.quorum).mean_gap_ms()
+fn last_gap_ms(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Option<f64> {
+    analysis.causes.last_writes(|quorum| quorum == row.quorum).mean_gap_ms()
 }
 
 impl Pace {
-    fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<Self> {
+    fn new(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<Self> {
         // A simulated W = 0 has no write rate to compare.
         let rows = match rows {
             [first, rest @ ..] if rest.len() > 1 && first.writes_per_s.is_none() => rest,
             _ => rows,
         };
-        let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| last_gap_ms(report, row)).collect();
+        let gaps_ms: Vec<f64> = rows.iter().filter_map(|row| last_gap_ms(analysis, row)).collect();
         let [first_ms, .., last_ms] = gaps_ms[..] else { return None };
-        let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(last_gap_ms(report, row)?))));
+        let gaps = per_quorum(rows, |row| Some(format!("{} ms", compact_ms(last_gap_ms(analysis, row)?))));
         let rates =
-            per_quorum(rows, |row| Some(format!("{} writes/s", per_second(report.completion_rate(row.quorum)?))));
+            per_quorum(rows, |row| Some(format!("{} writes/s", per_second(analysis.completion_rate(row.quorum)?))));
         let counts: Vec<_> = rows.iter().filter_map(|row| row.divergence.value()).collect();
         Some(Self {
             rates: extremes(&rates, "and"),
@@ -270,10 +271,10 @@ type CauseName = (&'static str, &'static str);
 
 /// Returns each cause that occurred with its count, most frequent first. The values that are neither recorded nor
 /// `unexplained` have the cause that predicts them.
-fn ranked_causes(report: &ExperimentAnalysis, mut counts: CauseCounts, unexplained: u64) -> Vec<(u64, CauseName)> {
+fn ranked_causes(analysis: &ExperimentAnalysis, mut counts: CauseCounts, unexplained: u64) -> Vec<(u64, CauseName)> {
     let mut predicted = counts.unknown.saturating_sub(unexplained);
     let mut prediction = ("unknown", "probably stored by only W followers");
-    if report.causes.divergence == Some(DivergenceFit::Race) && report.cause_counts().unknown > 0 {
+    if analysis.causes.divergence == Some(DivergenceFit::Race) && analysis.cause_counts().unknown > 0 {
         predicted += std::mem::take(&mut counts.reordered);
         prediction = ("reordering", "probably out-of-order arrival");
     }
@@ -295,21 +296,21 @@ fn describe_causes(causes: &[(u64, CauseName)]) -> String {
 }
 
 impl ConsistencyRow {
-    fn new(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<Self> {
+    fn new(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Option<Self> {
         let values = row.divergence.value()?;
-        let unexplained = report.unexplained_values(|quorum| quorum == row.quorum);
-        let predicted = report.causes.last_writes(|quorum| quorum == row.quorum).predicted;
+        let unexplained = analysis.unexplained_values(|quorum| quorum == row.quorum);
+        let predicted = analysis.causes.last_writes(|quorum| quorum == row.quorum).predicted;
         let earlier_total = row.consistency.compared_at_last_ack;
         Some(Self {
             quorum: row.quorum,
-            rate: maybe(report.completion_rate(row.quorum), per_second),
+            rate: maybe(analysis.completion_rate(row.quorum), per_second),
             compared: grouped(values.compared),
             behind: maybe(row.behind_at_last_ack, |behind| {
                 beside_total(behind, earlier_total, values.compared, grouped)
             }),
             divergent: grouped(values.divergent),
             predicted: maybe(predicted, |values| fixed(values, 1)),
-            causes: describe_causes(&ranked_causes(report, row.causes, unexplained)),
+            causes: describe_causes(&ranked_causes(analysis, row.causes, unexplained)),
         })
     }
 }
@@ -321,9 +322,9 @@ impl ConstantRate {
 }
 
 impl LuckyRun {
-    fn new(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<Self> {
+    fn new(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Option<Self> {
         let finding = &row.consistency;
-        if !finding.has_matched() || !report.has_simulated_counterexample(finding) {
+        if !finding.has_matched() || !analysis.has_simulated_counterexample(finding) {
             return None;
         }
         Some(Self {

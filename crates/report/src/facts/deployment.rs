@@ -3,13 +3,13 @@
 use labctl_core::data::Manifest;
 use labctl_core::model::SystemName;
 use labctl_metrics::{ExperimentAnalysis, RunAnalysis};
+use labctl_text::listed;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::endpoints::{Endpoint, endpoints};
 use super::user_text::{code, code_in_paragraph};
 use super::variables::{Variable, of_labnode, of_mapping};
-use crate::layout::number::listed;
 
 /// The report names this many source files, and counts the rest.
 const MAX_SOURCES: usize = 30;
@@ -38,16 +38,16 @@ struct Compose {
 }
 
 impl Deployment {
-    pub(super) fn new(report: &ExperimentAnalysis, run: &RunAnalysis) -> Self {
+    pub(super) fn new(analysis: &ExperimentAnalysis, run: &RunAnalysis) -> Self {
         let manifest = &run.manifest;
-        let records: Vec<_> = report.all_rounds().filter_map(|run| run.listings.served.as_ref()).collect();
+        let records: Vec<_> = analysis.all_rounds().filter_map(|run| run.listings.served.as_ref()).collect();
         let settings: Value = manifest.config.system.settings.parse().unwrap_or_default();
         let is_http = manifest.config.system.kind.as_str() == "http";
         let is_compose = manifest.backend.name == "compose";
         let variables = if manifest.system_name() == SystemName::LABNODE {
-            of_labnode(report, manifest)
+            of_labnode(analysis, manifest)
         } else if settings["start"]["urls"].is_null() {
-            of_mapping(report, manifest, &settings)
+            of_mapping(analysis, manifest, &settings)
         } else {
             Vec::new()
         };

@@ -1,10 +1,11 @@
 //! Template variables that describe lost writes and stale reads.
 
 use labctl_metrics::{Bounds, ExperimentAnalysis, LossScope, LostWrites, Sourced, SummaryRow, can_be_replaced};
+use labctl_text::grouped;
 use serde::Serialize;
 
 use super::lists::{at_each_quorum, extremes, per_quorum, quorums};
-use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, maybe, per_second, range, share};
+use crate::layout::number::{NONE, bounds, compact_ms, fixed, maybe, per_second, range, share};
 use crate::prose::several_runs::group_quorums;
 use crate::summary::loss;
 
@@ -71,11 +72,12 @@ struct DurabilityRow {
 }
 
 impl Durability {
-    pub(super) fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Self {
+    pub(super) fn new(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Self {
         let estimates: Vec<Bounds<f64>> = rows.iter().filter_map(comparable_estimate).collect();
         let table: Vec<DurabilityRow> = rows.iter().map(DurabilityRow::new).collect();
         let losses: Vec<&SummaryRow> = rows.iter().filter(|row| row.has_measured_loss()).collect();
-        let outages_ms: Vec<f64> = report.all_rounds().filter_map(|run| run.failover.as_ref()?.leaderless_ms).collect();
+        let outages_ms: Vec<f64> =
+            analysis.all_rounds().filter_map(|run| run.failover.as_ref()?.leaderless_ms).collect();
         let scopes = group_quorums(rows.iter().filter_map(|row| Some((row.quorum, row.lost_writes.measured()?.scope))));
         Self {
             leader_failed: rows.iter().any(|row| row.leader_failed),
@@ -83,18 +85,18 @@ impl Durability {
             possibly_lost: measured_losses(rows, |lost| lost.writes.lower == 0.0 && lost.writes.upper > 0.0),
             ended_first_at: quorums(rows, |row| row.ended_before_failure),
             scopes: scopes.into_iter().map(|(scope, _)| scope).collect(),
-            emptied_at: quorums(rows, |row| was_emptied(report, row)),
-            was_rolled_back: !losses.is_empty() && losses.iter().all(|row| had_election(report, row)),
-            elected_at: quorums(rows, |row| had_election(report, row)),
+            emptied_at: quorums(rows, |row| was_emptied(analysis, row)),
+            was_rolled_back: !losses.is_empty() && losses.iter().all(|row| had_election(analysis, row)),
+            elected_at: quorums(rows, |row| had_election(analysis, row)),
             resumed_after_ms: range(outages_ms.into_iter(), compact_ms),
-            not_resumed_at: quorums(rows, |row| stayed_unwritable(report, row)),
+            not_resumed_at: quorums(rows, |row| stayed_unwritable(analysis, row)),
             none_lost_at: quorums(rows, lost_nothing),
             unknown_at: quorums(rows, |row| row.leader_failed && row.lost_writes.measured().is_none()),
             contradicted_at: quorums(rows, |row| row.has_durability_guarantee && row.has_measured_loss()),
-            overwritten_at: quorums(rows, |row| was_overwritten_at_n(report, row)),
+            overwritten_at: quorums(rows, |row| was_overwritten_at_n(analysis, row)),
             one_was_enough: rows.iter().any(|row| row.quorum == 1 && row.failed_writes < row.writes)
                 && rows.iter().all(|row| lost_nothing(row) == (row.quorum > 0))
-                && !guarantee_needs_several_acks(report),
+                && !guarantee_needs_several_acks(analysis),
             estimated: extremes(&per_quorum(rows, estimated_loss), "and"),
             estimate_falls: matches!(estimates.as_slice(), [first, .., last] if first.lower > last.upper + 0.1),
             is_at_risk_at_n: rows.iter().any(is_at_risk_at_n),
@@ -127,20 +129,20 @@ fn measured_losses(rows: &[SummaryRow], is_selected: fn(&LostWrites) -> bool) ->
     })
 }
 
-fn had_election(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
-    report.rounds_at(row.quorum).any(|run| !run.manifest.leader_changes.is_empty())
+fn had_election(analysis: &ExperimentAnalysis, row: &SummaryRow) -> bool {
+    analysis.rounds_at(row.quorum).any(|run| !run.manifest.leader_changes.is_empty())
 }
 
-fn was_emptied(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
-    report.rounds_at(row.quorum).any(|run| run.survival.was_leader_emptied && run.lost_acknowledged_writes())
+fn was_emptied(analysis: &ExperimentAnalysis, row: &SummaryRow) -> bool {
+    analysis.rounds_at(row.quorum).any(|run| run.survival.was_leader_emptied && run.lost_acknowledged_writes())
 }
 
 /// At W = N, every follower has received each acknowledged write. Without a follower fault, only an overwrite removes it.
-fn was_overwritten_at_n(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
+fn was_overwritten_at_n(analysis: &ExperimentAnalysis, row: &SummaryRow) -> bool {
     let is_successors = row.lost_writes.measured().is_some_and(|lost| lost.scope == LossScope::Successor);
     row.has_measured_loss()
         && is_successors
-        && report.rounds_at(row.quorum).all(|run| {
+        && analysis.rounds_at(row.quorum).all(|run| {
             run.quorum == run.followers()
                 && run.fault_periods().all(|fault| fault.node.is_leader())
                 && run.durability().is_some_and(|found| found.breach.is_none())
@@ -148,14 +150,14 @@ fn was_overwritten_at_n(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
         })
 }
 
-fn stayed_unwritable(report: &ExperimentAnalysis, row: &SummaryRow) -> bool {
-    let mut failovers = report.rounds_at(row.quorum).filter_map(|run| run.failover.as_ref());
+fn stayed_unwritable(analysis: &ExperimentAnalysis, row: &SummaryRow) -> bool {
+    let mut failovers = analysis.rounds_at(row.quorum).filter_map(|run| run.failover.as_ref());
     failovers.any(|failover| failover.promoted_after_ms.is_some() && failover.leaderless_ms.is_none())
 }
 
-fn guarantee_needs_several_acks(report: &ExperimentAnalysis) -> bool {
-    let of_failovers = report.all_rounds().filter_map(|run| run.failover.as_ref()?.facts.none_lost_from);
-    of_failovers.chain(report.none_lost_from).any(|minimum| minimum > 1)
+fn guarantee_needs_several_acks(analysis: &ExperimentAnalysis) -> bool {
+    let of_failovers = analysis.all_rounds().filter_map(|run| run.failover.as_ref()?.facts.none_lost_from);
+    of_failovers.chain(analysis.none_lost_from).any(|minimum| minimum > 1)
 }
 
 fn lost_nothing(row: &SummaryRow) -> bool {

@@ -6,11 +6,11 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::with_stars;
 use labctl_core::data::{RequestKind, ServedRequests};
 use labctl_core::model::{Followers, NodeId};
+use labctl_text::listed;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::user_text::code;
-use crate::layout::number::listed;
 
 /// Each request, with the table of the mapping that defines it and its purpose.
 const REQUESTS: [(RequestKind, &str, &str); 7] = [

@@ -1,10 +1,10 @@
 //! The grade that `labctl run all --grade` saved.
 
 use labctl_core::data::{GradedCheck, Points, SavedGrade, TestOutcome};
+use labctl_text::{capitalized, listed};
 use serde::Serialize;
 
 use super::integration::outcome_in_words;
-use crate::layout::number::{capitalized, listed};
 use crate::layout::outline::one_line;
 
 #[derive(Serialize)]

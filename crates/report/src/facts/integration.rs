@@ -29,9 +29,9 @@ struct Row {
 
 impl Tests {
     /// Returns `None` if the tests were not run.
-    pub(super) fn new(report: &ExperimentAnalysis) -> Option<Self> {
-        let results = &report.tests()?.results;
-        let config = &report.runs.first()?.manifest.config;
+    pub(super) fn new(analysis: &ExperimentAnalysis) -> Option<Self> {
+        let results = &analysis.tests()?.results;
+        let config = &analysis.runs.first()?.manifest.config;
         if results.is_empty() {
             return None;
         }

@@ -9,11 +9,12 @@ use labctl_metrics::{
     Direction, Exclusion, ExperimentAnalysis, LatencyChange, LatencyTrend, PooledLatency, RunAnalysis, SummaryRow,
     tail_narrows,
 };
+use labctl_text::{grouped, listed};
 use serde::Serialize;
 
 use super::lists::{per_quorum, quorums, total_share};
 use super::theory::Theory;
-use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe, per_second, percent};
+use crate::layout::number::{NONE, compact_ms, maybe, per_second, percent};
 use crate::prose::several_runs::group_quorums;
 
 /// A shorter run without delays ends before its rate is steady.
@@ -99,14 +100,14 @@ struct LatencyAt {
 }
 
 impl Latency {
-    pub(super) fn new(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<Self> {
-        let all = &report.latencies;
-        let run = report.runs.first()?;
-        let trend = report.latency_trend.as_ref();
+    pub(super) fn new(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<Self> {
+        let all = &analysis.latencies;
+        let run = analysis.runs.first()?;
+        let trend = analysis.latency_trend.as_ref();
         let change = trend.map(|trend| trend.whole);
         let comparable = all.iter().find(|latency| latency.exclusion.is_none());
         let (first, last) = match (change, comparable) {
-            (Some(change), _) => (report.latency_at(change.from)?, report.latency_at(change.to)?),
+            (Some(change), _) => (analysis.latency_at(change.from)?, analysis.latency_at(change.to)?),
             (None, Some(only)) => (only, only),
             (None, None) => (all.first()?, all.last()?),
         };
@@ -116,7 +117,7 @@ impl Latency {
         let acknowledgements = f64::from((last.quorum - first.quorum).max(1));
         let predicted_ms = if run.has_delays() { change.and_then(|change| change.predicted_rise_ms) } else { None };
         let uneven_steps = trend.map(uneven_steps).unwrap_or_default();
-        let late = report.all_rounds().filter(|run| run.late_writes().is_some());
+        let late = analysis.all_rounds().filter(|run| run.late_writes().is_some());
         let store = StoreModel::named(run.manifest.config.system.kind.as_str());
         let is_inflated = all.iter().any(|latency| latency.quorum > 0 && latency.is_distorted_by_load());
         let has_intervals = all.iter().any(|latency| latency.missing_interval().is_none());
@@ -127,7 +128,7 @@ impl Latency {
             rises: trend.is_some_and(LatencyTrend::rises),
             rose_without_interval: change.is_some_and(|change| change.rose_without_interval()),
             is_flat: change.is_some_and(|change| matches!(change.direction, Direction::Equal | Direction::NoRise)),
-            needs_rounds: report.rounds.is_empty()
+            needs_rounds: analysis.rounds.is_empty()
                 && change.is_some_and(|change| change.direction == Direction::Unknown),
             has_even_steps: trend.and_then(LatencyTrend::slope_ms).is_some(),
             smallest_step: uneven_steps.first().map(describe_step),
@@ -137,7 +138,7 @@ impl Latency {
             change_ms: compact_ms(change_ms),
             step_ms: compact_ms(change_ms / acknowledgements),
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
-            theory: report.causes.latency.as_ref().map(|fit| Theory::new(report, fit)),
+            theory: analysis.causes.latency.as_ref().map(|fit| Theory::new(analysis, fit)),
             first_waiting: LatencyAt::new(waiting),
             tail_narrows: tail_narrows(median_share(waiting), median_share(last)),
             is_inflated,
@@ -145,7 +146,7 @@ impl Latency {
             is_before_fault: all.iter().any(|latency| latency.exclusion == Some(Exclusion::Interrupted)),
             interrupted_at: quorums(rows, |row| row.latency.value().is_some_and(|latency| latency.is_before_fault)),
             throughput: throughput(run, rows),
-            machine_was_busy: report.all_rounds().any(RunAnalysis::was_machine_busy),
+            machine_was_busy: analysis.all_rounds().any(RunAnalysis::was_machine_busy),
             blocked: total_share(rows, |row| (row.blocked_writes, row.writes)),
             round_trips: store.map_or(1, |store| store.max_round_trips),
             has_predictions: run.has_delays() && all.iter().any(|latency| latency.predicted.is_some()),

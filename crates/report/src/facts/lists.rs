@@ -1,8 +1,7 @@
 //! Formats lists of quorums and of their results.
 
 use labctl_metrics::SummaryRow;
-
-use crate::layout::number::{grouped, listed};
+use labctl_text::{grouped, listed};
 
 /// Lists the quorums that satisfy a condition: `1, 2 and 4`.
 pub(super) fn quorums(rows: &[SummaryRow], condition: impl Fn(&SummaryRow) -> bool) -> String {

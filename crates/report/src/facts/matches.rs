@@ -1,9 +1,10 @@
 //! Template variables that explain why followers matched the leader.
 
 use labctl_metrics::{ExperimentAnalysis, MatchCause, Mechanism, Outlook, RunAnalysis, Spacing, SummaryRow};
+use labctl_text::{count, grouped, listed};
 use serde::Serialize;
 
-use crate::layout::number::{compact_ms, count, fixed, grouped, listed};
+use crate::layout::number::{compact_ms, fixed};
 use crate::prose::several_runs::group_quorums;
 
 /// The quorums at which the followers matched for one reason.
@@ -41,11 +42,11 @@ pub(super) struct Match {
 }
 
 /// Unless `separates_idle` is set, `has_idle_versions` is always false.
-pub(super) fn matches(report: &ExperimentAnalysis, rows: &[SummaryRow], separates_idle: bool) -> Vec<Match> {
+pub(super) fn matches(analysis: &ExperimentAnalysis, rows: &[SummaryRow], separates_idle: bool) -> Vec<Match> {
     let reasons = rows.iter().filter_map(|row| {
         let is_partial = !row.consistency.absent.is_empty();
         let is_idle = separates_idle && row.has_idle_versions && row.match_cause == Some(MatchCause::Versions);
-        Some((row.quorum, (row.match_cause?, is_idle, outlook(report, row), row.convergence, is_partial)))
+        Some((row.quorum, (row.match_cause?, is_idle, outlook(analysis, row), row.convergence, is_partial)))
     });
     let mut matches = Vec::new();
     for ((cause, has_idle_versions, outlook, mechanism, is_partial), quorums) in group_quorums(reasons) {
@@ -54,14 +55,14 @@ pub(super) fn matches(report: &ExperimentAnalysis, rows: &[SummaryRow], separate
         let has_resent_writes = own.clone().any(|row| row.has_resent_writes);
         let replaced: u64 = own.map(|row| row.replaced_messages).sum();
         let mut faults =
-            quorums.iter().flat_map(|quorum| report.rounds_at(*quorum)).flat_map(RunAnalysis::fault_periods);
+            quorums.iter().flat_map(|quorum| analysis.rounds_at(*quorum)).flat_map(RunAnalysis::fault_periods);
         let bound = if faults.any(|fault| fault.kind.ends_the_node()) { "at least " } else { "" };
-        let last = report.causes.last_writes(|quorum| quorums.contains(&quorum));
-        let predicted: Option<f64> = quorums.iter().map(|quorum| report.predicted_values(*quorum)).sum();
+        let last = analysis.causes.last_writes(|quorum| quorums.contains(&quorum));
+        let predicted: Option<f64> = quorums.iter().map(|quorum| analysis.predicted_values(*quorum)).sum();
         matches.push(Match {
-            runs: quorums.iter().flat_map(|quorum| report.rounds_at(*quorum)).count(),
+            runs: quorums.iter().flat_map(|quorum| analysis.rounds_at(*quorum)).count(),
             compared: grouped(last.compared),
-            includes_n: report.runs.iter().any(|run| quorums.contains(&run.followers())),
+            includes_n: analysis.runs.iter().any(|run| quorums.contains(&run.followers())),
             quorums: listed(quorums),
             cause,
             has_idle_versions,
@@ -82,11 +83,11 @@ pub(super) fn matches(report: &ExperimentAnalysis, rows: &[SummaryRow], separate
 }
 
 /// `None` if a mechanism explains the match, or a trace shows that it was luck.
-pub(super) fn outlook(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<Outlook> {
+pub(super) fn outlook(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Option<Outlook> {
     match row.match_cause? {
-        MatchCause::KeepsNewest | MatchCause::Untraced => report.outlook(row.quorum),
+        MatchCause::KeepsNewest | MatchCause::Untraced => analysis.outlook(row.quorum),
         // The simulated divergence would include the effect of timeouts.
-        MatchCause::InOrder if row.timed_out_messages == 0 => report.outlook(row.quorum),
+        MatchCause::InOrder if row.timed_out_messages == 0 => analysis.outlook(row.quorum),
         _ => None,
     }
 }

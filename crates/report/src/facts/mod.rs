@@ -60,29 +60,29 @@ pub(crate) struct Facts<'a> {
 impl<'a> Facts<'a> {
     /// Returns `None` if the report has no runs.
     pub(crate) fn new(
-        report: &'a ExperimentAnalysis,
+        analysis: &'a ExperimentAnalysis,
         reads: &[&ClientReads],
         first_round: &'a FirstRound,
     ) -> Option<Self> {
-        let rows = &report.rows;
-        let setup = setup::Setup::new(report, report.runs.first()?);
+        let rows = &analysis.rows;
+        let setup = setup::Setup::new(analysis, analysis.runs.first()?);
         Some(Self {
             rows,
-            answers: answers::Answers::new(report, setup.is_lab_subject()),
+            answers: answers::Answers::new(analysis, setup.is_lab_subject()),
             setup,
-            latency: latency::Latency::new(report, rows),
-            availability: availability::Availability::new(report.runs.first()?, rows),
-            consistency: consistency::Consistency::new(report, rows),
-            durability: durability::Durability::new(report, rows),
-            reads: reads::Reads::new(report, reads),
-            checks: checks::Checks::new(report),
-            deployment: deployment::Deployment::new(report, report.runs.first()?),
-            tests: integration::Tests::new(report),
-            grade: report.grade.as_ref().map(grade::Grade::new),
-            recommendation: limits_sentence(&report.limits),
+            latency: latency::Latency::new(analysis, rows),
+            availability: availability::Availability::new(analysis.runs.first()?, rows),
+            consistency: consistency::Consistency::new(analysis, rows),
+            durability: durability::Durability::new(analysis, rows),
+            reads: reads::Reads::new(analysis, reads),
+            checks: checks::Checks::new(analysis),
+            deployment: deployment::Deployment::new(analysis, analysis.runs.first()?),
+            tests: integration::Tests::new(analysis),
+            grade: analysis.grade.as_ref().map(grade::Grade::new),
+            recommendation: limits_sentence(&analysis.limits),
             details: TOPICS
                 .iter()
-                .map(|topic| (topic.id, topic.main_results(report).unwrap_or_default()))
+                .map(|topic| (topic.id, topic.main_results(analysis).unwrap_or_default()))
                 .collect_btree(),
             method: &first_round.method,
         })
@@ -90,11 +90,11 @@ impl<'a> Facts<'a> {
 }
 
 /// Tells the user how to declare the mechanism that prevents the race, if the runs show that there is one.
-pub(crate) fn declaration_hint(report: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<String> {
-    rows.iter().find(|row| matches::outlook(report, row) == Some(Outlook::Prevented))?;
+pub(crate) fn declaration_hint(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<String> {
+    rows.iter().find(|row| matches::outlook(analysis, row) == Some(Outlook::Prevented))?;
     Some(format!(
         "If your followers compare versions or timestamps, run again with `--order version`. If your leader replicates \
          in order, set `link = \"ordered\"` in `[experiment.{}.network]`. The report then names that mechanism.",
-        report.experiment
+        analysis.experiment
     ))
 }

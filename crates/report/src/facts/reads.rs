@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use labctl_core::collections::CollectBTree as _;
 use labctl_history::Guarantee;
 use labctl_metrics::{ClientReads, ExperimentAnalysis};
+use labctl_text::{count, list_of_choices, listed};
 use serde::Serialize;
-
-use crate::layout::number::{count, list_of_choices, listed};
 
 #[derive(Serialize)]
 pub(super) struct Reads {
@@ -37,11 +36,11 @@ pub(super) struct Reads {
 }
 
 impl Reads {
-    pub(super) fn new(report: &ExperimentAnalysis, all: &[&ClientReads]) -> Option<Self> {
+    pub(super) fn new(analysis: &ExperimentAnalysis, all: &[&ClientReads]) -> Option<Self> {
         if all.is_empty() {
             return None;
         }
-        let run = report.runs.last()?;
+        let run = analysis.runs.last()?;
         let mut violated = Vec::new();
         let mut upheld = Vec::new();
         for guarantee in Guarantee::ALL {

@@ -6,10 +6,11 @@ use labctl_core::model::{
     Capabilities, CatchUp, LinkOrder, QuorumControl, ReplicationOrder, SystemName, as_uniform_ms,
 };
 use labctl_metrics::{ExperimentAnalysis, Mechanism, RunAnalysis};
+use labctl_text::{count, listed};
 use serde::Serialize;
 
 use crate::labels;
-use crate::layout::number::{compact_ms, count, listed};
+use crate::layout::number::compact_ms;
 use crate::prose::method;
 
 #[derive(Serialize)]
@@ -78,16 +79,16 @@ pub(super) struct Setup {
 }
 
 impl Setup {
-    pub(super) fn new(report: &ExperimentAnalysis, run: &RunAnalysis) -> Self {
+    pub(super) fn new(analysis: &ExperimentAnalysis, run: &RunAnalysis) -> Self {
         let manifest = &run.manifest;
         let config = &manifest.config;
         let version = manifest.system.as_ref().map_or("", |system| &system.version);
         let kind = config.system.kind.as_str();
         let kind = if kind == SystemName::LABNODE { manifest.system_name() } else { kind };
-        let periods: Vec<_> = report.all_rounds().flat_map(RunAnalysis::fault_periods).collect();
+        let periods: Vec<_> = analysis.all_rounds().flat_map(RunAnalysis::fault_periods).collect();
         let capabilities = manifest.capabilities();
         let has_leader = StoreModel::named(kind).is_none_or(|store| store.has_leader);
-        let jobs = report.all_rounds().filter_map(|run| run.manifest.jobs).max();
+        let jobs = analysis.all_rounds().filter_map(|run| run.manifest.jobs).max();
         let batches = Workload { pacing: Pacing::Batch, ..config.workload };
         Self {
             system: labels::system(manifest.system_name(), version),
@@ -95,18 +96,19 @@ impl Setup {
             capabilities,
             has_leader,
             is_lab_model: has_leader && !capabilities.ordered_log && capabilities.quorum != QuorumControl::Majority,
-            studies_staleness: report.studies_staleness(),
+            studies_staleness: analysis.studies_staleness(),
             is_best_effort: StoreModel::named(kind).is_some_and(|store| store.best_effort),
             backend: manifest.backend.name.clone(),
             backend_reason: manifest.backend.reason.as_deref().map(cause_sentence),
             seed: manifest.seed.to_string(),
-            followers: method::followers(&report.runs),
-            quorums: listed(report.runs.iter().map(|run| run.quorum)),
-            quorum_terms: listed(report.runs.iter().filter_map(quorum_term)),
+            followers: method::followers(&analysis.runs),
+            quorums: listed(analysis.runs.iter().map(|run| run.quorum)),
+            quorum_terms: listed(analysis.runs.iter().filter_map(quorum_term)),
             includes_asynchronous: run.quorum == 0,
-            rounds: report.round_count(),
-            parallel_runs: report.runs.len().min(jobs.map_or(1, |jobs| jobs.get() as usize)),
-            shares_delays: report.runs.len() > 1 && report.runs.iter().all(|run| run.manifest.seed == manifest.seed),
+            rounds: analysis.round_count(),
+            parallel_runs: analysis.runs.len().min(jobs.map_or(1, |jobs| jobs.get() as usize)),
+            shares_delays: analysis.runs.len() > 1
+                && analysis.runs.iter().all(|run| run.manifest.seed == manifest.seed),
             writes: count(config.workload.writes.get().into(), "write"),
             keys: labels::keys(&config.workload),
             rotation: if capabilities.append_log { None } else { rotation(&config.workload) },
@@ -131,11 +133,11 @@ impl Setup {
             ordered_links: config.link_order() == LinkOrder::Ordered,
             checks_versions: config.network.order == ReplicationOrder::Version,
             resends: config.network.catch_up != CatchUp::Off,
-            is_polled: report.runs.iter().any(|run| run.is_outside),
+            is_polled: analysis.runs.iter().any(|run| run.is_polled),
             faults: if periods.is_empty() { String::new() } else { listed(&config.faults) },
             has_follower_faults: periods.iter().any(|period| !period.node.is_leader()),
-            conditions: method::conditions(report),
-            system_notes: method::system(&report.runs).unwrap_or_default(),
+            conditions: method::conditions(analysis),
+            system_notes: method::system(&analysis.runs).unwrap_or_default(),
         }
     }
 

@@ -3,9 +3,10 @@
 use labctl_metrics::{
     ExperimentAnalysis, FitVerdict, LatencyCause, LatencyFit, LeaderDefect, PooledLatency, RunAnalysis, ThroughputLimit,
 };
+use labctl_text::listed;
 use serde::Serialize;
 
-use crate::layout::number::{compact_ms, listed, per_second, range};
+use crate::layout::number::{compact_ms, per_second, range};
 
 /// `wording.md` adds `cause_list` and `explanation`.
 #[derive(Serialize)]
@@ -42,22 +43,22 @@ struct Limit {
 }
 
 impl Limit {
-    fn new(report: &ExperimentAnalysis, limit: &ThroughputLimit) -> Self {
-        let runs = report.all_rounds().filter(|run| limit.quorums.contains(&run.quorum));
+    fn new(analysis: &ExperimentAnalysis, limit: &ThroughputLimit) -> Self {
+        let runs = analysis.all_rounds().filter(|run| limit.quorums.contains(&run.quorum));
         let rate = runs.filter_map(|run| run.load).map(|load| load.rate_per_s).fold(0.0, f64::max);
         Self { quorums: listed(&limit.quorums), floor_ms: compact_ms(limit.floor_ms), rate: per_second(rate) }
     }
 }
 
 impl Theory {
-    pub(super) fn new(report: &ExperimentAnalysis, fit: &LatencyFit) -> Self {
-        let mut defects = report.diagnoses.iter().map(|found| found.fault);
-        let predicted_ms = report.latencies.iter().filter_map(|latency| Some(latency.predicted?.mean_ms));
+    pub(super) fn new(analysis: &ExperimentAnalysis, fit: &LatencyFit) -> Self {
+        let mut defects = analysis.diagnoses.iter().map(|found| found.fault);
+        let predicted_ms = analysis.latencies.iter().filter_map(|latency| Some(latency.predicted?.mean_ms));
         let noticeable_ms = predicted_ms.fold(0.0, f64::max) / 10.0;
         let limited = fit.limit.as_ref().map_or(0, |limit| limit.quorums.len());
         let points = &fit.excess_ms[limited..];
         let excess_ms = points.iter().map(|(_, excess_ms)| *excess_ms);
-        let mut latencies = points.iter().filter_map(|(quorum, _)| report.latency_at(*quorum));
+        let mut latencies = points.iter().filter_map(|(quorum, _)| analysis.latency_at(*quorum));
         let has_overhead = excess_ms.clone().all(|excess_ms| excess_ms > noticeable_ms)
             && !latencies.any(|latency| may_be_sampling_error(latency, noticeable_ms));
         Self {
@@ -67,8 +68,8 @@ impl Theory {
             has_one_mean: points.len() == 1,
             causes: fit.causes.clone(),
             defect: defects.find(|defect| *defect != LeaderDefect::CancelsAtQuorum),
-            was_disturbed: report.all_rounds().any(RunAnalysis::was_disturbed),
-            limit: fit.limit.as_ref().map(|limit| Limit::new(report, limit)),
+            was_disturbed: analysis.all_rounds().any(RunAnalysis::was_disturbed),
+            limit: fit.limit.as_ref().map(|limit| Limit::new(analysis, limit)),
             ceiling_ms: fit.ceiling_ms.map(compact_ms),
             has_predicted_tail: fit.has_predicted_tail,
         }

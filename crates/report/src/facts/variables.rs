@@ -3,11 +3,11 @@
 use labctl_core::config::{Experiment, labnode_environment, with_stars};
 use labctl_core::data::Manifest;
 use labctl_metrics::ExperimentAnalysis;
+use labctl_text::list_of_choices;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::user_text::code;
-use crate::layout::number::list_of_choices;
 
 const ROLE: &str = "The node's role";
 const FOLLOWERS: &str = "The nodes to which the leader replicates";
@@ -75,13 +75,13 @@ impl Variable {
     }
 }
 
-pub(super) fn of_labnode(report: &ExperimentAnalysis, manifest: &Manifest) -> Vec<Variable> {
+pub(super) fn of_labnode(analysis: &ExperimentAnalysis, manifest: &Manifest) -> Vec<Variable> {
     let values = labnode_environment(&manifest.config, manifest.quorum);
     let defaults = labnode_environment(&Experiment::default(), manifest.quorum);
     let mut variables = vec![
         Variable::new("ROLE", list_of_choices(["leader", "follower"].map(code)), ROLE),
         Variable::new("FOLLOWERS", ADDRESSES.to_owned(), FOLLOWERS),
-        Variable::new("WRITE_QUORUM", quorums(report, manifest), QUORUM),
+        Variable::new("WRITE_QUORUM", quorums(analysis, manifest), QUORUM),
     ];
     let changed = LABNODE_IF_CHANGED.into_iter().filter(|(name, _)| values.get(*name) != defaults.get(*name));
     for (name, meaning) in LABNODE.into_iter().chain(changed) {
@@ -93,7 +93,7 @@ pub(super) fn of_labnode(report: &ExperimentAnalysis, manifest: &Manifest) -> Ve
 }
 
 /// The variables in the `environment` table of a user's mapping.
-pub(super) fn of_mapping(report: &ExperimentAnalysis, manifest: &Manifest, settings: &Value) -> Vec<Variable> {
+pub(super) fn of_mapping(analysis: &ExperimentAnalysis, manifest: &Manifest, settings: &Value) -> Vec<Variable> {
     let mut variables = Vec::new();
     for (name, template) in settings["environment"].as_object().into_iter().flatten() {
         let Some(template) = template.as_str() else { continue };
@@ -104,7 +104,7 @@ pub(super) fn of_mapping(report: &ExperimentAnalysis, manifest: &Manifest, setti
         let position = PLACEHOLDERS.iter().position(|(placeholder, _)| template.contains(placeholder));
         let meaning = position.map_or("A fixed setting", |position| PLACEHOLDERS[position].1);
         let value = match template {
-            "{quorum}" => quorums(report, manifest),
+            "{quorum}" => quorums(analysis, manifest),
             "{followers}" => ADDRESSES.to_owned(),
             "{role}" => roles(manifest),
             // A path on the author's disk.
@@ -118,9 +118,9 @@ pub(super) fn of_mapping(report: &ExperimentAnalysis, manifest: &Manifest, setti
 }
 
 /// The value of the quorum variable in each run.
-fn quorums(report: &ExperimentAnalysis, manifest: &Manifest) -> String {
+fn quorums(analysis: &ExperimentAnalysis, manifest: &Manifest) -> String {
     let counts_leader = manifest.capabilities().counts_leader;
-    let values = list_of_choices(report.runs.iter().map(|run| run.manifest.quorum.as_counted(counts_leader)));
+    let values = list_of_choices(analysis.runs.iter().map(|run| run.manifest.quorum.as_counted(counts_leader)));
     if counts_leader { format!("{values} (W + 1)") } else { values }
 }
 

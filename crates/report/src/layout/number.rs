@@ -1,10 +1,8 @@
-//! Formats numbers and lists for display.
-
-use std::fmt::Display;
+//! Formats numbers for display.
 
 use labctl_core::model::TimeSpan;
 use labctl_metrics::{Bounds, Interval};
-pub use labctl_text::{count, grouped};
+use labctl_text::grouped;
 
 /// The placeholder for a missing value.
 pub const NONE: &str = "n/a";
@@ -89,35 +87,6 @@ pub fn bounds<T: Copy>(range: Bounds<T>, format: impl Fn(T) -> String) -> String
     if lower == upper { lower } else { format!("{lower} to {upper}") }
 }
 
-/// `a`, `a and b`, `a, b and c`.
-pub fn list(items: &[String]) -> String {
-    listed(items)
-}
-
-/// Joins items like [`list`]. Returns an empty string if there are no items.
-pub fn listed(items: impl IntoIterator<Item = impl Display>) -> String {
-    joined(items, "and")
-}
-
-/// `a`, `a or b`, `a, b or c`.
-pub fn list_of_choices(items: impl IntoIterator<Item = impl Display>) -> String {
-    joined(items, "or")
-}
-
-fn joined(items: impl IntoIterator<Item = impl Display>, last_word: &str) -> String {
-    let mut items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
-    match items.pop() {
-        Some(last) if !items.is_empty() => format!("{} {last_word} {last}", items.join(", ")),
-        only => only.unwrap_or_default(),
-    }
-}
-
-/// Converts the first letter to upper case.
-pub fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
-}
-
 /// Formats the minimum and maximum of the values. Returns `None` if there are no values.
 pub fn range(values: impl Iterator<Item = f64> + Clone, format: impl Fn(f64) -> String) -> Option<String> {
     let (lower, upper) = (values.clone().reduce(f64::min)?, values.reduce(f64::max)?);
@@ -127,15 +96,6 @@ pub fn range(values: impl Iterator<Item = f64> + Clone, format: impl Fn(f64) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn nouns_agree_with_their_number() {
-        assert_eq!(count(0, "write"), "0 writes");
-        assert_eq!(count(1, "write"), "1 write");
-        assert_eq!(count(20_000, "write"), "20,000 writes");
-        assert_eq!(grouped(1_234_567), "1,234,567");
-        assert_eq!(grouped(999), "999");
-    }
 
     #[test]
     fn zero_has_no_sign() {
@@ -171,14 +131,5 @@ mod tests {
     fn distinct_bounds_format_as_a_range() {
         assert_eq!(bounds(Bounds { lower: 2_u64, upper: 3 }, grouped), "2 to 3");
         assert_eq!(bounds(Bounds { lower: 0.501, upper: 0.502 }, |x| fixed(x, 2)), "0.50");
-    }
-
-    #[test]
-    fn lists_end_in_and() {
-        let items = |n: usize| ["a", "b", "c"].iter().take(n).map(ToString::to_string).collect::<Vec<_>>();
-        assert_eq!(list(&items(0)), "");
-        assert_eq!(list(&items(1)), "a");
-        assert_eq!(list(&items(2)), "a and b");
-        assert_eq!(list(&items(3)), "a, b and c");
     }
 }

@@ -4,10 +4,11 @@
 use std::ops::Range;
 
 use labctl_core::input::excerpt;
+use labctl_text::list_of_choices;
 use pulldown_cmark::{Event, Parser, Tag};
 
 use super::parse::{GITHUB, is_escaped, is_math_listing};
-use crate::layout::number::{NONE, list_of_choices};
+use crate::layout::number::NONE;
 use crate::summary::QuotableRow;
 
 /// A placeholder that is unknown or has no value.

@@ -1,10 +1,12 @@
 //! Labels and short descriptions for systems, workloads and mismatched values.
 
-use crate::layout::number::{count, grouped, ms};
 use labctl_core::config::{Arrivals, KeyOrder, Workload};
 use labctl_core::data::ReplicationOutcome;
 use labctl_core::model::{Version, WriteId};
 use labctl_metrics::{Cause, Cell, CellState, FullQuorumVerdict, Verdict};
+use labctl_text::{count, grouped};
+
+use crate::layout::number::ms;
 
 /// Formats a system and its version: `labnode 0.1.0`, or `redis (Redis 7.0.15)` if the version includes a name.
 pub(crate) fn system(name: &str, version: &str) -> String {

@@ -9,14 +9,15 @@ use labctl_core::model::{
     Capabilities, CatchUp, LinkOrder, QuorumControl, RestartState, Settling, SystemName, TimeSpan,
 };
 use labctl_metrics::{ExperimentAnalysis, Need, RunAnalysis};
+use labctl_text::{capitalized, count, grouped, list_of_choices, listed};
 
-use crate::layout::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent, seconds};
+use crate::layout::number::{fixed, percent, seconds};
 use crate::prose::labels;
 use crate::prose::several_runs::quorums_where;
 
 /// All conditions, in one paragraph.
-pub(crate) fn conditions(report: &ExperimentAnalysis) -> String {
-    let Some(run) = report.runs.first() else {
+pub(crate) fn conditions(analysis: &ExperimentAnalysis) -> String {
+    let Some(run) = analysis.runs.first() else {
         return String::new();
     };
     let manifest = &run.manifest;
@@ -42,33 +43,33 @@ pub(crate) fn conditions(report: &ExperimentAnalysis) -> String {
     let keys = if run.is_append_log() { String::new() } else { format!(" to {}", labels::keys(workload)) };
     format!(
         "Experiment {}: one leader, {}; {} per quorum{keys}, {}; {delay}{order}.{} {run_on}.",
-        report.experiment,
-        followers(&report.runs),
+        analysis.experiment,
+        followers(&analysis.runs),
         count(u64::from(workload.writes.get()), "write"),
         match workload.pacing {
             Pacing::Open =>
                 format!("at {} writes/s (open loop)", grouped(workload.rate_per_s.map_or(0, |rate| rate.get().into()))),
             closed => format!("concurrency {} ({closed} pacing)", grouped(u64::from(workload.concurrency.get()))),
         },
-        planned(&report.runs),
+        planned(&analysis.runs),
     )
 }
 
 /// Summarizes the conditions in one line.
-pub(crate) fn subtitle(report: &ExperimentAnalysis, project: Option<&str>) -> String {
-    let Some(run) = report.runs.first() else { return String::new() };
+pub(crate) fn subtitle(analysis: &ExperimentAnalysis, project: Option<&str>) -> String {
+    let Some(run) = analysis.runs.first() else { return String::new() };
     let manifest = &run.manifest;
     let config = &manifest.config;
-    let subject = if config.system.kind.as_str() == "http" && report.experiment.as_str() == manifest.system_name() {
-        let saved_name = report.runs.iter().find_map(|run| run.manifest.project.as_ref()?.name.as_deref());
+    let subject = if config.system.kind.as_str() == "http" && analysis.experiment.as_str() == manifest.system_name() {
+        let saved_name = analysis.runs.iter().find_map(|run| run.manifest.project.as_ref()?.name.as_deref());
         let name = project.or(saved_name).unwrap_or(manifest.system_name());
         format!("Project `{}`: one leader and", name.replace('`', "'").replace(char::is_control, " "))
     } else {
-        format!("Experiment `{}`: {} with", report.experiment, manifest.system_name())
+        format!("Experiment `{}`: {} with", analysis.experiment, manifest.system_name())
     };
     format!(
         "{subject} {}, {} per run, {}.",
-        followers(&report.runs),
+        followers(&analysis.runs),
         count(config.workload.writes.get().into(), "write"),
         run_on(manifest).unwrap_or_else(|| "simulated in virtual time".to_owned())
     )
@@ -137,7 +138,7 @@ pub(crate) fn system(runs: &[RunAnalysis]) -> Option<String> {
         let unread = "The system cannot be read while writes are in flight, so the followers were not polled.";
         sentences.push(unread.to_owned());
     }
-    sentences.extend(unreported(capabilities, runs.iter().any(|run| run.is_outside)));
+    sentences.extend(unreported(capabilities, runs.iter().any(|run| run.is_polled)));
     Some(sentences.join(" "))
 }
 

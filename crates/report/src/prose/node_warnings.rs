@@ -2,17 +2,16 @@
 
 use labctl_core::data::{IntegrationTests, TestResult};
 use labctl_metrics::{DivergenceFit, ExperimentAnalysis, FitVerdict};
-
-use crate::layout::number::count;
+use labctl_text::count;
 
 /// Failed integration tests, and defects found in the measurements.
-pub(crate) fn node_warnings(report: &ExperimentAnalysis) -> Vec<String> {
-    let mut warnings = Vec::from_iter(report.tests().and_then(|tests| failed_tests(tests, report)));
-    warnings.extend(report.diagnoses.iter().map(|diagnosis| diagnosis.sentence.clone()));
+pub(crate) fn node_warnings(analysis: &ExperimentAnalysis) -> Vec<String> {
+    let mut warnings = Vec::from_iter(analysis.tests().and_then(|tests| failed_tests(tests, analysis)));
+    warnings.extend(analysis.diagnoses.iter().map(|diagnosis| diagnosis.sentence.clone()));
     warnings
 }
 
-fn failed_tests(tests: &IntegrationTests, report: &ExperimentAnalysis) -> Option<String> {
+fn failed_tests(tests: &IntegrationTests, analysis: &ExperimentAnalysis) -> Option<String> {
     let failed: Vec<&TestResult> = tests.failed().collect();
     if failed.is_empty() {
         return None;
@@ -20,7 +19,7 @@ fn failed_tests(tests: &IntegrationTests, report: &ExperimentAnalysis) -> Option
     let names: Vec<String> = failed.iter().map(|result| format!("\"{}\"", result.test.requirement())).collect();
     let total = count(tests.results.len() as u64, "integration test");
     let mut text = format!("{} of {total} failed: {}.", failed.len(), names.join(" and "));
-    if has_own_findings(report) {
+    if has_own_findings(analysis) {
         return Some(text);
     }
     let mut causes: Vec<&str> = failed.iter().filter_map(|result| result.likely_cause.as_deref()).collect();
@@ -33,9 +32,9 @@ fn failed_tests(tests: &IntegrationTests, report: &ExperimentAnalysis) -> Option
 
 /// Whether the measurements show a deviation themselves. A test's hint is a guess from one symptom, and could contradict
 /// the causes that were tested against the measurements.
-fn has_own_findings(report: &ExperimentAnalysis) -> bool {
-    !report.diagnoses.is_empty()
-        || report.causes.has_latency_verdict(FitVerdict::Departs)
-        || report.causes.divergence == Some(DivergenceFit::QuorumOnly)
-        || report.unexplained_values(|_| true) > 0
+fn has_own_findings(analysis: &ExperimentAnalysis) -> bool {
+    !analysis.diagnoses.is_empty()
+        || analysis.causes.has_latency_verdict(FitVerdict::Departs)
+        || analysis.causes.divergence == Some(DivergenceFit::QuorumOnly)
+        || analysis.unexplained_values(|_| true) > 0
 }

@@ -1,8 +1,7 @@
 //! Helpers for describing several runs in one sentence.
 
 use labctl_metrics::RunAnalysis;
-
-use crate::layout::number::listed;
+use labctl_text::listed;
 
 /// Returns the quorum and value of the first and the last run that have a value.
 pub(crate) fn first_and_last<T>(runs: &[RunAnalysis], value: impl Fn(&RunAnalysis) -> Option<T>) -> Vec<(u32, T)> {

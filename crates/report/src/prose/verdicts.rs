@@ -1,8 +1,8 @@
 //! Wording for the results of limit checks.
 
 use labctl_metrics::{JudgedLimit, JudgedQuorums, LimitVerdict, QuorumChoice, decisive};
+use labctl_text::listed;
 
-use crate::layout::number::listed;
 use crate::prose::several_runs::group_quorums;
 
 /// Returns the overall verdict at one W, or `None` if there are no limits. These words are values in `answer.csv`.

@@ -9,8 +9,9 @@ use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{
     CLIENT_BOUND, Distortion, DriverCost, ExperimentAnalysis, LATE_MS, MACHINE_SATURATED, OpenLoop, RunAnalysis,
 };
+use labctl_text::{count, grouped, listed};
 
-use crate::layout::number::{count, grouped, listed, ms, percent, range};
+use crate::layout::number::{ms, percent, range};
 use crate::options::Presentation;
 use crate::prose::method::is_virtual;
 use crate::prose::node_warnings::node_warnings;
@@ -23,23 +24,23 @@ const MAX_CONTRADICTIONS: usize = 3;
 /// Returns warnings about a busy machine, quorum violations, defects of the nodes, incomplete data and mixed conditions.
 /// They cover all rounds, and each kind of warning appears once.
 #[must_use]
-pub fn warnings(report: &ExperimentAnalysis) -> Vec<String> {
-    let runs: Vec<&RunAnalysis> = report.all_rounds().collect();
+pub fn warnings(analysis: &ExperimentAnalysis) -> Vec<String> {
+    let runs: Vec<&RunAnalysis> = analysis.all_rounds().collect();
     let mut warnings = Vec::from_iter(distorted(&runs));
-    warnings.extend(failures(report));
+    warnings.extend(failures(analysis));
     warnings.extend(pauses(&runs, GapKind::Stalled, "labctl stalled"));
     warnings.extend(pauses(&runs, GapKind::Suspended, "the machine was suspended"));
-    warnings.extend(caveats(report));
+    warnings.extend(caveats(analysis));
     warnings
 }
 
 /// The warnings about changed code, defects of the nodes and incomplete data, which precede the report's summary.
-pub(crate) fn failures(report: &ExperimentAnalysis) -> Vec<String> {
-    let breaches = report.all_rounds().filter_map(|run| run.durability()?.breach);
-    let mut warnings = Vec::from_iter(changed_code(report));
+pub(crate) fn failures(analysis: &ExperimentAnalysis) -> Vec<String> {
+    let breaches = analysis.all_rounds().filter_map(|run| run.durability()?.breach);
+    let mut warnings = Vec::from_iter(changed_code(analysis));
     warnings.extend(breaches.map(|breach| format!("{breach}.")));
-    warnings.extend(node_warnings(report));
-    let per_run = report.all_rounds().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
+    warnings.extend(node_warnings(analysis));
+    let per_run = analysis.all_rounds().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
     for (text, quorums) in group_quorums(per_run) {
         warnings.push(format!("{}, {text}", at_quorums(quorums)));
     }
@@ -47,10 +48,10 @@ pub(crate) fn failures(report: &ExperimentAnalysis) -> Vec<String> {
 }
 
 /// The other warnings, as notes under the summary table. A reader cannot act on a remedy, so they contain none.
-pub(crate) fn table_notes(report: &ExperimentAnalysis) -> Vec<String> {
+pub(crate) fn table_notes(analysis: &ExperimentAnalysis) -> Vec<String> {
     let disturbed: Vec<&RunAnalysis> =
-        report.all_rounds().filter(|run| run.distortion.is_some() || !run.manifest.gaps.is_empty()).collect();
-    let mut notes = caveats(report);
+        analysis.all_rounds().filter(|run| run.distortion.is_some() || !run.manifest.gaps.is_empty()).collect();
+    let mut notes = caveats(analysis);
     if !disturbed.is_empty() {
         let has_stalled = disturbed.iter().any(|run| !run.manifest.gaps.is_empty());
         let state = if has_stalled { "busy or stalled" } else { "busy" };
@@ -60,9 +61,9 @@ pub(crate) fn table_notes(report: &ExperimentAnalysis) -> Vec<String> {
     notes
 }
 
-fn caveats(report: &ExperimentAnalysis) -> Vec<String> {
-    let runs: Vec<&RunAnalysis> = report.all_rounds().collect();
-    let caveats = [late_writes(&runs), client_bound(&runs), mixed(&report.runs)];
+fn caveats(analysis: &ExperimentAnalysis) -> Vec<String> {
+    let runs: Vec<&RunAnalysis> = analysis.all_rounds().collect();
+    let caveats = [late_writes(&runs), client_bound(&runs), mixed(&analysis.runs)];
     caveats.into_iter().flatten().collect()
 }
 
@@ -72,19 +73,22 @@ fn at_quorums(quorums: impl IntoIterator<Item = u32>) -> String {
 }
 
 /// Describes the runs in which every write failed unexpectedly.
-pub(crate) fn total_failures(report: &ExperimentAnalysis, presentation: &Presentation) -> impl Iterator<Item = String> {
+pub(crate) fn total_failures(
+    analysis: &ExperimentAnalysis,
+    presentation: &Presentation,
+) -> impl Iterator<Item = String> {
     // The recipe defines the experiment, whichever file it came from.
     let (recipe, place) = match &presentation.report_dir {
         Some(folder) => (folder.join(RECIPE), ""),
         None => (RECIPE.into(), " in the report's directory"),
     };
-    let probe = Suggestion::new("probe").arg(&report.experiment).path("--config", &recipe);
-    let advice = if report.is_nothing_written() && !is_virtual(&report.runs) {
+    let probe = Suggestion::new("probe").arg(&analysis.experiment).path("--config", &recipe);
+    let advice = if analysis.is_nothing_written() && !is_virtual(&analysis.runs) {
         format!(" Run `{probe}`{place} to inspect one write and its response.")
     } else {
         String::new()
     };
-    let failures = report.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
+    let failures = analysis.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
     group_quorums(failures).into_iter().map(move |(failure, quorums)| {
         format!(
             "At W = {} none of {} succeeded. The first error was `{}`.{advice}",
@@ -115,7 +119,7 @@ fn run_warnings(run: &RunAnalysis) -> Vec<String> {
         warnings.push(format!("the workload finished before `{step}`, so that step was skipped."));
     }
     warnings.extend(unexpected_election(run));
-    for early in run.outside.iter().flat_map(|polling| &polling.early) {
+    for early in run.polling.iter().flat_map(|polling| &polling.early) {
         warnings.push(format!(
             "{} returned new values sooner than its link delay allows, so it may be forwarding reads to the leader. Reads \
              from this follower are excluded from the results.",
@@ -211,7 +215,7 @@ fn late_writes(runs: &[&RunAnalysis]) -> Option<String> {
          Their latency includes this wait.",
         at_quorums(late.iter().map(|(run, _)| run.quorum)),
         grouped(late.iter().map(|(_, stats)| stats.late).sum()),
-        count(late.iter().map(|(run, _)| run.course.writes).sum(), "write"),
+        count(late.iter().map(|(run, _)| run.series.writes).sum(), "write"),
         ms(late.iter().map(|(_, stats)| stats.late_max_ms).fold(0.0, f64::max)),
     ))
 }
@@ -274,8 +278,8 @@ fn unexpected_election(run: &RunAnalysis) -> Option<String> {
 }
 
 /// Warns about runs that measured an earlier version of the user's code.
-fn changed_code(report: &ExperimentAnalysis) -> Option<String> {
-    Some(OutdatedRuns::among(report.all_rounds().map(|run| (run.round, &run.manifest)))?.to_string())
+fn changed_code(analysis: &ExperimentAnalysis) -> Option<String> {
+    Some(OutdatedRuns::among(analysis.all_rounds().map(|run| (run.round, &run.manifest)))?.to_string())
 }
 
 /// Warns about the differences between runs for which none of them is excluded.
@@ -318,10 +322,10 @@ fn differs(runs: &[RunAnalysis], condition: fn(&Manifest) -> String) -> bool {
 }
 
 /// The sentences on runs that were excluded, or saved with an older schema.
-pub(crate) fn data_warnings(report: &ExperimentAnalysis) -> Vec<String> {
-    let mut warnings: Vec<String> = report.left_out.iter().map(|runs| format!("{runs}.")).collect();
+pub(crate) fn data_warnings(analysis: &ExperimentAnalysis) -> Vec<String> {
+    let mut warnings: Vec<String> = analysis.left_out.iter().map(|runs| format!("{runs}.")).collect();
     let old = labctl_text::list(
-        report.runs.iter().filter(|run| run.manifest.schema < labctl_core::data::SCHEMA).map(|run| run.quorum),
+        analysis.runs.iter().filter(|run| run.manifest.schema < labctl_core::data::SCHEMA).map(|run| run.quorum),
     );
     if !old.is_empty() {
         warnings.push(format!(

@@ -1,8 +1,9 @@
 //! Formats numbers of lost writes.
 
 use labctl_metrics::{LostWrites, Sourced};
+use labctl_text::grouped;
 
-use crate::layout::number::{NONE, bounds, fixed, grouped};
+use crate::layout::number::{NONE, bounds, fixed};
 
 /// A measured loss: `41`, `39 to 41`, or `14.4` for a mean over several followers.
 pub(crate) fn amount(lost: &LostWrites) -> String {

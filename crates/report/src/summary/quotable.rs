@@ -3,8 +3,9 @@
 
 use labctl_core::model::Micros;
 use labctl_metrics::{ExperimentAnalysis, LatencySummary, PredictedFigures, RunAnalysis, Sample, SummaryRow};
+use labctl_text::grouped;
 
-use crate::layout::number::{compact_ms, fixed, grouped, short_ms};
+use crate::layout::number::{compact_ms, fixed, short_ms};
 
 /// The quotable values of one W.
 #[derive(Debug, Clone)]
@@ -14,14 +15,14 @@ pub(crate) struct QuotableRow {
     pub(crate) columns: Vec<(&'static str, Option<String>)>,
 }
 
-pub(crate) fn quotable_rows(report: &ExperimentAnalysis) -> Vec<QuotableRow> {
-    report.rows.iter().map(|row| QuotableRow { quorum: row.quorum, columns: columns(report, row) }).collect()
+pub(crate) fn quotable_rows(analysis: &ExperimentAnalysis) -> Vec<QuotableRow> {
+    analysis.rows.iter().map(|row| QuotableRow { quorum: row.quorum, columns: columns(analysis, row) }).collect()
 }
 
-fn columns(report: &ExperimentAnalysis, row: &SummaryRow) -> Vec<(&'static str, Option<String>)> {
-    let rounds: Vec<&RunAnalysis> = report.rounds_at(row.quorum).collect();
+fn columns(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Vec<(&'static str, Option<String>)> {
+    let rounds: Vec<&RunAnalysis> = analysis.rounds_at(row.quorum).collect();
     let latency = row.latency.value();
-    let predicted = match report.latency_at(row.quorum) {
+    let predicted = match analysis.latency_at(row.quorum) {
         Some(pooled) => pooled.predicted,
         None => rounds.first().and_then(|run| run.latency.predicted),
     };

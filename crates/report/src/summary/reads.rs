@@ -2,8 +2,9 @@
 
 use labctl_history::{Guarantee, GuaranteeResult};
 use labctl_metrics::ClientReads;
+use labctl_text::grouped;
 
-use crate::layout::number::{grouped, maybe, ms};
+use crate::layout::number::{maybe, ms};
 
 const LEGEND: &str = "Counts are violating reads / reads that could have shown a violation.\n\
     * marks a documented guarantee. Finding no violation does not prove that a guarantee holds.";

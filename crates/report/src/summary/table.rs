@@ -2,9 +2,10 @@
 
 use labctl_core::model::NodeId;
 use labctl_metrics::{Exclusion, ExperimentAnalysis, LossScope, RunAnalysis, SummaryRow};
+use labctl_text::{grouped, listed};
 
 use super::loss;
-use crate::layout::number::{bounds, compact_ms, grouped, listed, maybe, range, share};
+use crate::layout::number::{bounds, compact_ms, maybe, range, share};
 use crate::prose::several_runs::group_quorums;
 use crate::prose::verdicts::{limits_notes, verdict_at};
 
@@ -21,9 +22,12 @@ impl SummaryTable {
     pub(crate) const LATENCY_HEADING: &str = "Write latency (ms)";
     pub(crate) const STATISTICS: [&str; 4] = ["mean", "median", "p95", "p99"];
 
-    pub(crate) fn new(report: &ExperimentAnalysis, summary: &[SummaryRow]) -> Self {
-        let mut table =
-            Self { headings: Vec::new(), rows: vec![Vec::new(); summary.len()], notes: latency_notes(report, summary) };
+    pub(crate) fn new(analysis: &ExperimentAnalysis, summary: &[SummaryRow]) -> Self {
+        let mut table = Self {
+            headings: Vec::new(),
+            rows: vec![Vec::new(); summary.len()],
+            notes: latency_notes(analysis, summary),
+        };
         table.column("W", summary, |row| row.quorum.to_string());
         for (index, name) in Self::STATISTICS.into_iter().enumerate() {
             table.column(name, summary, |row| {
@@ -32,7 +36,7 @@ impl SummaryTable {
         }
         table.explain_gaps("Latency", summary, |row| row.latency.reason());
         table.column("Failed\nwrites", summary, |row| grouped(row.failed_writes));
-        table.add_divergence(report, summary);
+        table.add_divergence(analysis, summary);
         table.column("Follower failures\ntolerated", summary, |row| {
             maybe(row.failures_tolerated.value(), u32::to_string)
         });
@@ -41,12 +45,12 @@ impl SummaryTable {
         if summary.iter().any(|row| row.leader_failed || row.lost_writes.measured().is_some()) {
             table.add_loss(summary);
         }
-        if report.studies_staleness() {
+        if analysis.studies_staleness() {
             table.add_stale_reads(summary);
         }
-        if report.limits.choice().is_some() {
-            table.column("Your\nlimits", summary, |row| maybe(verdict_at(&report.limits, row.quorum), str::to_owned));
-            table.notes.extend(limits_notes(&report.limits));
+        if analysis.limits.choice().is_some() {
+            table.column("Your\nlimits", summary, |row| maybe(verdict_at(&analysis.limits, row.quorum), str::to_owned));
+            table.notes.extend(limits_notes(&analysis.limits));
         }
         table
     }
@@ -62,7 +66,7 @@ impl SummaryTable {
         }
     }
 
-    fn add_divergence(&mut self, report: &ExperimentAnalysis, summary: &[SummaryRow]) {
+    fn add_divergence(&mut self, analysis: &ExperimentAnalysis, summary: &[SummaryRow]) {
         self.column("Divergent\nvalues", summary, |row| {
             maybe(row.divergence.value(), |values| {
                 format!("{}/{}", grouped(values.divergent), grouped(values.compared))
@@ -74,7 +78,7 @@ impl SummaryTable {
             self.notes.push(note.to_owned());
         }
         let counted = summary.iter().filter(|row| row.divergence.value().is_some());
-        for (absence, quorums) in group_quorums(counted.filter_map(|row| Some((row.quorum, absence(report, row)?)))) {
+        for (absence, quorums) in group_quorums(counted.filter_map(|row| Some((row.quorum, absence(analysis, row)?)))) {
             self.notes.push(format!("At W = {}, {absence}, so only the other followers are counted.", listed(quorums)));
         }
         self.explain_gaps("Divergence", summary, |row| row.divergence.reason());
@@ -111,9 +115,9 @@ impl SummaryTable {
 }
 
 /// Names the followers that a row's comparison lacks, as in `f3 was down`.
-fn absence(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<String> {
+fn absence(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Option<String> {
     let absent = &row.consistency.absent;
-    let faults = report.rounds_at(row.quorum).flat_map(RunAnalysis::fault_periods);
+    let faults = analysis.rounds_at(row.quorum).flat_map(RunAnalysis::fault_periods);
     let ended: Vec<NodeId> = faults.filter(|fault| fault.kind.ends_the_node()).map(|fault| fault.node).collect();
     let state = match absent.len() {
         0 => return None,
@@ -124,7 +128,7 @@ fn absence(report: &ExperimentAnalysis, row: &SummaryRow) -> Option<String> {
     Some(format!("{} {state}", listed(absent)))
 }
 
-fn latency_notes(report: &ExperimentAnalysis, summary: &[SummaryRow]) -> Vec<String> {
+fn latency_notes(analysis: &ExperimentAnalysis, summary: &[SummaryRow]) -> Vec<String> {
     let mut notes = Vec::new();
     if summary.iter().any(|row| row.rounds > 1)
         && let Some(rounds) = range(summary.iter().map(|row| row.rounds as f64), integer)
@@ -144,7 +148,7 @@ fn latency_notes(report: &ExperimentAnalysis, summary: &[SummaryRow]) -> Vec<Str
         }
         notes.push(note);
     }
-    let mostly_failed = report.latencies.iter().filter(|latency| latency.exclusion == Some(Exclusion::MostFailed));
+    let mostly_failed = analysis.latencies.iter().filter(|latency| latency.exclusion == Some(Exclusion::MostFailed));
     let mostly_failed = listed(mostly_failed.map(|latency| latency.quorum));
     if !mostly_failed.is_empty() {
         notes.push(format!(

@@ -4,34 +4,35 @@ use labctl_metrics::{
     Bounds, ClaimFinding, ClaimKind, ComparedExperiment, ComparedRun, Durability, Evidence, ExperimentAnalysis, Need,
     RunAnalysis, tail_narrows,
 };
+use labctl_text::{count, grouped, listed};
 
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{bounds, count, grouped, listed, maybe, ms};
+use crate::layout::number::{bounds, maybe, ms};
 use crate::prose::labels;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
 
 pub(super) const MECHANISMS: Topic =
-    Topic::new("mechanisms", "Convergence mechanisms", Chapter::Comparison, |report, _| {
-        Ok(mechanism_table(&report.experiments).map(Block::Table).into_iter().collect())
+    Topic::new("mechanisms", "Convergence mechanisms", Chapter::Comparison, |analysis, _| {
+        Ok(mechanism_table(&analysis.experiments).map(Block::Table).into_iter().collect())
     });
 
 pub(super) const GUARANTEE: Topic = Topic {
     needs: &[Need::Arrivals, Need::Received],
-    finding: Finding::Always(|report| guarantee(&report.runs)),
+    finding: Finding::Always(|analysis| guarantee(&analysis.runs)),
     ..Topic::new("guarantee", "Quorum guarantee", Chapter::Checks, |_, page| Ok(vec![Block::paragraph(page.finding())]))
 };
 
-fn claims(report: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
-    let full_quorum = report.verdicts().full_quorum;
+fn claims(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
+    let full_quorum = analysis.verdicts().full_quorum;
     let mut rows = Vec::new();
-    for claim in &report.claims {
+    for claim in &analysis.claims {
         let (hypothesis, verdict) = match claim.finding {
             // The claim is also confirmed if a mechanism gives the guarantee, which the table must not credit to W = N.
             _ if claim.kind == ClaimKind::ConsistentAtN => (
                 "W = N by itself guarantees consistency",
-                labels::full_quorum(full_quorum, report.lacks_counterexample()),
+                labels::full_quorum(full_quorum, analysis.lacks_counterexample()),
             ),
             // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
             ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => {
@@ -44,7 +45,7 @@ fn claims(report: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
             }
             ClaimFinding::Confirmed => (claim.statement, "confirmed"),
             ClaimFinding::Refuted => (claim.statement, "refuted"),
-            ClaimFinding::NotTestable if was_observed(&claim.evidence) && !report.is_nothing_written() => {
+            ClaimFinding::NotTestable if was_observed(&claim.evidence) && !analysis.is_nothing_written() => {
                 (claim.statement, "observed but inconclusive")
             }
             ClaimFinding::NotTestable => (claim.statement, "inconclusive"),
@@ -122,7 +123,7 @@ fn guarantee(runs: &[RunAnalysis]) -> String {
     let is_only_zero = runs.iter().all(|run| run.quorum == 0);
     let all: Vec<&Durability> =
         runs.iter().filter(|run| run.quorum > 0 || is_only_zero).filter_map(RunAnalysis::durability).collect();
-    let is_polled = runs.iter().any(|run| run.is_outside);
+    let is_polled = runs.iter().any(|run| run.is_polled);
     let checked: u64 = all.iter().map(|durability| durability.checked).sum();
     let unchecked: u64 = all.iter().map(|durability| durability.unchecked).sum();
     let breaches = breaches(all.iter().copied());

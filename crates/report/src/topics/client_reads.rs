@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use labctl_history::{Counterexample, Guarantee, Kind, Timeline};
 use labctl_metrics::{ClientReads, ExperimentAnalysis};
+use labctl_text::grouped;
 
 use crate::charts::heat_map::{Cell, HeatMap};
 use crate::charts::{Hue, intervals};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{grouped, maybe, ms, share};
+use crate::layout::number::{maybe, ms, share};
 use crate::summary::{GUARANTEE_HEADINGS, observation, read_table};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 

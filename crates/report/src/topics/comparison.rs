@@ -9,43 +9,44 @@ use labctl_core::model::ReplicationOrder;
 use labctl_metrics::{
     ComparedExperiment, ComparedRun, ComparedSystem, Concern, ExperimentAnalysis, Origin, SystemRun, Throughput,
 };
+use labctl_text::{capitalized, count, grouped, listed};
 
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::{Block, Noted, Table};
-use crate::layout::number::{capitalized, count, fixed, grouped, listed, maybe, ms};
+use crate::layout::number::{fixed, maybe, ms};
 use crate::topics::side_by_side::{HUES, NamedSystems};
 use crate::topics::throughput_table::{rate, throughput};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const SYSTEMS: Topic = Topic {
     file: Some("systems.png"),
-    finding: Finding::IfAny(|report| systems_finding(&report.side_by_side.systems)),
+    finding: Finding::IfAny(|analysis| systems_finding(&analysis.side_by_side.systems)),
     ..Topic::new("systems", "Comparison of systems", Chapter::Comparison, systems)
 };
 
 pub(super) const THROUGHPUT: Topic = Topic {
-    finding: Finding::IfAny(|report| throughput_finding(throughputs(report)?)),
-    ..Topic::new("throughput", "Throughput without injected delay", Chapter::Comparison, |report, _| {
-        Ok(throughputs(report).and_then(throughput).into_iter().flat_map(Noted::into_blocks).collect())
+    finding: Finding::IfAny(|analysis| throughput_finding(throughputs(analysis)?)),
+    ..Topic::new("throughput", "Throughput without injected delay", Chapter::Comparison, |analysis, _| {
+        Ok(throughputs(analysis).and_then(throughput).into_iter().flat_map(Noted::into_blocks).collect())
     })
 };
 
 pub(super) const EXPERIMENTS: Topic = Topic {
     file: Some("experiments.png"),
-    finding: Finding::IfAny(|report| experiments_finding(&report.experiments)),
+    finding: Finding::IfAny(|analysis| experiments_finding(&analysis.experiments)),
     ..Topic::new("comparison", "Other experiments", Chapter::Comparison, experiments)
 };
 
 const ROW_LOCKS: &str = "PostgreSQL holds a row lock until the quorum responds. If concurrent writes share a key, its \
     latency and overhead include the wait for that lock.";
 
-fn systems(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let systems = &report.side_by_side.systems;
-    let named = NamedSystems::by_version(&report.side_by_side).with_totals(&report.last_ack_totals);
+fn systems(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let systems = &analysis.side_by_side.systems;
+    let named = NamedSystems::by_version(&analysis.side_by_side).with_totals(&analysis.last_ack_totals);
     let is_predicted = systems.iter().flat_map(|system| &system.runs).any(|run| run.predicted.is_some());
     let dashed =
         if is_predicted { " Dashed lines of the same colour are predicted from the network delays." } else { "" };
-    let (origin, simulations) = origin_of(report, systems.iter().map(|system| &system.experiment));
+    let (origin, simulations) = origin_of(analysis, systems.iter().map(|system| &system.experiment));
     let solid = origin.solid();
     let reading = format!(
         "Each system received the same writes. Solid lines show one {solid} run per W and do not indicate \
@@ -72,14 +73,14 @@ fn systems(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
 
 /// Returns the origin of the plotted experiments and, if it is mixed, a sentence that names the simulations.
 fn origin_of<'a>(
-    report: &ExperimentAnalysis,
+    analysis: &ExperimentAnalysis,
     plotted: impl Iterator<Item = &'a ExperimentName> + Clone,
 ) -> (Origin, String) {
-    let origin = Origin::of(plotted.clone().map(|name| report.simulations.contains(name)));
+    let origin = Origin::of(plotted.clone().map(|name| analysis.simulations.contains(name)));
     if origin != Origin::Mixed {
         return (origin, String::new());
     }
-    let names = listed(plotted.filter(|name| report.simulations.contains(name)));
+    let names = listed(plotted.filter(|name| analysis.simulations.contains(name)));
     (origin, format!(" The runs of {names} were simulated."))
 }
 
@@ -132,11 +133,11 @@ fn common(systems: &[&ComparedSystem]) -> Vec<u32> {
 }
 
 /// Returns the throughput results if the report compares systems or this experiment has several rounds.
-fn throughputs(report: &ExperimentAnalysis) -> Option<&[Throughput]> {
-    let all = &report.side_by_side.throughput;
+fn throughputs(analysis: &ExperimentAnalysis) -> Option<&[Throughput]> {
+    let all = &analysis.side_by_side.throughput;
     let has_several_rounds =
-        all.iter().any(|result| result.experiment == report.experiment && result.rounds_per_s.len() > 1);
-    let is_relevant = !report.side_by_side.systems.is_empty() || has_several_rounds;
+        all.iter().any(|result| result.experiment == analysis.experiment && result.rounds_per_s.len() > 1);
+    let is_relevant = !analysis.side_by_side.systems.is_empty() || has_several_rounds;
     if is_relevant && !all.is_empty() { Some(all) } else { None }
 }
 
@@ -149,8 +150,8 @@ fn throughput_finding(all: &[Throughput]) -> Option<String> {
     Some(format!("Writes/s without injected delay, at concurrency {} and W = {quorum}: {rates}", load.0))
 }
 
-fn experiments(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let experiments = &report.experiments;
+fn experiments(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let experiments = &analysis.experiments;
     let drawn = drawn(experiments);
     let omission = match experiments.len() - drawn.len() {
         0 => String::new(),
@@ -159,7 +160,7 @@ fn experiments(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
             count(omitted as u64, "experiment")
         ),
     };
-    let (origin, simulations) = origin_of(report, drawn.iter().map(|experiment| &experiment.name));
+    let (origin, simulations) = origin_of(analysis, drawn.iter().map(|experiment| &experiment.name));
     let solid = origin.solid();
     let dashed = origin.dashed();
     let reading = format!(

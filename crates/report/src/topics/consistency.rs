@@ -5,11 +5,12 @@ use labctl_metrics::{
     Bounds, Cause, Cell, CellState, Counts, ExperimentAnalysis, FollowerConsistency, MomentReport, Need, RunAnalysis,
     Verdict,
 };
+use labctl_text::{count, grouped, listed};
 
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
 use crate::layout::document::{Block, Maps, Table};
-use crate::layout::number::{beside_total, bounds, count, fixed, grouped, listed, maybe, percent};
+use crate::layout::number::{beside_total, bounds, fixed, maybe, percent};
 use crate::prose::labels;
 use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -23,13 +24,13 @@ const MAX_CAUSES: usize = 200;
 pub(super) const TOPIC: Topic = Topic {
     file: Some("consistency_maps.png"),
     needs: &[Need::Stores],
-    finding: Finding::Always(|report| finding(&report.runs)),
-    main_results: |report| Some(format!("{}.", finding(&report.runs))),
+    finding: Finding::Always(|analysis| finding(&analysis.runs)),
+    main_results: |analysis| Some(format!("{}.", finding(&analysis.runs))),
     ..Topic::new("consistency", "Divergent values and their causes", Chapter::Consistency, blocks)
 };
 
-fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let runs = &report.runs;
+fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let runs = &analysis.runs;
     let letters = used_letters(runs);
     let erased = if letters.iter().any(|(letter, _)| *letter == "E") { "E erased, " } else { "" };
     let stale = labels::stale(runs.iter().any(RunAnalysis::is_append_log));
@@ -39,7 +40,7 @@ fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     );
     let quorums: Vec<QuorumMaps> = evenly(runs, MAX_QUORUMS).into_iter().map(quorum_maps).collect();
     let headings = ["When the last write was acknowledged", last_heading(is_drained(runs))];
-    if !report.rounds.is_empty() {
+    if !analysis.rounds.is_empty() {
         page.set_caption(format!("First round. {}", page.finding()));
     }
     let legend = page.picture(&subtitle, |title, subtitle| grid::scene(&quorums, headings, title, subtitle));

@@ -16,21 +16,23 @@ const RULES: [(LeaderDefect, &str); 4] = [
     (LeaderDefect::CancelsAtQuorum, "replication that is cancelled once W followers have acknowledged"),
 ];
 
-fn blocks(report: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
+fn blocks(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
     let mut blocks = Vec::new();
-    for diagnosis in &report.diagnoses {
+    for diagnosis in &analysis.diagnoses {
         blocks.push(Block::paragraph(diagnosis.sentence.clone()));
         if !diagnosis.readings.is_empty() {
-            blocks.push(Block::Table(readings(diagnosis, report)));
+            blocks.push(Block::Table(readings(diagnosis, analysis)));
         }
     }
     Ok(blocks)
 }
 
-fn readings(diagnosis: &Diagnosis, report: &ExperimentAnalysis) -> Table {
+fn readings(diagnosis: &Diagnosis, analysis: &ExperimentAnalysis) -> Table {
     let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
     let (quantity, decimals) = match diagnosis.fault {
-        LeaderDefect::CancelsAtQuorum if report.causes.divergence.is_some() => ("fraction of values that diverged", 2),
+        LeaderDefect::CancelsAtQuorum if analysis.causes.divergence.is_some() => {
+            ("fraction of values that diverged", 2)
+        }
         LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that did not arrive", 2),
         LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
             ("mean latencies in ms", 1)

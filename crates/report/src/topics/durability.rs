@@ -5,13 +5,14 @@ use labctl_metrics::metric::{LOST, LOST_RANDOM, Metric};
 use labctl_metrics::{
     Bounds, Durability, ExperimentAnalysis, Exposure, Interval, Loss, LossExpectation, Need, RunAnalysis,
 };
+use labctl_text::{count, grouped, listed};
 
 use super::faults::has_leader_loss;
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, Whiskers};
 use crate::charts::rows::{self, StackedBar};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{NONE, bounds, count, fixed, grouped, interval, listed, maybe};
+use crate::layout::number::{NONE, bounds, fixed, interval, maybe};
 use crate::prose::several_runs::first_and_last;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
@@ -27,15 +28,15 @@ const MAX_PLOTTED_RANGE: f64 = 0.05;
 
 pub(super) const LOSSES: Topic = Topic {
     file: Some("losses.png"),
-    finding: Finding::IfAny(|report| lost_on_average(&report.runs)),
+    finding: Finding::IfAny(|analysis| lost_on_average(&analysis.runs)),
     ..Topic::new("losses", "Estimated loss by choice of new leader", Chapter::Durability, losses)
 };
 
 pub(super) const DURABILITY: Topic = Topic {
     file: Some("durability.png"),
     needs: &[Need::Arrivals, Need::Received],
-    finding: Finding::Always(|report| unprotected(&report.runs)),
-    main_results: |report| main_results(&report.runs),
+    finding: Finding::Always(|analysis| unprotected(&analysis.runs)),
+    main_results: |analysis| main_results(&analysis.runs),
     ..Topic::new("durability", "Writes at risk from a leader failure", Chapter::Durability, durability)
 };
 
@@ -56,10 +57,10 @@ fn lost_on_average(runs: &[RunAnalysis]) -> Option<String> {
     Some(format!("Estimated mean number of lost writes{condition}: {}", items.join(", ")))
 }
 
-fn losses(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+fn losses(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let mut series = Vec::new();
     for (name, hue, metric) in SUCCESSORS {
-        let measured: Vec<Measured> = report.runs.iter().filter_map(|run| measured(run, &metric)).collect();
+        let measured: Vec<Measured> = analysis.runs.iter().filter_map(|run| measured(run, &metric)).collect();
         if !measured.is_empty() {
             series.push(Line { name: name.to_owned(), hue: Some(hue), measured, predicted: Vec::new() });
         }
@@ -69,7 +70,7 @@ fn losses(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         instant of the workload.";
     let table = Table::new("Estimated mean number of lost writes for each choice of new leader.")
         .numbers(&["W", "random", "most up-to-date"])
-        .rows(report.runs.iter().map(successor_row));
+        .rows(analysis.runs.iter().map(successor_row));
     if chart.series.iter().flat_map(|line| &line.measured).any(|point| point.interval.is_some()) {
         let subtitle = "Each line shows one way to choose the new leader. The loss can be anywhere on a vertical bar.";
         return Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene_without_values(title))?]);
@@ -90,9 +91,9 @@ fn measured(run: &RunAnalysis, metric: &Metric) -> Option<Measured> {
     Some(Measured { quorum: run.quorum, value: f64::midpoint(lower, upper), interval })
 }
 
-fn durability(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+fn durability(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let all: Vec<(&RunAnalysis, &Durability)> =
-        report.runs.iter().filter_map(|run| Some((run, run.durability()?))).collect();
+        analysis.runs.iter().filter_map(|run| Some((run, run.durability()?))).collect();
     let losses = Block::Table(loss_table(&all));
     let bars: Vec<StackedBar> =
         all.iter().filter(|(_, estimate)| estimate.acknowledged > 0).map(|(_, estimate)| bar(estimate)).collect();
@@ -262,7 +263,7 @@ fn model_cell(estimate: LossExpectation) -> String {
 fn copies_table(all: &[(&RunAnalysis, &Durability)]) -> Table {
     let copies = all.iter().map(|(_, d)| d.exposure.len()).max().unwrap_or(0).min(MAX_COPIES);
     // Polling cannot detect a write that a follower had but did not return.
-    let is_polled = all.iter().any(|(run, _)| run.is_outside);
+    let is_polled = all.iter().any(|(run, _)| run.is_polled);
     Table::new(format!(
         "Acknowledged writes by the number of followers that had them: the mean over the workload, with the peak in \
          parentheses. Fewer than W: writes that were on fewer than W followers when the client received the response, \

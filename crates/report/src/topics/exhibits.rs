@@ -1,12 +1,12 @@
 //! The generated figures, tables and paragraphs of each topic, which the prose templates place with directives.
 
 use labctl_metrics::ExperimentAnalysis;
+use labctl_text::list_of_choices;
 use tera::{Error, TeraResult};
 
 use crate::ReportError;
 use crate::layout::document::Block;
 use crate::layout::figures::Figures;
-use crate::layout::number::list_of_choices;
 use crate::topics::TOPICS;
 use crate::topics::topic::{Chapter, Inputs, Topic};
 
@@ -16,13 +16,13 @@ pub(crate) struct Exhibits(Vec<(&'static Topic, Vec<Block>)>);
 
 impl Exhibits {
     pub(crate) fn new(
-        report: &ExperimentAnalysis,
+        analysis: &ExperimentAnalysis,
         inputs: Inputs<'_>,
         figures: &mut Figures,
     ) -> Result<Self, ReportError> {
         let mut exhibits = Vec::new();
         for topic in TOPICS {
-            exhibits.push((topic, topic.render(report, inputs, figures)?.into_iter().flat_map(unfold).collect()));
+            exhibits.push((topic, topic.render(analysis, inputs, figures)?.into_iter().flat_map(unfold).collect()));
         }
         Ok(Self(exhibits))
     }

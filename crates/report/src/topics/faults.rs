@@ -5,11 +5,12 @@ use labctl_core::model::{CatchUp, SystemName};
 use labctl_metrics::{
     Bounds, ExperimentAnalysis, FaultPeriod, FaultReport, Need, RecoveredFollower, RunAnalysis, Spread,
 };
+use labctl_text::{capitalized, grouped, listed};
 
 use super::writes::{MAX_PANELS, panel, scatter};
 use crate::charts::rows::{ScatterPanel, Shade};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{NONE, bounds, capitalized, fixed, grouped, listed, maybe, ms};
+use crate::layout::number::{NONE, bounds, fixed, maybe, ms};
 use crate::prose::labels;
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -19,33 +20,33 @@ const MAX_WRITES: usize = 200;
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("faults.png"),
-    finding: Finding::IfAny(|report| finding(&report.runs)),
-    main_results: |report| main_results(&report.runs),
+    finding: Finding::IfAny(|analysis| finding(&analysis.runs)),
+    main_results: |analysis| main_results(&analysis.runs),
     ..Topic::new("faults", "Effects of the faults", Chapter::Faults, blocks)
 };
 
-fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let faults: Vec<&FaultReport> = report.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
+fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let faults: Vec<&FaultReport> = analysis.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
     let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().copied().map(fault_panel).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
         rejected writes, and rings have an unknown outcome. Shading marks the duration of a fault.";
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: unknown outcome. Shading: fault in effect.";
     let all: Vec<(u32, &FaultPeriod)> = faults
         .iter()
-        .flat_map(|fault| fault.figures.spells.iter().map(|period| (fault.figures.quorum, period)))
+        .flat_map(|fault| fault.figures.periods.iter().map(|period| (fault.figures.quorum, period)))
         .collect();
     page.set_caption("Writes before, during and after the faults");
-    let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
+    let figure = page.figure(reading, subtitle, periods(&all), |title| scatter.scene(title))?;
     let mut blocks = vec![figure, Block::Table(missed(&all))];
-    let stale = labels::stale(report.runs.iter().any(RunAnalysis::is_append_log));
+    let stale = labels::stale(analysis.runs.iter().any(RunAnalysis::is_append_log));
     blocks.extend(returned(&faults, stale).map(Block::Table));
     blocks.extend(losses(&faults));
-    blocks.extend(unknown_loss(&report.runs));
+    blocks.extend(unknown_loss(&analysis.runs));
     Ok(blocks)
 }
 
 fn fault_panel(fault: &FaultReport) -> ScatterPanel {
-    panel(fault.figures.quorum, &fault.writes, fault.figures.spells.iter().map(shade).collect())
+    panel(fault.figures.quorum, &fault.writes, fault.figures.periods.iter().map(shade).collect())
 }
 
 fn shade(period: &FaultPeriod) -> Shade {
@@ -182,7 +183,7 @@ fn all_caught_up(run: &RunAnalysis) -> Option<bool> {
 }
 
 /// Tabulates every fault of every run.
-fn spells(all: &[(u32, &FaultPeriod)]) -> Table {
+fn periods(all: &[(u32, &FaultPeriod)]) -> Table {
     let copies = if has_copies(all) {
         " The last two columns count replication messages that were refused or timed out."
     } else {

@@ -8,6 +8,7 @@ use labctl_metrics::{
     Bounds, EarlyFollower, ExperimentAnalysis, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults,
     PredictedLagFigures, RunAnalysis,
 };
+use labctl_text::{grouped, listed};
 
 use super::statistics::{
     BESIDE_PREDICTION, Estimate, Statistics, chart, estimates, intervals, method_sentence, reading, short_reading,
@@ -16,7 +17,7 @@ use super::writes::MAX_CURVES;
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{NONE, bounds, fixed, grouped, listed, maybe, ms, percent};
+use crate::layout::number::{NONE, bounds, fixed, maybe, ms, percent};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
@@ -29,24 +30,24 @@ const SLOWER: f64 = 1.25;
 pub(super) const LAG: Topic = Topic {
     file: Some("lag.png"),
     needs: &[Need::Arrivals],
-    finding: Finding::Always(|report| lag_finding(&report.runs)),
+    finding: Finding::Always(|analysis| lag_finding(&analysis.runs)),
     ..Topic::new("lag", "Replication lag", Chapter::Reads, lag_blocks)
 };
 
 pub(super) const POLLING: Topic = Topic {
     file: Some("outside.png"),
-    finding: Finding::IfAny(|report| polling_finding(&report.runs)),
+    finding: Finding::IfAny(|analysis| polling_finding(&analysis.runs)),
     ..Topic::new("outside", "Follower polling", Chapter::Reads, polling_blocks)
 };
 
-fn lag_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let lags: Vec<&Lag> = report.runs.iter().filter_map(|run| run.lag()).collect();
-    let is_polled = report.runs.iter().any(|run| run.is_outside);
-    let clock_error = report.runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max();
+fn lag_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let lags: Vec<&Lag> = analysis.runs.iter().filter_map(|run| run.lag()).collect();
+    let is_polled = analysis.runs.iter().any(|run| run.is_polled);
+    let clock_error = analysis.runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max();
     let blur_ms = 2.0 * clock_error.unwrap_or_default().as_ms();
     let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_polled, blur_ms)).collect();
     // The follower of a log can hide a message that it has received.
-    let is_log = report.runs.iter().any(RunAnalysis::is_append_log);
+    let is_log = analysis.runs.iter().any(RunAnalysis::is_append_log);
     let arrival = if is_log {
         "it is readable on the last follower. A write that never becomes readable on"
     } else {
@@ -62,11 +63,11 @@ fn lag_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         } else {
             "omitted"
         },
-        reading(&statistics, report.origin())
+        reading(&statistics, analysis.origin())
     );
     let subtitle = format!(
         "Time from a write's acknowledgement until the last follower has it. {}",
-        short_reading(&statistics, report.origin())
+        short_reading(&statistics, analysis.origin())
     );
     let chart = chart(&statistics, "Lag of the last follower (ms)");
     let table = intervals(&statistics, "Lag of the last follower");
@@ -187,17 +188,17 @@ fn time(lag: &Lag, never: &str, figure: fn(&LagFigures) -> Option<f64>) -> Strin
     }
 }
 
-fn polling_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+fn polling_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs: Vec<(&RunAnalysis, &PollingResults)> =
-        report.runs.iter().filter_map(|run| Some((run, run.outside.as_ref()?))).collect();
-    let is_traced = runs.iter().any(|(run, _)| !run.is_outside);
+        analysis.runs.iter().filter_map(|run| Some((run, run.polling.as_ref()?))).collect();
+    let is_traced = runs.iter().any(|(run, _)| !run.is_polled);
     let dashed = if is_traced { " Dashed: from the system's trace." } else { "" };
     let chart = ShareChart {
         x_title: "Time since the acknowledgement (ms)",
         y_title: "Acknowledged writes on every follower (%)",
         curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, polling)| curve(run.quorum, polling)).collect(),
     };
-    let polled = if report.runs.iter().any(RunAnalysis::is_append_log) { "the log" } else { "the key" };
+    let polled = if analysis.runs.iter().any(RunAnalysis::is_append_log) { "the log" } else { "the key" };
     let reading = format!(
         "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. After \
          each write, labctl polled {polled} on each follower until the follower returned the new value. Polling \
@@ -210,7 +211,7 @@ fn polling_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
 }
 
 fn polling_finding(runs: &[RunAnalysis]) -> Option<String> {
-    let early = runs.iter().filter_map(|run| run.outside.as_ref()).flat_map(|polls| &polls.early);
+    let early = runs.iter().filter_map(|run| run.polling.as_ref()).flat_map(|polls| &polls.early);
     let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect_btree();
     if !early.is_empty() {
         let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
@@ -224,7 +225,7 @@ fn polling_finding(runs: &[RunAnalysis]) -> Option<String> {
 }
 
 fn observed_arrivals(run: &RunAnalysis) -> Option<String> {
-    let polls = run.outside.as_ref().filter(|polls| polls.copies > 0)?;
+    let polls = run.polling.as_ref().filter(|polls| polls.copies > 0)?;
     let share = percent(polls.resolved as f64 / polls.copies as f64);
     let width = polls.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
     Some(format!("{share} of the arrivals at W = {}{}", run.quorum, width.unwrap_or_default()))

@@ -3,6 +3,7 @@
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::metric::MEAN;
 use labctl_metrics::{CostPerAck, ExperimentAnalysis, Need, NotPredicted, Paired, PooledLatency, RunAnalysis};
+use labctl_text::{capitalized, count, grouped, listed};
 
 use super::statistics::{
     BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method, method_sentence, omitted_writes,
@@ -12,7 +13,7 @@ use crate::ReportError;
 use crate::charts::against_quorum::PHONE;
 use crate::layout::document::{Block, Table};
 use crate::layout::figures::with_phone_version;
-use crate::layout::number::{capitalized, count, grouped, interval, listed, maybe, ms};
+use crate::layout::number::{interval, maybe, ms};
 use crate::prose::several_runs::{first_and_last, quorums_where};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
@@ -20,22 +21,22 @@ const CAPTION: &str = "Write latency by quorum";
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("quorum_vs_latency_full.png"),
-    finding: Finding::Always(|report| finding(&report.runs)),
+    finding: Finding::Always(|analysis| finding(&analysis.runs)),
     main_results,
     ..Topic::new("latency", "Latency by quorum", Chapter::Latency, blocks)
 };
 
-fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let runs = &report.runs;
+fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let runs = &analysis.runs;
     let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
-    let mut blocks = vec![figure(report, &statistics, page)?];
+    let mut blocks = vec![figure(analysis, &statistics, page)?];
     blocks.push(Block::Table(table(runs, &statistics)));
-    if report.latencies.iter().any(PooledLatency::is_distorted_by_load) {
+    if analysis.latencies.iter().any(PooledLatency::is_distorted_by_load) {
         blocks.push(Block::paragraph("Confidence intervals are omitted, because the machine's CPUs were saturated."));
         return Ok(blocks);
     }
     blocks.push(Block::Table(intervals(&statistics, "Write latency")));
-    blocks.extend(Block::details("Paired comparison of quorums", pairs(report)));
+    blocks.extend(Block::details("Paired comparison of quorums", pairs(analysis)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
     if let Some(reason) = withheld {
         blocks.push(Block::paragraph(format!("Individual writes cannot be compared across quorums: {reason}.")));
@@ -43,13 +44,13 @@ fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-fn figure(report: &ExperimentAnalysis, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
-    let chart = summary_chart(report);
-    let solid = report.origin().solid();
+fn figure(analysis: &ExperimentAnalysis, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
+    let chart = summary_chart(analysis);
+    let solid = analysis.origin().solid();
     let mut subtitle = format!("Solid lines are {solid}.");
     // This shorter legend leaves room for a note on failed writes.
     let mut legend = format!("Solid: {solid}.");
-    if report.latencies.iter().any(|latency| latency.mean.interval_ms.lower.is_some()) {
+    if analysis.latencies.iter().any(|latency| latency.mean.interval_ms.lower.is_some()) {
         subtitle += " Bars are 95% confidence intervals of the mean.";
         legend += " Bars: 95% confidence intervals of the mean.";
     }
@@ -63,9 +64,9 @@ fn figure(report: &ExperimentAnalysis, statistics: &[Statistics], page: &mut Pag
         subtitle = format!("{omitted} {legend}");
         reading = format!("{omitted} {reading}");
     }
-    page.set_caption(if report.latencies.is_empty() { page.finding().to_owned() } else { CAPTION.to_owned() });
+    page.set_caption(if analysis.latencies.is_empty() { page.finding().to_owned() } else { CAPTION.to_owned() });
     let figure =
-        page.figure(reading + &unpredicted(&report.runs), &subtitle, Table::default(), |title| chart.scene(title))?;
+        page.figure(reading + &unpredicted(&analysis.runs), &subtitle, Table::default(), |title| chart.scene(title))?;
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
 }
 
@@ -82,11 +83,11 @@ fn finding(runs: &[RunAnalysis]) -> String {
     }
 }
 
-fn main_results(report: &ExperimentAnalysis) -> Option<String> {
-    let runs = &report.runs;
-    let has_slope = report.latency_trend.as_ref().is_some_and(|trend| trend.slope_ms().is_some());
-    let is_quotable = has_slope && !report.latencies.iter().any(PooledLatency::is_distorted_by_load);
-    let cost = if is_quotable { report.cost_per_ack.as_ref().map(per_acknowledgement) } else { None };
+fn main_results(analysis: &ExperimentAnalysis) -> Option<String> {
+    let runs = &analysis.runs;
+    let has_slope = analysis.latency_trend.as_ref().is_some_and(|trend| trend.slope_ms().is_some());
+    let is_quotable = has_slope && !analysis.latencies.iter().any(PooledLatency::is_distorted_by_load);
+    let cost = if is_quotable { analysis.cost_per_ack.as_ref().map(per_acknowledgement) } else { None };
     let parts = [means(runs), predicted_range(runs), cost, cut_off(runs), biased_quorums(runs), failures(runs)];
     let sentences: Vec<String> = parts.into_iter().flatten().collect();
     if sentences.is_empty() {
@@ -272,11 +273,11 @@ fn latency_row(run: &RunAnalysis, statistics: &Statistics) -> Vec<String> {
 }
 
 /// Tabulates the latency that one more acknowledgement added to the same writes.
-fn pairs(report: &ExperimentAnalysis) -> Table {
-    let paired = &report.paired;
-    let is_simulated = report.runs.iter().all(|run| run.manifest.backend.is_virtual_time());
+fn pairs(analysis: &ExperimentAnalysis) -> Table {
+    let paired = &analysis.paired;
+    let is_simulated = analysis.runs.iter().all(|run| run.manifest.backend.is_virtual_time());
     let is_paired = paired.iter().all(Paired::is_paired);
-    let reason = if is_paired && report.has_faults() {
+    let reason = if is_paired && analysis.has_faults() {
         "Each write had the same injected delays at every W, not counting the faults."
     } else if is_paired && is_simulated {
         "Each write had the same injected delays at every W, so the difference is due to the quorum alone."

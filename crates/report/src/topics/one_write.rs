@@ -12,36 +12,36 @@ use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 pub(super) const TOPIC: Topic =
     Topic { file: Some("one_write.png"), ..Topic::new("one-write", "One write at each W", Chapter::Latency, blocks) };
 
-fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let Some((quorum, write)) = choose(report) else { return Ok(Vec::new()) };
+fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let Some((quorum, write)) = choose(analysis) else { return Ok(Vec::new()) };
     let reading = format!(
         "The acknowledgements were {} at W = {quorum}. The lower lines show when they allow a response at each W.",
-        report.origin().solid()
+        analysis.origin().solid()
     );
     page.set_caption(format!(
         "Write {} to {}: the response waits for the W-th acknowledgement",
         write.write, write.key
     ));
-    let timeline = QuorumTimeline { acknowledgements: acknowledgements(write), responses: responses(report, write) };
+    let timeline = QuorumTimeline { acknowledgements: acknowledgements(write), responses: responses(analysis, write) };
     let figure = page.figure(&reading, &reading, Table::default(), |title| timeline.scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &timeline.scene(PHONE, None))?])
 }
 
 /// Chooses the most typical write of the highest W that has a completely acknowledged one.
-fn choose(report: &ExperimentAnalysis) -> Option<(u32, &TracedWrite)> {
-    if !report.runs.first()?.has_delays() {
+fn choose(analysis: &ExperimentAnalysis) -> Option<(u32, &TracedWrite)> {
+    if !analysis.runs.first()?.has_delays() {
         return None;
     }
-    let run = report.runs.iter().rfind(|run| !run.first_writes.is_empty())?;
-    let typical = run.first_writes.iter().min_by(|a, b| deviation(report, a).total_cmp(&deviation(report, b)))?;
+    let run = analysis.runs.iter().rfind(|run| !run.first_writes.is_empty())?;
+    let typical = run.first_writes.iter().min_by(|a, b| deviation(analysis, a).total_cmp(&deviation(analysis, b)))?;
     Some((run.quorum, typical))
 }
 
 /// The sum of the squared differences between a write's responses and the median latencies.
-fn deviation(report: &ExperimentAnalysis, write: &TracedWrite) -> f64 {
+fn deviation(analysis: &ExperimentAnalysis, write: &TracedWrite) -> f64 {
     let mut sum = 0.0;
-    for response in responses(report, write) {
-        if let Some(latency) = report.latency_at(response.quorum) {
+    for response in responses(analysis, write) {
+        if let Some(latency) = analysis.latency_at(response.quorum) {
             sum += (response.at - latency.median.value_ms).powi(2);
         }
     }
@@ -49,12 +49,12 @@ fn deviation(report: &ExperimentAnalysis, write: &TracedWrite) -> f64 {
 }
 
 /// The time of the W-th acknowledgement, for each W of the experiment.
-fn responses(report: &ExperimentAnalysis, write: &TracedWrite) -> Vec<Lane> {
+fn responses(analysis: &ExperimentAnalysis, write: &TracedWrite) -> Vec<Lane> {
     let mut sorted_ms = vec![0.0];
     sorted_ms.extend(&write.acknowledgements_ms);
     sorted_ms[1..].sort_by(f64::total_cmp);
     let mut lanes = Vec::new();
-    for run in &report.runs {
+    for run in &analysis.runs {
         if let Some(at) = sorted_ms.get(run.quorum as usize) {
             lanes.push(lane(format!("W = {}", run.quorum), *at, run.quorum));
         }

@@ -2,13 +2,14 @@
 
 use labctl_metrics::metric::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
 use labctl_metrics::{DriverCost, ExperimentAnalysis, LATE_MS, Need, OpenLoop, RunAnalysis};
+use labctl_text::{capitalized, count, grouped, listed};
 
 use super::statistics::format_estimate;
 use super::throughput_table::rate;
 use crate::charts::Hue;
 use crate::charts::rows::{self, Strip};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{capitalized, count, fixed, grouped, listed, maybe, percent, range, short_ms};
+use crate::layout::number::{fixed, maybe, percent, range, short_ms};
 use crate::prose::method::queueing;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
@@ -18,18 +19,18 @@ const ROUNDING_MS: f64 = 0.005;
 pub(super) const OVERHEAD: Topic = Topic {
     file: Some("overhead.png"),
     needs: &[Need::Delays],
-    finding: Finding::Always(|report| overhead_finding(&report.runs)),
-    main_results: |report| main_results(&report.runs),
+    finding: Finding::Always(|analysis| overhead_finding(&analysis.runs)),
+    main_results: |analysis| main_results(&analysis.runs),
     ..Topic::new("overhead", "Overhead", Chapter::Latency, overhead)
 };
 
 pub(super) const LOAD: Topic = Topic {
-    finding: Finding::IfAny(|report| load_finding(&report.runs)),
+    finding: Finding::IfAny(|analysis| load_finding(&analysis.runs)),
     ..Topic::new("load", "Load generation", Chapter::Latency, load)
 };
 
-fn overhead(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let runs = &report.runs;
+fn overhead(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let runs = &analysis.runs;
     if is_zero(runs) {
         return Ok(vec![Block::paragraph(format!("{}.", page.finding()))]);
     }
@@ -183,8 +184,8 @@ fn load_finding(runs: &[RunAnalysis]) -> Option<String> {
     Some(capitalized(&sentence))
 }
 
-fn load(report: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
-    let runs = &report.runs;
+fn load(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
+    let runs = &analysis.runs;
     let rates = Table::new("Throughput, writes in flight and CPU usage.")
         .numbers(&["W", "acknowledged writes/s", "in flight, mean", "in flight, maximum"])
         .numbers(&["labctl CPU (µs/write)", "labctl CPU (one core)", "machine CPU"])

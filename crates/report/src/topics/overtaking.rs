@@ -12,7 +12,7 @@ use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const REORDERING: Topic = Topic {
     file: Some("overtaking.png"),
-    finding: Finding::IfAny(|report| report.race.as_ref().map(race_caption)),
+    finding: Finding::IfAny(|analysis| analysis.race.as_ref().map(race_caption)),
     ..Topic::new("overtaking", "A race between two writes", Chapter::Consistency, overtaking)
 };
 
@@ -31,8 +31,8 @@ fn race_caption(race: &Race) -> String {
     }
 }
 
-fn overtaking(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let Some(race) = &report.race else { return Ok(Vec::new()) };
+fn overtaking(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let Some(race) = &analysis.race else { return Ok(Vec::new()) };
     let crossing = Crossing {
         follower: race.follower.to_string(),
         writes: [crossing_write(race.older, Hue::Vermillion), crossing_write(race.newer, Hue::Blue)],
@@ -63,19 +63,19 @@ fn crossing_write(write: RacingWrite, hue: Hue) -> CrossingWrite {
 }
 
 /// Returns `None` unless followers diverged and there are at least two points to plot.
-fn divergence_caption(report: &ExperimentAnalysis) -> Option<String> {
-    let has_diverged = report.convergence.iter().any(|finding| finding.state == ConvergenceState::Diverged);
-    if !has_diverged || measured(report).len() < 2 {
+fn divergence_caption(analysis: &ExperimentAnalysis) -> Option<String> {
+    let has_diverged = analysis.convergence.iter().any(|finding| finding.state == ConvergenceState::Diverged);
+    if !has_diverged || measured(analysis).len() < 2 {
         return None;
     }
     Some("Divergent values at each W".to_owned())
 }
 
 /// The mean number of divergent values per run, at each W that could be compared.
-fn measured(report: &ExperimentAnalysis) -> Vec<Measured> {
+fn measured(analysis: &ExperimentAnalysis) -> Vec<Measured> {
     let mut points = Vec::new();
-    for finding in report.convergence.iter().filter(|finding| finding.missing.is_none()) {
-        let rounds = report.all_rounds().filter(|run| run.quorum == finding.quorum && run.summary.diverged.is_some());
+    for finding in analysis.convergence.iter().filter(|finding| finding.missing.is_none()) {
+        let rounds = analysis.all_rounds().filter(|run| run.quorum == finding.quorum && run.summary.diverged.is_some());
         let value = finding.divergent as f64 / rounds.count() as f64;
         points.push(Measured { quorum: finding.quorum, value, interval: None });
     }
@@ -86,23 +86,23 @@ fn simulated(name: &str, hue: Hue, predicted: Vec<(u32, f64)>) -> Line {
     Line { name: name.to_owned(), hue: Some(hue), measured: Vec::new(), predicted }
 }
 
-fn divergence(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let origin = report.origin();
+fn divergence(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let origin = analysis.origin();
     let mut reading = format!("The solid line is {}.", origin.solid());
     let mut series = vec![Line {
         name: if origin == Origin::Simulated { "this simulation" } else { origin.solid() }.to_owned(),
         hue: Some(Hue::Blue),
-        measured: measured(report),
+        measured: measured(analysis),
         predicted: Vec::new(),
     }];
     let mut changes = Vec::new();
-    if let Some(steady) = report.steady {
-        let points = report.runs.iter().map(|run| (run.quorum, steady.wrong)).collect();
+    if let Some(steady) = analysis.steady {
+        let points = analysis.runs.iter().map(|run| (run.quorum, steady.wrong)).collect();
         series.push(simulated("constant rate", Hue::Vermillion, points));
         changes.push("at a constant write rate");
     }
-    if !report.with_version_checks.is_empty() {
-        series.push(simulated("version checks", Hue::Green, report.with_version_checks.clone()));
+    if !analysis.with_version_checks.is_empty() {
+        series.push(simulated("version checks", Hue::Green, analysis.with_version_checks.clone()));
         changes.push("with version checks");
     }
     if !changes.is_empty() {

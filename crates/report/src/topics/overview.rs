@@ -5,13 +5,13 @@ use std::path::Path;
 use labctl_core::model::NodeId;
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::{ExperimentAnalysis, FinalValues, RunAnalysis};
+use labctl_text::{grouped, listed};
 
 use super::statistics::{omitted_writes, summary_chart};
 use crate::charts::against_quorum::NARROW;
 use crate::charts::topology;
 use crate::layout::document::{Block, ColumnGroup, Link, Table, ValueCell, ValueRow, ValueTable};
 use crate::layout::escape;
-use crate::layout::number::{grouped, listed};
 use crate::prose::several_runs::evenly;
 use crate::prose::warnings::table_notes;
 use crate::summary::SummaryTable;
@@ -26,12 +26,12 @@ pub(super) const SUMMARY: Topic =
 pub(super) const TOPOLOGY: Topic =
     Topic { file: Some("topology.png"), ..Topic::new("topology", "Topology", Chapter::Overview, topology) };
 
-pub(super) const COMPOSE: Topic = Topic::new("compose", "Compose file", Chapter::Overview, |report, _| {
-    Ok(listing("yaml", report.runs.first().and_then(|run| run.listings.compose.clone())))
+pub(super) const COMPOSE: Topic = Topic::new("compose", "Compose file", Chapter::Overview, |analysis, _| {
+    Ok(listing("yaml", analysis.runs.first().and_then(|run| run.listings.compose.clone())))
 });
 
-pub(super) const REQUEST: Topic = Topic::new("request", "Example request", Chapter::Overview, |report, _| {
-    Ok(listing("text", report.runs.first().and_then(|run| run.listings.request.clone())))
+pub(super) const REQUEST: Topic = Topic::new("request", "Example request", Chapter::Overview, |analysis, _| {
+    Ok(listing("text", analysis.runs.first().and_then(|run| run.listings.request.clone())))
 });
 
 pub(super) const VALUES: Topic = Topic::new("values", "Final values", Chapter::Overview, values);
@@ -40,42 +40,42 @@ fn listing(language: &'static str, text: Option<String>) -> Vec<Block> {
     text.into_iter().map(|text| Block::Code { language, text }).collect()
 }
 
-fn summary(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+fn summary(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     // answer.png is a compact version of the latency plot, for slides and READMEs.
-    let chart = summary_chart(report);
+    let chart = summary_chart(analysis);
     page.set_caption("Write latency by quorum");
     let subtitle = match omitted_writes(page.inputs.summary) {
         Some(omitted) => format!("{omitted} A dashed line is the predicted mean."),
-        None => format!("Solid lines are {}; a dashed line is the predicted mean.", report.origin().solid()),
+        None => format!("Solid lines are {}; a dashed line is the predicted mean.", analysis.origin().solid()),
     };
     page.picture(&subtitle, |title, subtitle| chart.scene_of_width(NARROW, Some((title, subtitle))));
 
-    let SummaryTable { headings, rows, mut notes } = SummaryTable::new(report, page.inputs.summary);
-    notes.extend(table_notes(report));
+    let SummaryTable { headings, rows, mut notes } = SummaryTable::new(analysis, page.inputs.summary);
+    notes.extend(table_notes(analysis));
     let headings: Vec<String> = headings.iter().map(|heading| heading.replace('\n', " ")).collect();
     let group = ColumnGroup { name: SummaryTable::LATENCY_HEADING, unit: "ms", span: SummaryTable::STATISTICS.len() };
     Ok(vec![Block::Table(Table { group: Some(group), notes, ..Table::new("").numbers(&headings).rows(rows) })])
 }
 
-fn topology(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let Some(run) = report.runs.last() else { return Ok(Vec::new()) };
+fn topology(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let Some(run) = analysis.runs.last() else { return Ok(Vec::new()) };
     let mut followers: Vec<String> = (1..=run.followers()).map(|number| format!("f{number}")).collect();
     if followers.len() > MAX_DRAWN_FOLLOWERS {
         followers.splice(MAX_DRAWN_FOLLOWERS - 2..followers.len() - 1, ["…".to_owned()]);
     }
     let has_leader = StoreModel::named(run.manifest.config.system.kind.as_str()).is_none_or(|store| store.has_leader);
     let leader = if has_leader { "leader" } else { "coordinator" };
-    let size_varies = report.runs.iter().any(|other| other.followers() != run.followers());
+    let size_varies = analysis.runs.iter().any(|other| other.followers() != run.followers());
     let at = if size_varies { format!(" at W = {}", run.quorum) } else { String::new() };
     page.set_caption(format!("The cluster{at} and the path of one write"));
     Ok(vec![page.figure("", "", Table::default(), |_| topology::scene(leader, &followers))?])
 }
 
-fn values(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+fn values(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let mut runs = Vec::new();
     let mut ordinary = None;
     for row in page.inputs.summary {
-        let rounds = report.rounds_at(row.quorum);
+        let rounds = analysis.rounds_at(row.quorum);
         let with_values = rounds.filter(|run| !run.values.rows.is_empty());
         // A table without a divergent value must not represent a W at which some round diverged.
         let chosen = with_values.min_by_key(|run| (run.summary.diverged.unwrap_or(0) == 0, run.round));

@@ -7,17 +7,18 @@ use labctl_core::data::{HostFacts, Manifest};
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{ExperimentAnalysis, Need, RunAnalysis};
+use labctl_text::{count, grouped, listed};
 
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{count, fixed, grouped, listed, maybe};
+use crate::layout::number::{fixed, maybe};
 use crate::prose::labels;
 use crate::recipe::{RECIPE, Recipe};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 pub(super) const TOPIC: Topic = Topic::new("reproduce", "Reproduction", Chapter::Reproduction, blocks);
 
-fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let Some(RunAnalysis { manifest, .. }) = report.runs.first() else { return Ok(Vec::new()) };
+fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let Some(RunAnalysis { manifest, .. }) = analysis.runs.first() else { return Ok(Vec::new()) };
     let mut blocks = Vec::new();
     // If TOML cannot represent the configuration, the SHA-256 in the table of conditions still identifies it.
     if let Some(recipe) = page.inputs.recipe {
@@ -28,25 +29,25 @@ fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
                 "Run this command in the directory {place}. The command saves its results in `rerun/`.{}",
                 masked_values(recipe)
             )),
-            Block::Code { language: "sh", text: command(report, manifest, report_dir.unwrap_or(Path::new(""))) },
+            Block::Code { language: "sh", text: command(analysis, manifest, report_dir.unwrap_or(Path::new(""))) },
             Block::paragraph(format!("`{RECIPE}` is saved with this report and contains the complete configuration:")),
             Block::Code { language: "toml", text: recipe.text.clone() },
         ]);
     }
-    blocks.push(Block::List { items: reproduces(report, manifest) });
-    blocks.extend([conditions(manifest), runs(&report.runs)].map(Block::Table));
+    blocks.push(Block::List { items: reproduces(analysis, manifest) });
+    blocks.extend([conditions(manifest), runs(&analysis.runs)].map(Block::Table));
     Ok(blocks)
 }
 
-fn command(report: &ExperimentAnalysis, manifest: &Manifest, report_dir: &Path) -> String {
-    let run: Vec<u32> = report.runs.iter().map(|run| run.quorum).collect();
+fn command(analysis: &ExperimentAnalysis, manifest: &Manifest, report_dir: &Path) -> String {
+    let run: Vec<u32> = analysis.runs.iter().map(|run| run.quorum).collect();
     let mut planned: Vec<u32> = manifest.config.quorums.iter().map(|quorum| quorum.get()).collect();
     planned.sort_unstable();
     let quorums =
         if run == planned { "all".to_owned() } else { run.iter().map(u32::to_string).collect::<Vec<_>>().join(",") };
     // Nodes that were already running have no backend that the option could select.
     let backend = serde_json::from_value::<BackendChoice>(manifest.backend.name.as_str().into()).ok();
-    let rounds = if report.rounds.is_empty() { None } else { Some(report.round_count()) };
+    let rounds = if analysis.rounds.is_empty() { None } else { Some(analysis.round_count()) };
     Suggestion::new("run")
         .arg(quorums)
         .option("-e", &manifest.experiment)
@@ -73,9 +74,9 @@ fn masked_values(recipe: &Recipe) -> String {
 }
 
 /// States which results are reproducible and which are not.
-fn reproduces(report: &ExperimentAnalysis, manifest: &Manifest) -> Vec<String> {
-    let delays = if report.runs.iter().all(|run| run.withheld(&[Need::Delays]).is_none()) {
-        format!("the seed determines the keys, the values and every injected delay.{}", same_delays(report))
+fn reproduces(analysis: &ExperimentAnalysis, manifest: &Manifest) -> Vec<String> {
+    let delays = if analysis.runs.iter().all(|run| run.withheld(&[Need::Delays]).is_none()) {
+        format!("the seed determines the keys, the values and every injected delay.{}", same_delays(analysis))
     } else if manifest.capabilities().own_delays {
         "the configuration determines the keys and the values. The nodes draw their own delays.".to_owned()
     } else {
@@ -94,7 +95,7 @@ fn reproduces(report: &ExperimentAnalysis, manifest: &Manifest) -> Vec<String> {
         );
         return items;
     }
-    let overheads = listed(report.runs.iter().filter_map(median_overhead));
+    let overheads = listed(analysis.runs.iter().filter_map(median_overhead));
     if !overheads.is_empty() {
         items.push(format!(
             "The overhead is reproducible within the machine's timing noise. The median overhead was {overheads}."
@@ -117,9 +118,9 @@ fn median_overhead(run: &RunAnalysis) -> Option<String> {
 }
 
 /// Whether all runs drew the same delays.
-fn same_delays(report: &ExperimentAnalysis) -> String {
-    let compared: u64 = report.paired.iter().map(|pair| pair.same_delays + pair.other_delays).sum();
-    let same: u64 = report.paired.iter().map(|pair| pair.same_delays).sum();
+fn same_delays(analysis: &ExperimentAnalysis) -> String {
+    let compared: u64 = analysis.paired.iter().map(|pair| pair.same_delays + pair.other_delays).sum();
+    let same: u64 = analysis.paired.iter().map(|pair| pair.same_delays).sum();
     if compared == 0 {
         String::new()
     } else if same == compared {

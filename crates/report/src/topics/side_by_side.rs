@@ -2,20 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use crate::charts::against_quorum::{Line, Measured};
-use crate::charts::small_multiples::{Multiples, Panel};
-use crate::charts::{Hue, Scene};
-pub use crate::layout::document::Noted;
-use crate::layout::document::Table;
-use crate::layout::figures::whiskers;
-use crate::layout::number::{NONE, bounds, fixed, grouped, interval, listed, ms, share, short_ms};
-use crate::prose::labels;
-use crate::topics::throughput_table::{rate, throughput};
 use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::{
     Bounds, ComparedSystem, Concern, Interval, Known, LastAckTotals, OverheadBasis, PredictedFigures, SideBySide,
     SystemLatency, SystemRun,
 };
+use labctl_text::{grouped, listed};
+
+use crate::charts::against_quorum::{Line, Measured};
+use crate::charts::small_multiples::{Multiples, Panel};
+use crate::charts::{Hue, Scene};
+use crate::layout::document::Table;
+use crate::layout::figures::whiskers;
+use crate::layout::number::{NONE, bounds, fixed, interval, ms, share, short_ms};
+use crate::prose::labels;
+use crate::topics::throughput_table::{rate, throughput};
+
+pub use crate::layout::document::Noted;
 
 /// One colour per system, starting with the baseline.
 pub(crate) const HUES: [Hue; 6] = [Hue::Blue, Hue::Vermillion, Hue::Green, Hue::Purple, Hue::Orange, Hue::Sky];

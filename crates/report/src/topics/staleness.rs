@@ -1,6 +1,7 @@
 //! The staleness of reads from followers.
 
 use labctl_metrics::{Basis, CurvePoint, ExperimentAnalysis, FollowerOrder, Need, RunAnalysis, can_be_replaced};
+use labctl_text::count;
 
 use super::staleness_tables::{all_reads, describe_read, kinds, known, latencies, named_times, numbers, replicas};
 use super::writes::MAX_CURVES;
@@ -8,20 +9,20 @@ use crate::ReportError;
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::Block;
-use crate::layout::number::{bounds, count, maybe, share};
+use crate::layout::number::{bounds, maybe, share};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("staleness.png"),
     needs: &[Need::Arrivals],
-    finding: Finding::Always(|report| finding(&report.runs)),
-    main_results: |report| main_results(&report.runs),
+    finding: Finding::Always(|analysis| finding(&analysis.runs)),
+    main_results: |analysis| main_results(&analysis.runs),
     ..Topic::new("staleness", "Stale reads", Chapter::Reads, blocks)
 };
 
-fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let runs = &report.runs;
+fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let runs = &analysis.runs;
     let mut blocks = vec![figure(runs, page)?, Block::Table(kinds(runs))];
     blocks.extend(named_times(runs).map(Block::Table));
     blocks.push(Block::Table(replicas(runs)));
@@ -29,7 +30,7 @@ fn blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let limit = " However, these followers apply writes in arrival order, so an older write may have overwritten it, and no \
          R guarantees a fresh read.";
     let can_be_replaced =
-        report.ordering() == FollowerOrder::Arrival && runs.iter().any(|run| can_be_replaced(&run.manifest));
+        analysis.ordering() == FollowerOrder::Arrival && runs.iter().any(|run| can_be_replaced(&run.manifest));
     // If followers acknowledge a write before it is readable, the overlap promises nothing about reads.
     if !runs.iter().any(|run| run.manifest.capabilities().acks_unseen) {
         blocks.push(Block::paragraph(format!("{promise}{}", if can_be_replaced { limit } else { "" })));
@@ -80,7 +81,7 @@ fn figure(runs: &[RunAnalysis], page: &mut Page<'_>) -> Result<Block, ReportErro
         curves: evenly(runs, MAX_CURVES).into_iter().filter_map(curve).collect(),
     };
     let readers = maybe(all_reads(runs).next(), |(_, read)| describe_read(read, runs));
-    let (source, from) = if runs.iter().any(|run| run.is_outside) {
+    let (source, from) = if runs.iter().any(|run| run.is_polled) {
         (
             "Solid lines are estimated by polling; the true probability is between the two lines of each W.",
             "Solid: lower and upper bounds from polling.",

@@ -3,10 +3,11 @@
 use labctl_metrics::{
     Bounds, ModelLatency, Probability, ReadStaleness, Reader, RunAnalysis, SeenAt, Staleness, Visibility, VisibleAfter,
 };
+use labctl_text::grouped;
 
 use super::lag;
 use crate::layout::document::Table;
-use crate::layout::number::{bounds, fixed, grouped, interval, maybe, share};
+use crate::layout::number::{bounds, fixed, interval, maybe, share};
 
 /// Selects one percentile of the time until a write is visible.
 type Percentile = fn(&Visibility) -> Option<VisibleAfter>;
@@ -178,7 +179,7 @@ fn with_interval(chance: Probability) -> String {
 }
 
 pub(super) fn numbers(runs: &[RunAnalysis]) -> Table {
-    let bounded = if runs.iter().any(|run| run.is_outside) {
+    let bounded = if runs.iter().any(|run| run.is_polled) {
         "as ranges based on polling"
     } else {
         "with 95% confidence intervals unless the trace gives only bounds or writes are correlated"

@@ -5,12 +5,13 @@ use labctl_metrics::{
     ExperimentAnalysis, Interval, Mean, MonteCarlo, Origin, PooledLatency, PredictedFigures, Quantile, RunAnalysis,
     RunSpread, SummaryRow,
 };
+use labctl_text::{capitalized, count, grouped, listed};
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::Table;
 use crate::layout::figures::whiskers;
-use crate::layout::number::{capitalized, count, fixed, grouped, interval, listed, maybe, ms};
+use crate::layout::number::{fixed, interval, maybe, ms};
 
 /// The basis of the predictions. A timeout can cap them, but a user's node may have none.
 pub(super) const BASIS: &str = "the injected delays and any timeouts";
@@ -175,14 +176,14 @@ pub(super) fn method_sentence(all: &[Statistics]) -> String {
 
 /// Plots the latencies of the summary table, with the limits as horizontal lines. To keep the plot readable, only the
 /// mean has a confidence interval and a prediction.
-pub(super) fn summary_chart(report: &ExperimentAnalysis) -> Chart {
-    let all: Vec<Statistics> = report.latencies.iter().map(Statistics::from_pooled).collect();
+pub(super) fn summary_chart(analysis: &ExperimentAnalysis) -> Chart {
+    let all: Vec<Statistics> = analysis.latencies.iter().map(Statistics::from_pooled).collect();
     let mut chart = chart(&all, "Write latency (ms)");
     for percentile in chart.series.iter_mut().skip(1) {
         percentile.predicted.clear();
         percentile.measured.iter_mut().for_each(|point| point.interval = None);
     }
-    let limits = [(report.limits.p99_ms, Hue::Vermillion), (report.limits.median_ms, Hue::Blue)];
+    let limits = [(analysis.limits.p99_ms, Hue::Vermillion), (analysis.limits.median_ms, Hue::Blue)];
     Chart { limits: limits.into_iter().filter_map(|(limit, hue)| Some((limit?, hue))).collect(), ..chart }
 }
 

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{FailoverKind, NodeId, WriteId};
 use labctl_metrics::{Bounds, ExperimentAnalysis, FailoverFigures, Need, RunAnalysis, Survival};
+use labctl_text::{count, grouped, listed};
 
 use super::faults::has_leader_loss;
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, ms};
+use crate::layout::number::{bounds, fixed, maybe, ms};
 use crate::prose::several_runs::quorums_where;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
@@ -22,17 +23,17 @@ const MAX_WRITES: usize = 200;
 const MAX_NODES: usize = 8;
 
 pub(super) const FAILOVER: Topic = Topic {
-    finding: Finding::IfAny(|report| failover_finding(&failovers(&report.runs))),
-    main_results: |report| failover_finding(&failovers(&report.runs)).map(|finding| format!("{finding}.")),
+    finding: Finding::IfAny(|analysis| failover_finding(&failovers(&analysis.runs))),
+    main_results: |analysis| failover_finding(&failovers(&analysis.runs)).map(|finding| format!("{finding}.")),
     ..Topic::new("failover", "Failover", Chapter::Faults, failover_blocks)
 };
 
 pub(super) const SURVIVAL: Topic = Topic {
     needs: &[Need::Stores],
     finding: Finding::IfAny(
-        |report| if is_relevant(&report.runs) { Some(survival_finding(&report.runs)) } else { None },
+        |analysis| if is_relevant(&analysis.runs) { Some(survival_finding(&analysis.runs)) } else { None },
     ),
-    main_results: |report| survival_results(&report.runs),
+    main_results: |analysis| survival_results(&analysis.runs),
     ..Topic::new("survival", "Acknowledged writes that were lost", Chapter::Durability, survival_blocks)
 };
 
@@ -40,8 +41,8 @@ fn failovers(runs: &[RunAnalysis]) -> Vec<&FailoverFigures> {
     runs.iter().filter_map(|run| run.failover.as_ref()).collect()
 }
 
-fn failover_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let all = failovers(&report.runs);
+fn failover_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let all = failovers(&analysis.runs);
     let mut blocks = vec![Block::paragraph(format!("{}.", page.finding()))];
     blocks.extend(all.first().map(|failover| Block::paragraph(documented(failover))));
     blocks.push(Block::Table(failover_table(&all)));
@@ -214,8 +215,8 @@ fn has_loss(survival: &Survival) -> bool {
     survival.lost.is_some_and(|lost| lost.upper > 0)
 }
 
-fn survival_blocks(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let runs = &report.runs;
+fn survival_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let runs = &analysis.runs;
     let lost = runs.iter().flat_map(|run| run.survival.lost_writes.iter().map(|lost| (run.quorum, lost)));
     let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
     let lost = lost_writes("Acknowledged writes that no node held at the end.", lost);

@@ -1,9 +1,11 @@
 //! The table of throughput by system and round.
 
-use crate::layout::document::{Noted, Table};
-use crate::layout::number::{grouped, listed, maybe, percent, short_ms};
-use crate::prose::labels;
 use labctl_metrics::Throughput;
+use labctl_text::{grouped, listed};
+
+use crate::layout::document::{Noted, Table};
+use crate::layout::number::{maybe, percent, short_ms};
+use crate::prose::labels;
 
 /// Tabulates the throughput of each round. Returns `None` if `all` is empty.
 pub(crate) fn throughput(all: &[Throughput]) -> Option<Noted> {

@@ -96,26 +96,26 @@ impl Topic {
     }
 
     /// Returns the finding, or the reason why it is unavailable.
-    pub(crate) fn finding(&self, report: &ExperimentAnalysis) -> Option<String> {
-        let finding = match (self.finding, self.unavailable(report)) {
+    pub(crate) fn finding(&self, analysis: &ExperimentAnalysis) -> Option<String> {
+        let finding = match (self.finding, self.unavailable(analysis)) {
             (Finding::None, _) => return None,
             (_, Some(reason)) => return Some(reason),
-            (Finding::Always(describe), None) => describe(report),
-            (Finding::IfAny(describe), None) => describe(report)?,
+            (Finding::Always(describe), None) => describe(analysis),
+            (Finding::IfAny(describe), None) => describe(analysis)?,
         };
-        Some(self.with_source(report, finding))
+        Some(self.with_source(analysis, finding))
     }
 
-    pub(crate) fn main_results(&self, report: &ExperimentAnalysis) -> Option<String> {
-        if self.unavailable(report).is_some() {
+    pub(crate) fn main_results(&self, analysis: &ExperimentAnalysis) -> Option<String> {
+        if self.unavailable(analysis).is_some() {
             return None;
         }
-        (self.main_results)(report).map(|text| self.with_source(report, text))
+        (self.main_results)(analysis).map(|text| self.with_source(analysis, text))
     }
 
     /// Marks a sentence that is based on polling.
-    fn with_source(&self, report: &ExperimentAnalysis, sentence: String) -> String {
-        if !self.uses_polling(report) {
+    fn with_source(&self, analysis: &ExperimentAnalysis, sentence: String) -> String {
+        if !self.uses_polling(analysis) {
             return sentence;
         }
         // None of these sentences begins with a proper name, so lower-casing is safe.
@@ -124,34 +124,34 @@ impl Topic {
         format!("Based on polling: {}", first.chain(letters).collect::<String>())
     }
 
-    fn uses_polling(&self, report: &ExperimentAnalysis) -> bool {
-        self.needs.contains(&Need::Arrivals) && report.runs.iter().any(|run| run.is_outside)
+    fn uses_polling(&self, analysis: &ExperimentAnalysis) -> bool {
+        self.needs.contains(&Need::Arrivals) && analysis.runs.iter().any(|run| run.is_polled)
     }
 
     /// Explains, without a full stop, which required evidence the system cannot provide.
-    fn unavailable(&self, report: &ExperimentAnalysis) -> Option<String> {
-        let reason = report.runs.iter().find_map(|run| run.withheld(self.needs))?;
+    fn unavailable(&self, analysis: &ExperimentAnalysis) -> Option<String> {
+        let reason = analysis.runs.iter().find_map(|run| run.withheld(self.needs))?;
         Some(format!("Not available: {reason}"))
     }
 
     /// Builds the topic's blocks. The result is empty if the topic does not apply to the experiment.
-    pub(crate) fn render(&self, report: &ExperimentAnalysis, inputs: Inputs<'_>, figures: &mut Figures) -> Blocks {
-        if let Some(reason) = self.unavailable(report) {
+    pub(crate) fn render(&self, analysis: &ExperimentAnalysis, inputs: Inputs<'_>, figures: &mut Figures) -> Blocks {
+        if let Some(reason) = self.unavailable(analysis) {
             return Ok(vec![Block::paragraph(format!("{reason}."))]);
         }
-        let finding = self.finding(report);
+        let finding = self.finding(analysis);
         if finding.is_none() && matches!(self.finding, Finding::IfAny(_)) {
             return Ok(Vec::new());
         }
         let mut page = Page { topic: self, finding: finding.unwrap_or_default(), inputs, figures };
         let mut blocks: Vec<Block> =
-            self.needs.iter().filter_map(|need| missing_evidence(*need, &report.runs)).collect();
-        if self.uses_polling(report) {
+            self.needs.iter().filter_map(|need| missing_evidence(*need, &analysis.runs)).collect();
+        if self.uses_polling(analysis) {
             blocks.push(Block::paragraph(POLLING_NOTE));
         }
-        blocks.extend((self.blocks)(report, &mut page)?);
+        blocks.extend((self.blocks)(analysis, &mut page)?);
         // The summary table keeps its empty columns, because its notes explain the missing values.
-        if self.chapter != Chapter::Overview && report.runs.iter().any(|run| !run.withheld.is_empty()) {
+        if self.chapter != Chapter::Overview && analysis.runs.iter().any(|run| !run.withheld.is_empty()) {
             blocks.iter_mut().for_each(Block::drop_empty_columns);
         }
         Ok(blocks)

@@ -4,6 +4,7 @@ use labctl_core::data::WriteOutcome;
 use labctl_metrics::{
     DistributionPoint, Exemplar, ExperimentAnalysis, FollowerLeg, Need, PlottedWrite, RunAnalysis, WriteTimeline,
 };
+use labctl_text::{capitalized, grouped};
 
 use super::statistics::{BASIS, Statistics, method};
 use crate::charts::copies::{LaneMark, LanePanel, LaneRow, Lanes};
@@ -11,7 +12,7 @@ use crate::charts::rows::{Scatter, ScatterPanel, Shade};
 use crate::charts::shares::{SHOWN, ShareChart, ShareCurve};
 use crate::charts::{Hue, Shape};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{NONE, capitalized, grouped, maybe, ms, percent};
+use crate::layout::number::{NONE, maybe, ms, percent};
 use crate::prose::several_runs::{evenly, first_and_last};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
@@ -26,13 +27,13 @@ const MAX_FOLLOWERS: usize = 9;
 
 pub(super) const DISTRIBUTION: Topic = Topic {
     file: Some("latency_distributions.png"),
-    finding: Finding::Always(|report| fastest_and_slowest(&report.runs)),
+    finding: Finding::Always(|analysis| fastest_and_slowest(&analysis.runs)),
     ..Topic::new("distribution", "Latency distributions", Chapter::Latency, distribution)
 };
 
 pub(super) const LATENCY_OVER_TIME: Topic = Topic {
     file: Some("latency_over_time.png"),
-    finding: Finding::IfAny(|report| halves(&report.runs)),
+    finding: Finding::IfAny(|analysis| halves(&analysis.runs)),
     ..Topic::new("course", "Latency over time", Chapter::Latency, latency_over_time)
 };
 
@@ -43,11 +44,11 @@ pub(super) const TIMELINES: Topic = Topic {
     ..Topic::new("timelines", "Timelines of individual writes", Chapter::Latency, timelines)
 };
 
-fn distribution(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let solid = report.origin().solid();
+fn distribution(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let solid = analysis.origin().solid();
     let steps = format!("Solid lines show the cumulative distribution of the {solid} latencies");
-    let statistics: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
-    let is_predicted = report.runs.iter().any(|run| !run.distribution.predicted.is_empty());
+    let statistics: Vec<Statistics> = analysis.runs.iter().map(Statistics::from_latency).collect();
+    let is_predicted = analysis.runs.iter().any(|run| !run.distribution.predicted.is_empty());
     let (reading, subtitle) = match method(&statistics) {
         Some(method) if is_predicted => (
             format!(
@@ -60,7 +61,7 @@ fn distribution(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let chart = ShareChart {
         x_title: "Latency (ms)",
         y_title: "Acknowledged writes completed (%)",
-        curves: evenly(&report.runs, MAX_CURVES).into_iter().map(curve).collect(),
+        curves: evenly(&analysis.runs, MAX_CURVES).into_iter().map(curve).collect(),
     };
     let cut = chart.cut().map_or_else(String::new, |cut_ms| {
         let beyond = percent(1.0 - SHOWN);
@@ -68,7 +69,7 @@ fn distribution(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     });
     let table = Table::new("Latency in ms.")
         .numbers(&["W", "n", "fastest", "median", "slowest"])
-        .rows(report.runs.iter().map(distribution_row));
+        .rows(analysis.runs.iter().map(distribution_row));
     Ok(vec![page.figure(reading + &cut, &subtitle, table, |title| chart.steps(title))?])
 }
 
@@ -103,21 +104,21 @@ fn latency_range(run: &RunAnalysis) -> Option<String> {
     Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)))
 }
 
-fn latency_over_time(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let shown = evenly(&report.runs, MAX_PANELS);
-    let scatter = scatter(shown.iter().map(|run| panel(run.quorum, &run.course.plotted, Vec::new())).collect());
+fn latency_over_time(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let shown = evenly(&analysis.runs, MAX_PANELS);
+    let scatter = scatter(shown.iter().map(|run| panel(run.quorum, &run.series.plotted, Vec::new())).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
         rejected writes, and rings have an unknown outcome.";
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: unknown outcome.";
     let table =
         Table::new("The number of acknowledged writes in each half of the run, and their median latency in ms.")
             .numbers(&["W", "writes, first half", "median, first half", "writes, second half", "median, second half"])
-            .rows(report.runs.iter().map(halves_row));
+            .rows(analysis.runs.iter().map(halves_row));
     Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
 }
 
 fn halves_row(run: &RunAnalysis) -> Vec<String> {
-    let [(first_n, first), (second_n, second)] = run.course.halves;
+    let [(first_n, first), (second_n, second)] = run.series.halves;
     vec![run.quorum.to_string(), grouped(first_n), maybe(first, ms), grouped(second_n), maybe(second, ms)]
 }
 
@@ -140,7 +141,7 @@ fn halves(runs: &[RunAnalysis]) -> Option<String> {
 }
 
 fn medians_of_halves(run: &RunAnalysis) -> Option<(String, String)> {
-    let [(_, first), (_, second)] = run.course.halves;
+    let [(_, first), (_, second)] = run.series.halves;
     Some((ms(first?), ms(second?)))
 }
 
@@ -164,19 +165,22 @@ fn write_mark(write: &PlottedWrite) -> ((f64, f64), Shape) {
     ((write.start_ms / 1000.0, write.latency_ms), shape)
 }
 
-fn timelines(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+fn timelines(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     // Without the leader's trace, it is unknown which arrivals counted towards the quorum.
-    let traced: Vec<&RunAnalysis> = report.runs.iter().filter(|run| run.has_trace).collect();
+    let traced: Vec<&RunAnalysis> = analysis.runs.iter().filter(|run| run.has_trace).collect();
     let shown = evenly(&traced, MAX_PANELS);
-    let lives: Vec<&WriteTimeline> =
-        shown.iter().flat_map(|run| &run.lives).filter(|timeline| timeline.followers.len() <= MAX_FOLLOWERS).collect();
-    if lives.is_empty() {
+    let timelines: Vec<&WriteTimeline> = shown
+        .iter()
+        .flat_map(|run| &run.timelines)
+        .filter(|timeline| timeline.followers.len() <= MAX_FOLLOWERS)
+        .collect();
+    if timelines.is_empty() {
         let text = "No timeline is shown, because no acknowledged write appears in the replication trace or there are \
             too many followers.";
         return Ok(vec![Block::paragraph(text)]);
     }
-    let lanes = lanes(&lives);
-    let has_ack_delay = report.runs.iter().any(|run| !run.manifest.config.network.has_instant_acks(run.followers()));
+    let lanes = lanes(&timelines);
+    let has_ack_delay = analysis.runs.iter().any(|run| !run.manifest.config.network.has_instant_acks(run.followers()));
     let (ack_note, short_ack_note) = if has_ack_delay {
         (" A dashed line is an acknowledgement in transit.", " Dashed: acknowledgement.")
     } else {
@@ -191,31 +195,31 @@ fn timelines(report: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         "Dot: part of the quorum. Ring: later arrival. Cross: lost. Numbers: acknowledgement order. Vertical line: \
          response.{short_ack_note}"
     );
-    Ok(vec![page.figure(reading, &subtitle, timeline_table(&lives), |title| lanes.scene(title))?])
+    Ok(vec![page.figure(reading, &subtitle, timeline_table(&timelines), |title| lanes.scene(title))?])
 }
 
 /// Describes the slowest write.
-fn slowest(report: &ExperimentAnalysis) -> String {
-    let lives = report.runs.iter().flat_map(|run| &run.lives);
-    let slowest = lives.filter(|timeline| timeline.exemplar == Exemplar::Worst);
+fn slowest(analysis: &ExperimentAnalysis) -> String {
+    let timelines = analysis.runs.iter().flat_map(|run| &run.timelines);
+    let slowest = timelines.filter(|timeline| timeline.exemplar == Exemplar::Worst);
     let Some(worst) = slowest.max_by(|a, b| a.latency_ms.total_cmp(&b.latency_ms)) else {
         return "Timelines of individual writes at each W".to_owned();
     };
     let awaited = worst.followers.iter().filter(|leg| leg.in_quorum);
     let cause = match awaited.max_by_key(|leg| leg.ack_rank) {
         // During a fault, the write may have waited for the leader instead.
-        Some(last) if !report.has_faults() => format!(": it waited for {}", last.follower),
+        Some(last) if !analysis.has_faults() => format!(": it waited for {}", last.follower),
         _ => String::new(),
     };
     format!("The slowest write, at W = {}, took {} ms{cause}", worst.quorum, ms(worst.latency_ms))
 }
 
 /// A row for each W: the median write at the left, the slowest at the right.
-fn lanes(lives: &[&WriteTimeline]) -> Lanes {
+fn lanes(timelines: &[&WriteTimeline]) -> Lanes {
     Lanes {
         x_title: "Time since the request (ms)",
         columns: ["A typical write", "The slowest write"],
-        rows: lives.chunk_by(|a, b| a.quorum == b.quorum).map(lane_row).collect(),
+        rows: timelines.chunk_by(|a, b| a.quorum == b.quorum).map(lane_row).collect(),
     }
 }
 
@@ -253,7 +257,7 @@ fn mark(leg: &FollowerLeg) -> Option<LaneMark> {
     })
 }
 
-fn timeline_table(lives: &[&WriteTimeline]) -> Table {
+fn timeline_table(timelines: &[&WriteTimeline]) -> Table {
     Table::new("Times are in ms since the client's request. Acknowledgements are timed at the leader.")
         .numbers(&["W"])
         .text(&["example"])
@@ -261,7 +265,7 @@ fn timeline_table(lives: &[&WriteTimeline]) -> Table {
         .text(&["key"])
         .numbers(&["response", "quorum reached"])
         .text(&["acknowledgements in order"])
-        .rows(lives.iter().copied().map(timeline_row))
+        .rows(timelines.iter().copied().map(timeline_row))
 }
 
 fn timeline_row(timeline: &WriteTimeline) -> Vec<String> {

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use labctl_advice::{Question, Replica};
-use labctl_report::number::listed;
+use labctl_text::listed;
 
 use super::{Member, Mode, Patroni};
 use crate::current::{Audit, failures};

@@ -4,7 +4,7 @@ use labctl_advice::Question;
 use labctl_core::model::store::{Instructions, Step, Target};
 use labctl_core::programs::shell_word;
 use labctl_metrics::LimitVerdict;
-use labctl_report::number::{count, list_of_choices, listed};
+use labctl_text::{count, list_of_choices, listed};
 
 use super::audit::is_overridden;
 use super::{MODE, Mode, NODE_COUNT, Patroni, STRICT};

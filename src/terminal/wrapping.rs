@@ -5,7 +5,7 @@ use std::os::fd::AsFd;
 use labctl_text::wrap;
 use terminal_size::{Width, terminal_size_of};
 
-use crate::commands::cli::definition;
+use crate::cli::definition;
 
 /// A narrower terminal is left to break the lines itself.
 const MIN_COLUMNS: u16 = 40;
@@ -13,21 +13,21 @@ const HANGING_INDENT: usize = 2;
 /// Precedes each command in the steps that `advise` and `measure` print.
 const COMMAND_INDENT: &str = "    ";
 /// Stands for a space at which a line must not be broken.
-pub(super) const GLUE: &str = "\0";
+pub(crate) const GLUE: &str = "\0";
 
 /// The width of a terminal, or `None` for a file or a pipe.
-pub(super) fn columns(stream: impl AsFd) -> Option<u16> {
+pub(crate) fn columns(stream: impl AsFd) -> Option<u16> {
     terminal_size_of(stream).map(|(Width(columns), _)| columns).filter(|columns| *columns >= MIN_COLUMNS)
 }
 
 /// Wraps `text` if `stream` is a terminal.
-pub(super) fn fit(text: String, stream: impl AsFd) -> String {
+pub(crate) fn fit(text: String, stream: impl AsFd) -> String {
     let Some(columns) = columns(stream) else { return text };
     text.split('\n').map(|line| fit_line(line, columns.into())).collect::<Vec<_>>().join("\n")
 }
 
 /// Like [`fit`], but only for sentences and list items. Tables, settings and indented commands stay as they are.
-pub(super) fn fit_prose(text: String, stream: impl AsFd) -> String {
+pub(crate) fn fit_prose(text: String, stream: impl AsFd) -> String {
     let Some(columns) = columns(stream) else { return text };
     text.split('\n').map(|line| fit_prose_line(line, columns.into())).collect::<Vec<_>>().join("\n")
 }
@@ -48,7 +48,7 @@ fn glue_arguments(line: &str) -> String {
     words.map(|word| if word.starts_with("--") { word.replace(' ', GLUE) } else { word.to_owned() }).collect()
 }
 
-pub(super) fn fit_line(line: &str, columns: usize) -> String {
+pub(crate) fn fit_line(line: &str, columns: usize) -> String {
     if line.chars().count() <= columns {
         return line.replace(GLUE, " ");
     }

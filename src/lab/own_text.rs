@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use labctl_core::data::Checksums;
 use labctl_report::{Notes, NotesError, Presentation};
 
-use super::experiments::similar_file;
-use crate::commands::cli::Paths;
+use crate::cli::Paths;
+use crate::lab::experiments::similar_file;
 
 /// The project's directory is that of the configuration file, which need not exist.
 fn project(paths: &Paths) -> &Path {
@@ -18,16 +18,16 @@ fn file(paths: &Paths) -> PathBuf {
 }
 
 /// A recipe is part of a generated report, so the next report would archive any edit in its directory.
-pub(super) fn is_recipe(paths: &Paths) -> bool {
+pub(crate) fn is_recipe(paths: &Paths) -> bool {
     paths.config.ends_with("recipe.toml")
 }
 
-pub(super) fn read(paths: &Paths, presentation: &Presentation) -> Result<Option<Notes>, NotesError> {
+pub(crate) fn read(paths: &Paths, presentation: &Presentation) -> Result<Option<Notes>, NotesError> {
     presentation.read_notes(project(paths))
 }
 
 /// The line that follows the report's location while there are no notes.
-pub(super) fn hint(paths: &Paths) -> Option<String> {
+pub(crate) fn hint(paths: &Paths) -> Option<String> {
     if file(paths).exists() {
         return None;
     }
@@ -39,14 +39,14 @@ pub(super) fn hint(paths: &Paths) -> Option<String> {
 }
 
 /// The page of the report in `folder` that the user has edited, if any.
-pub(super) fn edited_page(folder: &Path) -> Option<&'static str> {
+pub(crate) fn edited_page(folder: &Path) -> Option<&'static str> {
     let recorded = Checksums::read(folder);
     let is_edited = |page: &&str| folder.join(page).is_file() && !recorded.matches(folder, Path::new(page));
     if recorded.is_empty() { None } else { ["report.md", "report.html"].into_iter().find(is_edited) }
 }
 
 /// Says where the user's edits went, and how to keep them in the report.
-pub(super) fn explain_archived_edits(paths: &Paths, archived_page: &Path) -> String {
+pub(crate) fn explain_archived_edits(paths: &Paths, archived_page: &Path) -> String {
     let (page, notes) = (archived_page.display(), file(paths));
     format!("your edits are in {page}; to keep your own text in the report, write it in {}", notes.display())
 }

@@ -9,11 +9,10 @@ use labctl_core::model::{LinkOrder, ignore_poison};
 use labctl_run::catalog;
 use labctl_run::discovery::ComposeValues;
 
-use crate::commands::cli::Paths;
-use crate::commands::exit::NextSteps;
-use crate::commands::output::note;
-use crate::commands::{experiments, own_nodes};
-use crate::lab::Definition;
+use crate::cli::Paths;
+use crate::exit::NextSteps;
+use crate::lab::{Definition, experiments, own_nodes};
+use crate::terminal::output::note;
 
 pub(crate) struct Lab {
     pub paths: Paths,

@@ -12,7 +12,7 @@ use rustix::termios::tcgetpgrp;
 const REDRAWS_PER_S: u8 = 20;
 
 /// Standard error, or a hidden target if that cannot show bars or another program may write to the same terminal.
-pub(super) fn bar_target() -> ProgressDrawTarget {
+pub(crate) fn bar_target() -> ProgressDrawTarget {
     if ProgressDrawTarget::stderr().is_hidden() || is_stdout_piped() || is_in_background() {
         return ProgressDrawTarget::hidden();
     }

@@ -19,7 +19,7 @@ const SOCKET: &str = "/var/run/docker.sock";
 
 /// When running as root in a container, re-executes labctl as the owner of the current directory, so that the user owns
 /// the output files. The process takes the Docker socket's group to keep access to the engine.
-pub(super) fn become_folder_owner() {
+pub(crate) fn become_folder_owner() {
     let owner = fs::metadata(".").map_or(0, |folder| folder.uid());
     if owner == 0 || !geteuid().is_root() || !Path::new(IN_CONTAINER).exists() {
         return;
@@ -36,7 +36,7 @@ pub(super) fn become_folder_owner() {
 }
 
 /// Fails if labctl runs in its image, and `path` would be removed with the container.
-pub(super) fn check_mounted(path: &Path) -> anyhow::Result<()> {
+pub(crate) fn check_mounted(path: &Path) -> anyhow::Result<()> {
     // The processes that labctl starts to grade a class use temporary directories on purpose.
     let Some(command) = OwnContainer::image_command().filter(|_| parent_id() <= 1) else { return Ok(()) };
     let mounts = read_proc("self/mountinfo")?;
@@ -54,7 +54,7 @@ pub(super) fn check_mounted(path: &Path) -> anyhow::Result<()> {
 }
 
 /// In labctl's image, adds the limit that an error has met. A limit that is known already is not repeated.
-pub(super) fn explain(error: anyhow::Error) -> anyhow::Error {
+pub(crate) fn explain(error: anyhow::Error) -> anyhow::Error {
     let limit = if matches!(error.downcast_ref(), Some(ClusterError::Program(NoProgram::Missing(_)))) {
         ImageLimit::Program.if_in_image()
     } else if names_outside_path(&format!("{error:#}"), env::args_os()) {
@@ -80,7 +80,7 @@ fn names_outside_path(message: &str, arguments: impl Iterator<Item = OsString>) 
 }
 
 /// The name of a directory, as the user knows it. In labctl's image, that is the name of the mount's source.
-pub(super) fn directory_name(directory: &Path) -> Option<String> {
+pub(crate) fn directory_name(directory: &Path) -> Option<String> {
     let mut directory = Path::new(".").join(directory).canonicalize().ok()?;
     if OwnContainer::image_command().is_some() {
         directory = mount_source(&directory, &read_proc("self/mountinfo").ok()?).unwrap_or(directory);

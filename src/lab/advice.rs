@@ -1,23 +1,19 @@
 //! The lines with which `run`, `check-consistency` and `report` end: the remarks that a command has collected, and then
 //! the [`State`] of the lab.
 
-mod closing;
-mod file;
-
 use std::path::Path;
 
 use labctl_core::data::{DataError, DataFolder, SavedExperiment};
 use labctl_core::model::Quorum;
 use labctl_run::execute::Plan;
 
-use super::exit;
-use crate::commands::cli::{Exit, Paths};
-use crate::lab::{Invocation, Planned, Results, State, remember_flags};
-
-pub(super) use self::file::Lab;
+use super::closing;
+use super::{Invocation, Lab, Planned, Results, State, remember_flags};
+use crate::cli::{Exit, Paths};
+use crate::exit;
 
 /// Runs a command that works from saved data, and then prints the closing lines.
-pub(super) fn with<T>(paths: &Paths, command: impl FnOnce(&Lab) -> anyhow::Result<T>) -> anyhow::Result<T> {
+pub(crate) fn with<T>(paths: &Paths, command: impl FnOnce(&Lab) -> anyhow::Result<T>) -> anyhow::Result<T> {
     let lab = Lab::read(paths);
     let result = command(&lab);
     advise(&lab, state_after_damage(&lab, &result).as_slice());
@@ -25,7 +21,7 @@ pub(super) fn with<T>(paths: &Paths, command: impl FnOnce(&Lab) -> anyhow::Resul
 }
 
 /// Adds the state of each experiment to the closing lines, and returns those states.
-pub(super) fn compare(lab: &Lab, all: &[SavedExperiment<'_>]) -> Vec<State> {
+pub(crate) fn compare(lab: &Lab, all: &[SavedExperiment<'_>]) -> Vec<State> {
     let mut states = Vec::new();
     // The default experiment is loaded first, and only the last state gets a command.
     for saved in all.iter().rev() {
@@ -36,12 +32,12 @@ pub(super) fn compare(lab: &Lab, all: &[SavedExperiment<'_>]) -> Vec<State> {
     states
 }
 
-pub(super) fn results(lab: &Lab, folder: &DataFolder) -> Option<Results> {
+pub(crate) fn results(lab: &Lab, folder: &DataFolder) -> Option<Results> {
     Results::read(folder, |run| lab.definition(&run.experiment, &run.config, folder))
 }
 
 /// Ends a run of the default experiment, which found the `earlier` results. Records its flags if it `has_saved` a run.
-pub(super) fn end_run(
+pub(crate) fn end_run(
     lab: &Lab,
     plan: &Plan,
     earlier: Option<&Results>,

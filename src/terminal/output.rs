@@ -23,17 +23,17 @@ use labctl_report::document;
 use labctl_text::{without_controls, wrap};
 use serde::{Serialize, Serializer};
 
-use super::bar_target::bar_target;
-use super::wrapping::{columns, fit, fit_prose};
-use crate::commands::cli::{CompareFormat, Exit, Paths};
+use crate::cli::{CompareFormat, Exit, Paths};
+use crate::terminal::bar_target::bar_target;
+use crate::terminal::wrapping::{columns, fit, fit_prose};
 
 /// The progress bars on stderr. Other output appears above them.
-pub(super) fn bars() -> &'static MultiProgress {
+pub(crate) fn bars() -> &'static MultiProgress {
     static BARS: LazyLock<MultiProgress> = LazyLock::new(|| MultiProgress::with_draw_target(bar_target()));
     &BARS
 }
 
-pub(super) fn bar_style(template: &str) -> ProgressStyle {
+pub(crate) fn bar_style(template: &str) -> ProgressStyle {
     ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar()).progress_chars("━╸ ")
 }
 
@@ -45,7 +45,7 @@ static HIDDEN: LazyLock<Mutex<(Secrets, String)>> = LazyLock::new(|| {
 });
 
 /// Removes the credentials of an experiment from all later output.
-pub(super) fn hide_credentials(experiment: &Experiment) {
+pub(crate) fn hide_credentials(experiment: &Experiment) {
     let system = &experiment.system;
     let (secrets, own_text) = &mut *ignore_poison(HIDDEN.lock());
     secrets.merge(system.settings.secrets());
@@ -53,7 +53,7 @@ pub(super) fn hide_credentials(experiment: &Experiment) {
     own_text.push_str(&format!("{name}\n{}\n{}\n", system.name, system.settings.folder().display()));
 }
 
-pub(super) fn redacted(text: impl fmt::Display) -> String {
+pub(crate) fn redacted(text: impl fmt::Display) -> String {
     let (mut secrets, own_text) = ignore_poison(HIDDEN.lock()).clone();
     secrets.merge(Secrets::of_projects());
     secrets.allow_values_in(&own_text);
@@ -63,24 +63,24 @@ pub(super) fn redacted(text: impl fmt::Display) -> String {
 static LAST_PRINTED: Mutex<Option<Instant>> = Mutex::new(None);
 
 /// The time of the latest diagnostic or result.
-pub(super) fn last_printed() -> Option<Instant> {
+pub(crate) fn last_printed() -> Option<Instant> {
     *ignore_poison(LAST_PRINTED.lock())
 }
 
 /// Prints a diagnostic. Write errors are ignored, so that a closed stderr cannot fail a command.
-pub(super) fn aside(text: fmt::Arguments<'_>) {
+pub(crate) fn aside(text: fmt::Arguments<'_>) {
     *ignore_poison(LAST_PRINTED.lock()) = Some(Instant::now());
     print_error(&redacted(text));
 }
 
 /// Prints a message that contains no credentials. If stderr is closed, the exit code still reports a failure.
-pub(super) fn print_error(message: &str) {
+pub(crate) fn print_error(message: &str) {
     let text = fit(format!("labctl: {}", without_controls(message)), io::stderr());
     let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));
 }
 
 /// Prints a diagnostic unless it has appeared before. Discovery and every round prepare the same backend.
-pub(super) fn note_once(text: &str) {
+pub(crate) fn note_once(text: &str) {
     static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if ignore_poison(PRINTED.lock()).insert(text.to_owned()) {
         aside(format_args!("{text}"));
@@ -88,7 +88,7 @@ pub(super) fn note_once(text: &str) {
 }
 
 /// Writes the PNG file for `--figure`.
-pub(super) fn write_figure(file: &Path, scene: &Scene) -> anyhow::Result<()> {
+pub(crate) fn write_figure(file: &Path, scene: &Scene) -> anyhow::Result<()> {
     write_file(file, &scene.png()?).context("--figure")
 }
 
@@ -96,14 +96,14 @@ pub(super) fn write_figure(file: &Path, scene: &Scene) -> anyhow::Result<()> {
 static IS_STDOUT_TAKEN: AtomicBool = AtomicBool::new(false);
 
 /// Checks the destination of an output option. Call this before the work starts. See [`output::check`].
-pub(super) fn check_output(file: &Path, inputs: impl IntoIterator<Item: AsRef<Path>>) -> anyhow::Result<()> {
-    super::container::check_mounted(file)?;
+pub(crate) fn check_output(file: &Path, inputs: impl IntoIterator<Item: AsRef<Path>>) -> anyhow::Result<()> {
+    crate::container::check_mounted(file)?;
     IS_STDOUT_TAKEN.fetch_or(output::is_standard_output(file), Ordering::Relaxed);
     Ok(output::check(file, inputs)?)
 }
 
 /// Writes an output file. See [`output`].
-pub(super) fn write_file(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
+pub(crate) fn write_file(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
     IS_STDOUT_TAKEN.fetch_or(output::is_standard_output(file), Ordering::Relaxed);
     Ok(output::write(file, bytes)?)
 }
@@ -111,13 +111,13 @@ pub(super) fn write_file(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
 /// `eprintln!` that never panics, see [`aside`].
 macro_rules! note {
     ($($text:tt)*) => {
-        $crate::commands::output::aside(format_args!($($text)*))
+        $crate::terminal::output::aside(format_args!($($text)*))
     };
 }
-pub(super) use note;
+pub(crate) use note;
 
 /// Warns about settings that have no effect.
-pub(super) fn warn<'w>(paths: &Paths, warnings: impl IntoIterator<Item = &'w Warning>) {
+pub(crate) fn warn<'w>(paths: &Paths, warnings: impl IntoIterator<Item = &'w Warning>) {
     for Warning { problem, .. } in warnings {
         note!("warning: {}:{problem}", paths.config.display());
     }
@@ -128,17 +128,17 @@ static FAILED: AtomicBool = AtomicBool::new(false);
 
 /// Prints a line of results, wrapped if it goes to a terminal. Credentials are removed first, because a line break
 /// could hide one.
-pub(super) fn line(text: fmt::Arguments<'_>) {
+pub(crate) fn line(text: fmt::Arguments<'_>) {
     print_result(&fit(without_controls(&redacted(text)), io::stdout()));
 }
 
 /// Prints results that must not be wrapped, because they are data or contain commands for other programs.
-pub(super) fn verbatim(text: impl fmt::Display) {
+pub(crate) fn verbatim(text: impl fmt::Display) {
     print_result(&redacted(text));
 }
 
 /// Prints the advice of `advise` or `measure`. On a terminal, only its prose is wrapped.
-pub(super) fn say_advice(text: impl fmt::Display) {
+pub(crate) fn say_advice(text: impl fmt::Display) {
     print_result(&fit_prose(redacted(text), io::stdout()));
 }
 
@@ -164,14 +164,14 @@ fn check(printed: io::Result<()>) {
 }
 
 /// Returns whether writing to stdout failed for a reason other than a closed pipe.
-pub(super) fn has_failed() -> bool {
+pub(crate) fn has_failed() -> bool {
     // Flush first, so that an error in buffered output is detected.
     check(io::stdout().flush());
     FAILED.load(Ordering::Relaxed)
 }
 
 /// Prints clap's message: help and version are results, everything else is a usage error.
-pub(super) fn usage(error: &clap::Error) -> Exit {
+pub(crate) fn usage(error: &clap::Error) -> Exit {
     let printed = mask_passwords(error).as_ref().unwrap_or(error).print();
     if error.use_stderr() {
         return Exit::Usage;
@@ -192,25 +192,25 @@ fn mask_passwords(error: &clap::Error) -> Option<clap::Error> {
 
 /// Serializes paths as text, with U+FFFD for bytes that are not UTF-8. serde itself would refuse such
 /// a path, and with it the whole result.
-pub(super) fn paths_as_text<S: Serializer>(paths: &[PathBuf], serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn paths_as_text<S: Serializer>(paths: &[PathBuf], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(paths.iter().map(|path| path.to_string_lossy()))
 }
 
 /// `println!` for results, see [`line`].
 macro_rules! say {
     ($($text:tt)*) => {
-        $crate::commands::output::line(format_args!($($text)*))
+        $crate::terminal::output::line(format_args!($($text)*))
     };
 }
-pub(super) use say;
+pub(crate) use say;
 
-pub(super) fn say_json(result: &impl Serialize) -> serde_json::Result<()> {
+pub(crate) fn say_json(result: &impl Serialize) -> serde_json::Result<()> {
     verbatim(serde_json::to_string_pretty(result)?);
     Ok(())
 }
 
 /// Builds a left-aligned table with a rule below the header.
-pub(super) fn table_of_words(
+pub(crate) fn table_of_words(
     header: impl IntoIterator<Item = impl Into<String>>,
     rows: impl IntoIterator<Item = impl IntoIterator<Item = String>>,
 ) -> Table {
@@ -252,7 +252,7 @@ fn wrap_cells(table: &mut Table, width: u16) {
 }
 
 /// Builds a right-aligned table.
-pub(super) fn table_of_figures(
+pub(crate) fn table_of_figures(
     header: impl IntoIterator<Item = impl Into<String>>,
     rows: impl IntoIterator<Item = impl IntoIterator<Item = String>>,
 ) -> Table {
@@ -264,16 +264,16 @@ pub(super) fn table_of_figures(
 }
 
 /// How a comparison is laid out: for a terminal, or as Markdown.
-pub(super) struct Layout {
-    pub(super) heading: &'static str,
+pub(crate) struct Layout {
+    pub(crate) heading: &'static str,
     /// The prefix of each list item.
-    pub(super) item: &'static str,
+    pub(crate) item: &'static str,
     is_markdown: bool,
 }
 
 impl Layout {
     /// Prints a comparison as JSON, or as the text that `render` returns.
-    pub(super) fn say(
+    pub(crate) fn say(
         format: CompareFormat,
         comparison: &impl Serialize,
         render: impl Fn(&Self) -> String,
@@ -289,7 +289,7 @@ impl Layout {
     }
 
     /// Formats a report table, wrapping its headings for a terminal.
-    pub(super) fn rendered(&self, table: &document::Table) -> String {
+    pub(crate) fn rendered(&self, table: &document::Table) -> String {
         let names = table.columns.iter().map(|column| &column.name);
         let names =
             names.map(|name| if self.is_markdown { name.clone() } else { wrap(name, HEADING_WIDTH).join("\n") });
@@ -297,12 +297,12 @@ impl Layout {
     }
 
     /// Formats one sentence per line.
-    pub(super) fn list(&self, sentences: &[String]) -> String {
+    pub(crate) fn list(&self, sentences: &[String]) -> String {
         let lines: String = sentences.iter().map(|sentence| format!("{}{sentence}\n", self.item)).collect();
         if lines.is_empty() { lines } else { format!("\n{lines}") }
     }
 
-    pub(super) fn table(
+    pub(crate) fn table(
         &self,
         header: impl IntoIterator<Item = impl Into<String>>,
         rows: impl Iterator<Item = Vec<String>>,
@@ -325,6 +325,6 @@ fn width() -> u16 {
     columns(io::stdout()).map_or(MAX_WIDTH, |columns| columns.min(MAX_WIDTH))
 }
 
-pub(super) fn wrapped(text: &str) -> String {
+pub(crate) fn wrapped(text: &str) -> String {
     wrap(text, width().into()).join("\n")
 }

@@ -11,12 +11,12 @@ use labctl_run::sim::SimError;
 use labctl_run::systems::SessionError;
 use rustix::io::Errno;
 
-use super::output::redacted;
-use crate::commands::cli::Exit;
+use crate::cli::Exit;
+use crate::terminal::output::redacted;
 
 /// The context of an error whose message is followed by these lines.
 #[derive(Debug)]
-pub(super) struct NextSteps(pub(super) Vec<String>);
+pub(crate) struct NextSteps(pub(crate) Vec<String>);
 
 impl fmt::Display for NextSteps {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -26,7 +26,7 @@ impl fmt::Display for NextSteps {
 
 /// The exit code for an error. A local resource failure anywhere in the chain of causes takes precedence; otherwise the
 /// first recognized cause determines the code.
-pub(super) fn code(error: &anyhow::Error) -> Exit {
+pub(crate) fn code(error: &anyhow::Error) -> Exit {
     if error.chain().any(is_resource_failure) {
         return Exit::Machine;
     }
@@ -92,7 +92,7 @@ fn is_machine_kind(error: &io::Error) -> bool {
 
 /// Formats an error and its causes on one line, skipping a cause that the preceding message already includes. Further
 /// lines may explain the limits of labctl's container, or name the next command.
-pub(super) fn message(error: &anyhow::Error) -> String {
+pub(crate) fn message(error: &anyhow::Error) -> String {
     let limit = error.downcast_ref::<ImageLimit>().map(ToString::to_string);
     let steps = error.downcast_ref::<NextSteps>().map(ToString::to_string);
     let last_lines: Vec<String> = limit.into_iter().chain(steps).collect();

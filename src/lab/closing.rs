@@ -2,13 +2,13 @@
 
 use labctl_core::model::file_list;
 use labctl_core::suggestion::Suggestion;
-use labctl_report::number::listed;
+use labctl_text::listed;
 
-use crate::commands::cli::Paths;
+use crate::cli::Paths;
 use crate::lab::{Gaps, Remedy, Situation, State};
 
 /// The state, followed by its command if `advises`.
-pub(super) fn line(paths: &Paths, state: &State, advises: bool) -> String {
+pub(crate) fn line(paths: &Paths, state: &State, advises: bool) -> String {
     let folder = state.folder.display();
     let file = paths.config.display();
     let lacks = lacks(&state.gaps);

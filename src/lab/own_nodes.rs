@@ -8,17 +8,17 @@ use labctl_core::config::BackendChoice;
 use labctl_core::input::text_of;
 use labctl_core::paths::list;
 use labctl_core::suggestion::Suggestion;
-use labctl_report::number::list_of_choices;
 use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located, NAME, Purpose};
+use labctl_text::list_of_choices;
 use tokio_util::sync::CancellationToken;
 
-use super::experiments::{FILE, is_configured, note_unused_mapping, parent_lab};
-use super::output::{note, note_once};
-use crate::commands::cli::{Conformance, Paths};
+use crate::cli::{Conformance, Paths};
+use crate::lab::experiments::{FILE, is_configured, note_unused_mapping, parent_lab};
+use crate::terminal::output::{note, note_once};
 
 /// The Compose files that a command may use. `None` if the configuration applies, or if the experiments in `names` or the
 /// `backend` of the command line select the catalog.
-pub(super) fn candidates(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> Option<Located> {
+pub(crate) fn candidates(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> Option<Located> {
     if is_configured(paths) || names.iter().any(|name| *name != NAME) || backend == Some(BackendChoice::Sim) {
         return None;
     }
@@ -27,7 +27,7 @@ pub(super) fn candidates(paths: &Paths, names: &[&str], backend: Option<BackendC
 
 /// The Compose file whose nodes to use, or `None` if there is no sign of the user's nodes. `built_in` is the command that
 /// uses the built-in node regardless.
-pub(super) fn lab(
+pub(crate) fn lab(
     paths: &Paths,
     located: &Located,
     backend: Option<BackendChoice>,
@@ -44,7 +44,7 @@ pub(super) fn lab(
 }
 
 /// Like [`lab`], for a grade, which is of the built-in node only if the user has configured or named its experiment.
-pub(super) fn lab_to_check(paths: &Paths, names: &[&str], args: &Conformance) -> anyhow::Result<Option<PathBuf>> {
+pub(crate) fn lab_to_check(paths: &Paths, names: &[&str], args: &Conformance) -> anyhow::Result<Option<PathBuf>> {
     let backend = args.backend;
     let Some(located) = candidates(paths, names, None) else { return Ok(None) };
     if args.mapping.is_some() && located.labs.is_empty() {
@@ -112,7 +112,7 @@ fn check_backend(file: &Path, backend: Option<BackendChoice>) -> anyhow::Result<
 }
 
 /// Discovers the mapping of the nodes in a Compose file, and prints it.
-pub(super) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
+pub(crate) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
     note_unused_mapping(file);
     let (found, leftover) = match discovery::discover(Purpose::Experiment, file, hints, note_once, cancel).await {
         Ok(found) => found,

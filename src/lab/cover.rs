@@ -12,8 +12,8 @@ use labctl_core::input::{MIB, read_file};
 use labctl_report::Presentation;
 use serde::{Deserialize, Serialize};
 
-use super::lab::Lab;
-use super::output::write_file;
+use crate::lab::Lab;
+use crate::terminal::output::write_file;
 
 /// The file in the report directory that contains the [`Flags`].
 const FILE: &str = ".cover.json";
@@ -39,9 +39,9 @@ struct Flag {
 }
 
 /// The title and author of one experiment's report.
-pub(super) struct ChosenCover {
-    pub(super) title: Option<String>,
-    pub(super) author: Option<String>,
+pub(crate) struct ChosenCover {
+    pub(crate) title: Option<String>,
+    pub(crate) author: Option<String>,
     path: PathBuf,
     /// The contents of the file.
     earlier: Flags,
@@ -50,7 +50,7 @@ pub(super) struct ChosenCover {
 
 impl ChosenCover {
     /// Combines the flags in `given`, the remembered flags and the configuration. An empty flag forgets its predecessor.
-    pub(super) fn new(lab: &Lab, name: &ExperimentName, given: &Presentation) -> anyhow::Result<Self> {
+    pub(crate) fn new(lab: &Lab, name: &ExperimentName, given: &Presentation) -> anyhow::Result<Self> {
         let path = lab.paths.report.join(FILE);
         let earlier = read(&path)
             .with_context(|| format!("{}: cannot read the saved title and author; delete this file", path.display()))?;
@@ -74,7 +74,7 @@ impl ChosenCover {
     }
 
     /// Records a report's `--templates`. Returns the previous report's, unless they are still in use.
-    pub(super) fn replace_templates(&mut self, name: &ExperimentName, dir: Option<&Path>) -> Option<String> {
+    pub(crate) fn replace_templates(&mut self, name: &ExperimentName, dir: Option<&Path>) -> Option<String> {
         let previous = self.flags.templates.remove(name);
         self.flags.templates.extend(dir.map(|dir| (name.clone(), dir.display().to_string())));
         previous
@@ -82,7 +82,7 @@ impl ChosenCover {
     }
 
     /// Saves the flags for later reports.
-    pub(super) fn remember(&self) -> anyhow::Result<()> {
+    pub(crate) fn remember(&self) -> anyhow::Result<()> {
         if self.flags == self.earlier {
             return Ok(());
         }

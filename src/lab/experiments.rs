@@ -15,18 +15,18 @@ use labctl_run::systems::{KINDS, system_of};
 use labctl_run::{catalog, discovery};
 use labctl_text::count;
 
-use super::output::{self, note, say};
-use crate::commands::cli::{Exit, ExperimentSelection, Paths};
+use crate::cli::{Exit, ExperimentSelection, Paths};
+use crate::terminal::output::{self, note, say};
 
 /// The file that is read unless `--config` names another one.
-pub(super) const FILE: &str = "experiments.toml";
+pub(crate) const FILE: &str = "experiments.toml";
 
 /// The maximum edit distance at which a name is considered a typo.
 const MAX_TYPO_DISTANCE: usize = 2;
 
 impl Paths {
     /// Adds the path options of this invocation to a command.
-    pub(super) fn suggest(&self, command: Suggestion) -> Suggestion {
+    pub(crate) fn suggest(&self, command: Suggestion) -> Suggestion {
         command.path_unless("--config", &self.config, FILE).path_unless("--data", &self.data, "data").path_unless(
             "--report",
             &self.report,
@@ -36,12 +36,12 @@ impl Paths {
 }
 
 /// Reads the configuration. If the default file does not exist, returns the whole catalog instead.
-pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
+pub(crate) fn read(paths: &Paths) -> anyhow::Result<Config> {
     read_file(paths)?.map_or_else(|| built_in(paths), Ok)
 }
 
 /// Returns `None` if the default file does not exist.
-pub(super) fn read_file(paths: &Paths) -> anyhow::Result<Option<Config>> {
+pub(crate) fn read_file(paths: &Paths) -> anyhow::Result<Option<Config>> {
     let file = &paths.config;
     match Config::read(file, &KINDS) {
         Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound && file == Path::new(FILE) => {}
@@ -52,7 +52,7 @@ pub(super) fn read_file(paths: &Paths) -> anyhow::Result<Option<Config>> {
 }
 
 /// The whole catalog, with a note on the alternative.
-pub(super) fn built_in(paths: &Paths) -> anyhow::Result<Config> {
+pub(crate) fn built_in(paths: &Paths) -> anyhow::Result<Config> {
     let labs = discovery::locate(Path::new(".")).labs;
     match (labs.iter().find(|file| !file.with_file_name(FILE).exists()), parent_lab(paths)) {
         (Some(file), _) => note!(
@@ -66,25 +66,25 @@ pub(super) fn built_in(paths: &Paths) -> anyhow::Result<Config> {
 }
 
 /// The nearest parent directory with a configuration file, such as `..`, if this directory has none.
-pub(super) fn parent_lab(paths: &Paths) -> Option<PathBuf> {
+pub(crate) fn parent_lab(paths: &Paths) -> Option<PathBuf> {
     let levels = std::env::current_dir().ok()?.ancestors().position(|folder| folder.join(FILE).is_file())?;
     if is_configured(paths) { None } else { Some(std::iter::repeat_n("..", levels).collect()) }
 }
 
 /// Whether the user has a configuration file, or evidently meant to have one.
-pub(super) fn is_configured(paths: &Paths) -> bool {
+pub(crate) fn is_configured(paths: &Paths) -> bool {
     paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new("."), FILE).is_some()
 }
 
 /// Points out the configuration of a lab in a subdirectory, which applies only to commands that run there.
-pub(super) fn note_unused_mapping(lab: &Path) {
+pub(crate) fn note_unused_mapping(lab: &Path) {
     if let Some(folder) = lab.parent().filter(|folder| *folder != Path::new("") && folder.join(FILE).exists()) {
         note!("not using {}; to use it, run labctl in {}", folder.join(FILE).display(), folder.display());
     }
 }
 
 /// A file in `folder` whose name looks like a misspelling of `expected`.
-pub(super) fn similar_file(folder: &Path, expected: &str) -> Option<String> {
+pub(crate) fn similar_file(folder: &Path, expected: &str) -> Option<String> {
     let names = folder.read_dir().ok()?.flatten().filter_map(|entry| entry.file_name().into_string().ok());
     let is_similar = |name: &String| {
         let name = name.to_lowercase();
@@ -94,7 +94,7 @@ pub(super) fn similar_file(folder: &Path, expected: &str) -> Option<String> {
 }
 
 /// The experiments that `-e` selects, or the default experiment. `all` means all experiments of `config`.
-pub(super) fn select(
+pub(crate) fn select(
     config: &Config,
     selection: Option<&ExperimentSelection>,
 ) -> anyhow::Result<Vec<(ExperimentName, Experiment)>> {
@@ -106,14 +106,14 @@ pub(super) fn select(
 }
 
 /// The named experiment, or the default experiment.
-pub(super) fn find(config: &Config, name: Option<&ExperimentName>) -> anyhow::Result<(ExperimentName, Experiment)> {
+pub(crate) fn find(config: &Config, name: Option<&ExperimentName>) -> anyhow::Result<(ExperimentName, Experiment)> {
     let name = name.unwrap_or(&config.default);
     let experiment = lookup(config, name)?.ok_or_else(|| unknown(name, config.experiments.keys()))?;
     Ok((name.clone(), experiment))
 }
 
 /// Looks for an experiment in the user's configuration, and then in the catalog.
-pub(super) fn lookup(config: &Config, name: &ExperimentName) -> Result<Option<Experiment>, ConfigError> {
+pub(crate) fn lookup(config: &Config, name: &ExperimentName) -> Result<Option<Experiment>, ConfigError> {
     let mut config = config.clone();
     if let Some(entry) = catalog::find(name).filter(|_| !config.experiments.contains_key(name)) {
         config.import(entry.text, Path::new(catalog::ORIGIN), &KINDS)?;
@@ -122,7 +122,7 @@ pub(super) fn lookup(config: &Config, name: &ExperimentName) -> Result<Option<Ex
 }
 
 /// The error for a name that is neither in `defined` nor in the catalog.
-pub(super) fn unknown<'n>(
+pub(crate) fn unknown<'n>(
     name: &ExperimentName,
     defined: impl IntoIterator<Item = &'n ExperimentName>,
 ) -> anyhow::Error {
@@ -140,7 +140,7 @@ pub(super) fn unknown<'n>(
 
 /// Warns about the user's experiments whose names look like a misspelling of one of the `used` names. A misspelled table
 /// defines a new experiment, so it is no error.
-pub(super) fn name_warnings(config: &Config, paths: &Paths, used: &[&ExperimentName]) -> Vec<String> {
+pub(crate) fn name_warnings(config: &Config, paths: &Paths, used: &[&ExperimentName]) -> Vec<String> {
     let mut warnings = Vec::new();
     for name in config.experiments.keys().filter(|name| **name != config.default && catalog::find(name).is_none()) {
         if let Some(meant) = used.iter().find(|other| is_misspelling(name.as_str(), other.as_str())) {
@@ -162,7 +162,7 @@ fn is_misspelling(name: &str, other: &str) -> bool {
 }
 
 /// `labctl validate`: checks the configuration and describes each experiment.
-pub(super) fn validate(paths: &Paths) -> anyhow::Result<Exit> {
+pub(crate) fn validate(paths: &Paths) -> anyhow::Result<Exit> {
     let config = Config::read(&paths.config, &KINDS)?;
     let built_in: Vec<ExperimentName> = catalog::entries().map(|entry| entry.name).collect();
     let used: Vec<_> = [&config.default].into_iter().chain(config.experiments.keys()).chain(&built_in).collect();
@@ -239,7 +239,7 @@ fn limits(experiment: &Experiment) -> Option<String> {
 
 /// Describes the network without per-follower overrides. `order` is omitted for systems with a replicated log, where it
 /// has no effect.
-pub(super) fn network_in_words(experiment: &Experiment) -> String {
+pub(crate) fn network_in_words(experiment: &Experiment) -> String {
     let network = &experiment.network;
     let common = network.has_common_delays(experiment.followers).then(|| network.common_delays_in_words());
     let has_log = system_of(experiment).is_ok_and(|system| system.capabilities().ordered_log);

@@ -7,19 +7,19 @@ use indicatif::ProgressBar;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-use super::output::{bar_style, bars, last_printed, note};
+use crate::terminal::output::{bar_style, bars, last_printed, note};
 
 const MAX_SILENCE: Duration = Duration::from_secs(15);
 const TICK: Duration = Duration::from_secs(1);
 
 /// The heartbeat ends when this is dropped.
-pub(super) struct Heartbeat {
+pub(crate) struct Heartbeat {
     task: JoinHandle<()>,
     counter: ProgressBar,
 }
 
 /// Counts the seconds below the other output. If the bars are hidden, prints a line after each silence instead.
-pub(super) fn start() -> Heartbeat {
+pub(crate) fn start() -> Heartbeat {
     let counter = bars().add(ProgressBar::no_length().with_style(bar_style("{msg}")));
     let task =
         if bars().is_hidden() { tokio::spawn(break_silences()) } else { tokio::spawn(count_seconds(counter.clone())) };
@@ -27,7 +27,7 @@ pub(super) fn start() -> Heartbeat {
 }
 
 /// For a command that has its own bar: prints progress lines on a terminal that does not show the bar.
-pub(super) fn start_if_bar_is_hidden() -> Option<Heartbeat> {
+pub(crate) fn start_if_bar_is_hidden() -> Option<Heartbeat> {
     if io::stderr().is_terminal() && bars().is_hidden() { Some(start()) } else { None }
 }
 
