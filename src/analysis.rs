@@ -1,8 +1,8 @@
 //! The way from saved runs to a report, which the commands and other programs share.
 
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::data::{DataError, RunData, SavedExperiment};
-use labctl_metrics::{AnalyzedRuns, ExperimentAnalysis, RunAnalysis};
+use labctl_core::data::{DataError, LabSample, RunData, SavedExperiment};
+use labctl_metrics::{AnalyzedRuns, BeforeAfter, ExperimentAnalysis, RunAnalysis, sample_of};
 use labctl_report::{Presentation, Rendered, ReportError};
 use labctl_run::systems::documented_guarantee;
 
@@ -16,7 +16,14 @@ pub fn analyze(
     others: &mut [SavedExperiment<'_>],
     configured: Option<&Experiment>,
 ) -> Result<ExperimentAnalysis, ReportError> {
-    let runs = saved.read(|run| RunAnalysis::for_report(&run))?;
+    let earlier = saved.earlier_lab()?;
+    let mut samples = Vec::new();
+    let runs = saved.read(|run| {
+        if earlier.is_some() {
+            samples.push(sample_of(&run));
+        }
+        RunAnalysis::for_report(&run)
+    })?;
     let Some(first) = runs.first().filter(|run| run.round == 1) else {
         saved.check_sound()?;
         return Err(ReportError::NoRuns);
@@ -30,6 +37,7 @@ pub fn analyze(
     }
     let input = AnalyzedRuns {
         none_lost_from: documented_guarantee(&first.manifest.config),
+        before: earlier.and_then(|earlier| BeforeAfter::new(&earlier, &LabSample::new(&first.manifest, samples))),
         runs,
         others: compared,
         left_out: saved.left_out.iter().cloned().chain(saved.skipped_runs()).collect(),

@@ -22,6 +22,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "sections/setup.md",
     "sections/tests.md",
     "sections/grade.md",
+    "sections/before.md",
     "sections/files.md",
     "sections/faults.md",
     "sections/reads.md",

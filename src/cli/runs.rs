@@ -140,6 +140,12 @@ pub(crate) struct ReportArgs {
     /// Experiments to report on, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
+    /// Compare with the earlier lab in this directory, such as `data/aside.1`; later reports keep the comparison
+    #[arg(long, value_name = "DIR")]
+    pub before: Option<PathBuf>,
+    /// Remove the comparison that `--before` added
+    #[arg(long, conflicts_with = "before")]
+    pub no_before: bool,
     #[command(flatten)]
     pub presentation: ReportOptions,
     /// Output format

@@ -2,6 +2,7 @@
 
 mod advise;
 mod aside;
+mod before;
 mod check_consistency;
 mod check_history;
 mod compare;

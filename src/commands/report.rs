@@ -32,6 +32,7 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     let presentation = presentation(lab, &args.presentation)?;
     let mut all = saved::select(paths, args.experiment.as_ref())?;
     let _lock = lock(paths)?;
+    super::before::apply(paths, args, &all)?;
     let mut reports = Vec::new();
     for saved in &mut all {
         let is_default = saved.folder.path() == paths.data;

@@ -16,7 +16,7 @@ fn outcomes(lab: &Lab) -> Vec<String> {
 }
 
 /// labnode as a user's HTTP node with two followers. `setup` is a shell command that alters its environment.
-fn users_node(setup: &str) -> Lab {
+pub(crate) fn users_node(setup: &str) -> Lab {
     let lab = Lab::new(&format!(
         "default = 'mine'
          [experiment.mine]

@@ -7,6 +7,7 @@ mod advised_latency;
 mod advising;
 mod agreement;
 mod aside;
+mod before;
 mod catalog;
 mod checking;
 mod comparing;

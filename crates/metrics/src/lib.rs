@@ -54,6 +54,7 @@ pub use analysis::{
 pub use arrivals::ArrivalFigures;
 pub use claims::{Claim, ClaimFinding, ClaimKind, Counterexample, Divergence, Evidence, Step, TailShape};
 pub use client_reads::{ClientReads, UnmetGuarantee};
+pub use comparison::before::{BeforeAfter, Change, DivergenceChange, QuorumChange, ValueCounts, sample_of};
 pub use comparison::conditions::{Concern, ConditionDifference, DifferingCondition};
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};

@@ -137,6 +137,9 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
             *name == config.default && lab.file.is_some() && earlier.as_ref().is_some_and(Results::predates_edit);
         let cause = if is_edit { format!("{} was edited, so ", paths.config.display()) } else { String::new() };
         lab.remark(format!("{cause}the earlier results ({difference}) were archived in {}", path.display()));
+        if let Some(suggestion) = super::before::suggestion(paths, path) {
+            lab.remark(suggestion);
+        }
     }
     match default_plan {
         Some(plan) => lab::end_run(lab, plan, earlier.as_ref(), outcome.saved.contains(&plan.name), result),

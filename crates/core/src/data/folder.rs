@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
-use super::own_files::{GRADE_FILE, TESTS_FILE, is_file_manager_metadata};
+use super::own_files::{BEFORE_FILE, GRADE_FILE, TESTS_FILE, is_file_manager_metadata};
 use super::{ARCHIVE_PREFIX, DataError, LabArchive, Lock, Manifest, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
@@ -210,7 +210,7 @@ impl DataFolder {
         let mut names: Vec<String> = entries
             .filter(|entry| !is_empty(&entry.path()))
             .map(|entry| entry.file_name().to_string_lossy().into_owned())
-            .filter(|name| name != TESTS_FILE && name != GRADE_FILE)
+            .filter(|name| ![TESTS_FILE, GRADE_FILE, BEFORE_FILE].contains(&name.as_str()))
             .filter(|name| {
                 !name.starts_with('.') && !name.starts_with(ARCHIVE_PREFIX) && !is_file_manager_metadata(name)
             })

@@ -11,6 +11,7 @@ mod grade;
 mod history;
 mod integration;
 mod lab_archive;
+mod lab_sample;
 mod left_out;
 mod lock;
 mod manifest;
@@ -46,6 +47,7 @@ pub use grade::{GradedCheck, Points, SavedGrade};
 pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
 pub use integration::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
 pub use lab_archive::LabArchive;
+pub use lab_sample::{KeyGroup, LabSample, RunSample};
 pub use left_out::LeftOut;
 pub use lock::{Lock, command_line};
 pub use manifest::{

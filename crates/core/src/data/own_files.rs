@@ -13,6 +13,8 @@ pub(super) const LOG_INDEX: &str = ".index";
 pub(super) const TESTS_FILE: &str = "integration-tests.json";
 /// The grade of the measured code, next to the runs.
 pub(super) const GRADE_FILE: &str = "grade.json";
+/// The earlier lab with which the report compares the runs, next to them.
+pub(super) const BEFORE_FILE: &str = "before.json";
 
 /// The logs of earlier releases, besides those of the nodes and proxies.
 const EARLIER_LOGS: [&str; 3] = ["adapter", "leader-info", "members"];

@@ -174,6 +174,12 @@ impl Placement {
                 names.push(name.into());
             }
         }
+        // Removing one W from the experiment leaves the comparison valid for the others.
+        let runs = DataFolder::at(&self.folder).runs()?;
+        let archives_all = runs.iter().all(|(_, run)| self.incompatible.iter().any(|(path, _)| path == run));
+        if archives_all && self.folder.join(own_files::BEFORE_FILE).is_file() {
+            names.push(own_files::BEFORE_FILE.into());
+        }
         let archive = LabArchive::create(&self.folder, names, what, report)?;
         self.incompatible.clear();
         Ok(archive)

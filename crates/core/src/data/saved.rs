@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::{
-    Conditions, Contradiction, DataError, DataFolder, ExperimentTests, LeftOut, Manifest, OneKey, OutdatedRuns,
-    RunData, SavedGrade,
+    Conditions, Contradiction, DataError, DataFolder, ExperimentTests, LabSample, LeftOut, Manifest, OneKey,
+    OutdatedRuns, RunData, SavedGrade,
 };
 use crate::config::ExperimentName;
 
@@ -106,9 +106,18 @@ impl<'a> SavedExperiment<'a> {
         self.first_round.iter().chain(&self.later_rounds)
     }
 
+    fn is_in_memory(&self) -> bool {
+        self.runs().all(|run| run.in_memory.is_some())
+    }
+
+    /// The earlier lab that `labctl report --before` saved.
+    pub fn earlier_lab(&self) -> Result<Option<LabSample>, DataError> {
+        if self.is_in_memory() { Ok(None) } else { LabSample::read_earlier(&self.folder) }
+    }
+
     /// The saved grade, if it describes the code of every run.
     pub fn grade(&self) -> Result<Option<SavedGrade>, DataError> {
-        if self.runs().any(|run| run.in_memory.is_some()) {
+        if self.is_in_memory() {
             return Ok(None);
         }
         SavedGrade::read(&self.folder, &Vec::from_iter(self.runs().map(|run| &run.manifest)))

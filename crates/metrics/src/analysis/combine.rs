@@ -10,8 +10,8 @@ use super::limits::check_limits;
 use super::summary::summarize;
 use super::{Causes, ComparedExperiment, ExperimentAnalysis, decline, origin};
 use crate::{
-    AllRounds, Expected, ExperimentFigures, JudgedQuorums, LastAckTotals, LatencySamples, RunAnalysis, SideBySide,
-    SteadyLoad,
+    AllRounds, BeforeAfter, Expected, ExperimentFigures, JudgedQuorums, LastAckTotals, LatencySamples, RunAnalysis,
+    SideBySide, SteadyLoad,
 };
 
 /// The input of an [`ExperimentAnalysis`].
@@ -24,6 +24,7 @@ pub struct AnalyzedRuns {
     pub left_out: Vec<LeftOut>,
     pub one_key: Option<OneKey>,
     pub grade: Option<SavedGrade>,
+    pub before: Option<BeforeAfter>,
     /// The smallest W at which a system other than labnode is documented to lose no acknowledged write.
     pub none_lost_from: Option<u32>,
     /// The experiment as it is configured now, so that changing a limit needs no new run.
@@ -54,6 +55,7 @@ impl ExperimentAnalysis {
             analysis.limits = check_limits(&analysis, configured);
         }
         analysis.grade = input.grade;
+        analysis.before = input.before;
         analysis.configured = input.configured;
         Some(analysis)
     }
@@ -99,6 +101,7 @@ impl ExperimentAnalysis {
             rows: Vec::new(),
             left_out: Vec::new(),
             grade: None,
+            before: None,
             configured: None,
         };
         let others: Vec<_> =

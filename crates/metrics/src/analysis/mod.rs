@@ -29,8 +29,8 @@ pub use self::row::{DivergentValues, LatencySummary, SummaryRow};
 pub use self::sourced::Sourced;
 pub use self::verdicts::{Outlook, tail_narrows};
 use crate::{
-    CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, JudgedQuorums, LastAckTotals, LatencyTrend,
-    Need, Paired, PooledLatency, Race, RunAnalysis, SideBySide, SteadyLoad,
+    BeforeAfter, CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, JudgedQuorums, LastAckTotals,
+    LatencyTrend, Need, Paired, PooledLatency, Race, RunAnalysis, SideBySide, SteadyLoad,
 };
 
 /// The numerical results of an experiment.
@@ -102,6 +102,9 @@ pub struct ExperimentAnalysis {
     /// The grade of the measured code, if one was saved.
     #[serde(skip)]
     pub grade: Option<SavedGrade>,
+    /// The comparison with an earlier lab, if one was saved.
+    #[serde(skip)]
+    pub before: Option<BeforeAfter>,
     /// The experiment as it is configured now, which supplies the limits. `None` if it is no longer configured.
     #[serde(skip)]
     pub configured: Option<Experiment>,

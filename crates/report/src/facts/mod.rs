@@ -5,6 +5,7 @@
 
 mod answers;
 mod availability;
+mod before;
 mod checks;
 mod consistency;
 mod deployment;
@@ -50,6 +51,8 @@ pub(crate) struct Facts<'a> {
     tests: Option<integration::Tests>,
     /// `None` unless a grade of the measured code was saved.
     grade: Option<grade::Grade>,
+    /// `None` unless an earlier lab was saved for comparison.
+    before: Option<before::Before>,
     /// The recommended W, if the experiment has limits.
     recommendation: Option<String>,
     /// Each topic's detailed results for the first round, by topic ID.
@@ -79,6 +82,7 @@ impl<'a> Facts<'a> {
             deployment: deployment::Deployment::new(analysis, analysis.runs.first()?),
             tests: integration::Tests::new(analysis),
             grade: analysis.grade.as_ref().map(grade::Grade::new),
+            before: analysis.before.as_ref().map(before::Before::new),
             recommendation: limits_sentence(&analysis.limits),
             details: TOPICS
                 .iter()

@@ -1,5 +1,6 @@
 //! The topics of the report. Related topics share a file.
 
+mod before;
 mod checks;
 mod client_reads;
 mod comparison;
@@ -67,6 +68,7 @@ pub(super) const TOPICS: &[Topic] = &[
     lag::POLLING,
     overhead::OVERHEAD,
     overhead::LOAD,
+    before::TOPIC,
     comparison::SYSTEMS,
     comparison::THROUGHPUT,
     comparison::EXPERIMENTS,

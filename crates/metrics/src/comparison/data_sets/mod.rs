@@ -144,14 +144,13 @@ impl RunComparison {
         let is_dependent =
             writes.dependence.is_dependent || series.iter().any(|series| series.dependence().is_dependent);
         let is_cut_off = [left, right].into_iter().any(|run| !cut_off_us(run).is_empty());
-        let rng = named_stream(left.manifest.seed, &format!("analysis: compare at {}", left.manifest.quorum));
         let bootstrap = Bootstrap::new(&left_us, &right_us, paired);
         let [mean, median, p95, p99] = match (is_cut_off, is_dependent) {
             (true, _) => [Shift::NONE; FIGURES],
             (false, true) => shifts(&bootstrap, [Interval::OPEN; FIGURES]),
             (false, false) => {
+                let intervals = intervals(&bootstrap, left.manifest.seed, left.manifest.quorum);
                 let [left, right] = series.each_ref().map(single_run_intervals);
-                let intervals = bootstrap.intervals(bootstrap.affordable_resamples(), rng);
                 shifts(&bootstrap, std::array::from_fn(|i| intervals[i].supported_by(left[i], right[i])))
             }
         };
@@ -171,6 +170,17 @@ impl RunComparison {
             right_lost: Survival::of(right).lost,
         }
     }
+}
+
+fn intervals(bootstrap: &Bootstrap, seed: u64, quorum: Quorum) -> [Interval; FIGURES] {
+    bootstrap.intervals(bootstrap.affordable_resamples(), named_stream(seed, &format!("analysis: compare at {quorum}")))
+}
+
+/// The change in the mean of two unpaired samples. `seed` is that of the left runs.
+pub(super) fn mean_shift(left: &[Micros], right: &[Micros], lacks_interval: bool, seed: u64, quorum: Quorum) -> Shift {
+    let bootstrap = Bootstrap::new(left, right, false);
+    let intervals = if lacks_interval { [Interval::OPEN; FIGURES] } else { intervals(&bootstrap, seed, quorum) };
+    shifts(&bootstrap, intervals)[0]
 }
 
 impl Shift {

@@ -1,0 +1,92 @@
+//! The measurements by which two labs are compared. `before.json` has those of the earlier lab.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::files::{invalid, read_json, replace_json};
+use super::own_files::BEFORE_FILE;
+use super::{DataError, DataFolder, Manifest};
+use crate::model::{Fingerprint, Project, Quorum, TIME_LIMIT, TimeSpan};
+
+/// One lab's measurements. Unlike the results of a comparison, they still apply after the other lab's runs are repeated.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct LabSample {
+    /// The manifest of its first run.
+    manifest: Manifest,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    fingerprint: Option<Fingerprint>,
+    /// The runs of every round.
+    pub runs: Vec<RunSample>,
+}
+
+/// The measurements of one run that a comparison of two labs needs.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RunSample {
+    pub quorum: Quorum,
+    /// The latencies of the acknowledged writes, by write. Empty if a fault interrupted writes, which biases them.
+    pub latencies_us: Vec<TimeSpan>,
+    /// Whether consecutive latencies are correlated.
+    pub is_dependent: bool,
+    /// The final values that were compared with the leader's. Empty if the run has no verdict on them.
+    pub keys: Vec<KeyGroup>,
+}
+
+/// The keys that had the same numbers of compared and of divergent follower values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyGroup {
+    pub keys: u32,
+    pub compared: u16,
+    pub divergent: u16,
+}
+
+impl LabSample {
+    pub fn new(first_run: &Manifest, runs: Vec<RunSample>) -> Self {
+        // The command line may contain the paths of the user's machine.
+        let manifest = Manifest { argv: Vec::new(), integration_tests: None, ..first_run.clone() };
+        Self { fingerprint: first_run.fingerprint().cloned(), manifest, runs }
+    }
+
+    /// The manifest of the first run, with the fingerprint of its code.
+    pub fn first_run(&self) -> Manifest {
+        let project = Project { fingerprint: self.fingerprint.clone(), ..Project::default() };
+        Manifest { project: Some(project), config: self.manifest.config.masked(), ..self.manifest.clone() }
+    }
+
+    /// The earlier lab of the runs in `folder`, if one was saved.
+    pub(super) fn read_earlier(folder: &DataFolder) -> Result<Option<Self>, DataError> {
+        let path = path(folder);
+        if !path.exists() {
+            return Ok(None);
+        }
+        let lab: Self = read_json(&path)?;
+        if !lab.runs.iter().all(RunSample::is_valid) {
+            return Err(invalid(&path, 1, "a latency or a count is out of range; repeat `labctl report --before`"));
+        }
+        Ok(Some(lab))
+    }
+
+    pub fn save_as_earlier(&self, folder: &DataFolder) -> Result<(), DataError> {
+        replace_json(&path(folder), self)
+    }
+
+    pub fn remove_earlier(folder: &DataFolder) -> Result<(), DataError> {
+        match fs::remove_file(path(folder)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(DataError::io(&path(folder), "remove")(error)),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl RunSample {
+    fn is_valid(&self) -> bool {
+        self.latencies_us.iter().all(|latency| *latency <= TIME_LIMIT)
+            && self.keys.iter().all(|group| group.keys > 0 && group.compared > 0 && group.divergent <= group.compared)
+    }
+}
+
+fn path(folder: &DataFolder) -> PathBuf {
+    folder.path().join(BEFORE_FILE)
+}

@@ -1,0 +1,239 @@
+//! Compares a lab with an earlier one, and decides which changes are beyond chance.
+//!
+//! Each W has a test of its mean latency, and all W share one test of divergence. The significance level is divided among
+//! these tests (Bonferroni), so that at most 5% of the edits that change nothing appear to change something.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::data::{Conditions, KeyGroup, LabSample, Manifest, RunData, RunSample, WriteOutcome};
+use labctl_core::model::{Micros, Quorum, TimeSpan};
+use statrs::distribution::{ContinuousCDF as _, Normal};
+
+use super::data_sets::{Shift, mean_shift};
+use crate::consistency::{CellState, RunConsistency};
+use crate::findings::Convergence;
+use crate::latency::distribution::{cut_off_us, latency_series};
+use crate::latency::pooled::MIN_WRITES_FOR_TREND;
+use crate::statistics::descriptive::CONFIDENCE;
+
+#[cfg(test)]
+mod tests;
+
+/// The comparison of the present lab with an earlier one, over all rounds of each.
+#[derive(Debug, Clone, PartialEq)]
+pub struct BeforeAfter {
+    /// `None` unless both labs recorded their code.
+    pub changed_files: Option<BTreeSet<String>>,
+    /// How the earlier lab's conditions differ. If they do, no change can be attributed to the code.
+    pub other_conditions: Option<String>,
+    /// The quorums of both labs, in ascending order.
+    pub quorums: Vec<QuorumChange>,
+    /// The change in divergence, at the quorums for which both labs have a count. `None` if there is none.
+    pub divergence: Option<DivergenceChange>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct QuorumChange {
+    pub quorum: u32,
+    /// The mean latency before (left) and after (right).
+    pub mean: Shift,
+    pub latency: Change,
+    /// `None` unless every round has a count.
+    pub before: Option<ValueCounts>,
+    pub after: Option<ValueCounts>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct DivergenceChange {
+    pub before: ValueCounts,
+    pub after: ValueCounts,
+    pub change: Change,
+}
+
+/// Follower values that were compared with the leader's after replication had finished.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ValueCounts {
+    pub divergent: u64,
+    pub compared: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Change {
+    Rose,
+    Fell,
+    WithinChance,
+    /// The latencies are correlated, missing or too few.
+    Inconclusive,
+}
+
+/// Reduces a run to the measurements that [`BeforeAfter`] needs.
+pub fn sample_of(run: &RunData) -> RunSample {
+    let consistency = RunConsistency::of(run);
+    let mut by_key: BTreeMap<&str, (u16, u16)> = BTreeMap::new();
+    if Convergence::of_run(run, &consistency).missing.is_none() {
+        for cell in &consistency.settled.cells {
+            let (compared, divergent) = by_key.entry(&cell.key).or_default();
+            *compared += 1;
+            *divergent += u16::from(cell.state != CellState::Match);
+        }
+    }
+    let mut groups: BTreeMap<(u16, u16), u32> = BTreeMap::new();
+    for counts in by_key.into_values() {
+        *groups.entry(counts).or_default() += 1;
+    }
+    RunSample {
+        quorum: run.manifest.quorum,
+        latencies_us: if cut_off_us(run).is_empty() { acknowledged_latencies(run) } else { Vec::new() },
+        is_dependent: latency_series(run, |_| true).dependence().is_dependent,
+        keys: groups.into_iter().map(|((compared, divergent), keys)| KeyGroup { keys, compared, divergent }).collect(),
+    }
+}
+
+fn acknowledged_latencies(run: &RunData) -> Vec<TimeSpan> {
+    run.writes.iter().filter(|write| write.outcome == WriteOutcome::Ok).map(|write| write.latency_us).collect()
+}
+
+impl BeforeAfter {
+    /// Returns `None` if the labs have no W in common.
+    pub fn new(before: &LabSample, after: &LabSample) -> Option<Self> {
+        let (earlier, present) = (before.first_run(), after.first_run());
+        let common: Vec<Quorum> = quorums_of(before).intersection(&quorums_of(after)).copied().collect();
+        let critical = critical_value(common.len() + 1);
+        let mut quorums = Vec::new();
+        let (mut keys_before, mut keys_after) = (Vec::new(), Vec::new());
+        for quorum in common {
+            let [left, right] = [before, after].map(|lab| pooled(lab, quorum));
+            let [left_us, right_us] = [&left, &right].map(latencies_us);
+            // The bootstrap understates the variance of a very small sample.
+            let is_small = (left_us.len().min(right_us.len()) as u64) < MIN_WRITES_FOR_TREND;
+            let lacks_interval = is_small || left.is_dependent || right.is_dependent;
+            let mean = mean_shift(&left_us, &right_us, lacks_interval, earlier.seed, quorum);
+            quorums.push(QuorumChange {
+                quorum: quorum.get(),
+                mean,
+                latency: latency_change(&mean, critical),
+                before: ValueCounts::of(&left.keys),
+                after: ValueCounts::of(&right.keys),
+            });
+            if !left.keys.is_empty() && !right.keys.is_empty() {
+                keys_before.extend(left.keys);
+                keys_after.extend(right.keys);
+            }
+        }
+        if quorums.is_empty() {
+            return None;
+        }
+        Some(Self {
+            changed_files: earlier.fingerprint().zip(present.fingerprint()).map(|(old, new)| old.changed_files(new)),
+            other_conditions: other_conditions(earlier, &present),
+            quorums,
+            divergence: DivergenceChange::new(&keys_before, &keys_after, critical),
+        })
+    }
+}
+
+fn quorums_of(lab: &LabSample) -> BTreeSet<Quorum> {
+    lab.runs.iter().map(|run| run.quorum).collect_btree()
+}
+
+fn latencies_us(run: &RunSample) -> Vec<Micros> {
+    run.latencies_us.iter().map(|latency| Micros::from(*latency)).collect()
+}
+
+/// Joins the rounds of one W. A result that one round lacks is unknown for all of them.
+fn pooled(lab: &LabSample, quorum: Quorum) -> RunSample {
+    let rounds: Vec<&RunSample> = lab.runs.iter().filter(|run| run.quorum == quorum).collect();
+    let is_dependent = rounds.iter().any(|run| run.is_dependent);
+    let mut pooled = RunSample { quorum, latencies_us: Vec::new(), is_dependent, keys: Vec::new() };
+    if rounds.iter().all(|run| !run.latencies_us.is_empty()) {
+        pooled.latencies_us.extend(rounds.iter().flat_map(|run| &run.latencies_us));
+    }
+    if rounds.iter().all(|run| !run.keys.is_empty()) {
+        pooled.keys.extend(rounds.iter().flat_map(|run| &run.keys));
+    }
+    pooled
+}
+
+/// The number of standard errors that one of `tests` two-sided tests requires.
+fn critical_value(tests: usize) -> f64 {
+    Normal::standard().inverse_cdf(1.0 - (1.0 - CONFIDENCE) / 2.0 / tests as f64)
+}
+
+/// Widens the 95% confidence interval of the difference to `critical` standard errors.
+fn latency_change(mean: &Shift, critical: f64) -> Change {
+    let (Some(difference), Some(lower), Some(upper)) =
+        (mean.difference_ms, mean.interval_ms.lower, mean.interval_ms.upper)
+    else {
+        return Change::Inconclusive;
+    };
+    let widening = critical / critical_value(1);
+    if difference - widening * (difference - lower) > 0.0 {
+        Change::Rose
+    } else if difference + widening * (upper - difference) < 0.0 {
+        Change::Fell
+    } else {
+        Change::WithinChance
+    }
+}
+
+impl ValueCounts {
+    fn of(groups: &[KeyGroup]) -> Option<Self> {
+        let compared = groups.iter().map(|group| u64::from(group.keys) * u64::from(group.compared)).sum();
+        let divergent = groups.iter().map(|group| u64::from(group.keys) * u64::from(group.divergent)).sum();
+        if compared == 0 { None } else { Some(Self { divergent, compared }) }
+    }
+}
+
+impl DivergenceChange {
+    /// A permutation test of the share of divergent followers per key, in its normal approximation. The keys are the
+    /// samples, because one race can affect every follower's value of a key.
+    fn new(before: &[KeyGroup], after: &[KeyGroup], critical: f64) -> Option<Self> {
+        let counts = (ValueCounts::of(before)?, ValueCounts::of(after)?);
+        let all = [before, after].concat();
+        let mean = mean_of(&all, |share| share);
+        let variance = mean_of(&all, |share| (share - mean).powi(2));
+        let weight = 1.0 / key_count(before) + 1.0 / key_count(after);
+        let standard_error = (variance * weight * key_count(&all) / (key_count(&all) - 1.0)).sqrt();
+        // The continuity correction is half of the difference that one value makes.
+        let correction = (1.0 / counts.0.compared as f64 + 1.0 / counts.1.compared as f64) / 2.0;
+        let difference = mean_of(after, |share| share) - mean_of(before, |share| share);
+        let change = if difference.abs() - correction <= critical * standard_error {
+            Change::WithinChance
+        } else if difference > 0.0 {
+            Change::Rose
+        } else {
+            Change::Fell
+        };
+        Some(Self { before: counts.0, after: counts.1, change })
+    }
+}
+
+fn key_count(groups: &[KeyGroup]) -> f64 {
+    groups.iter().map(|group| f64::from(group.keys)).sum()
+}
+
+/// The mean over all keys of a function of the key's share of divergent values.
+fn mean_of(groups: &[KeyGroup], function: impl Fn(f64) -> f64) -> f64 {
+    let mut total = 0.0;
+    for group in groups {
+        total += f64::from(group.keys) * function(f64::from(group.divergent) / f64::from(group.compared));
+    }
+    total / key_count(groups)
+}
+
+fn other_conditions(mut earlier: Manifest, present: &Manifest) -> Option<String> {
+    // These settings only describe the code of a user's node, which does not receive them.
+    if present.fingerprint().is_some() {
+        earlier.config.network.order = present.config.network.order;
+        if present.capabilities().own_delays {
+            earlier.config.network.link = present.config.network.link;
+        }
+    }
+    let mut differences = vec![Conditions::of(&earlier).difference(&Conditions::of(present))];
+    if earlier.host != present.host {
+        differences.push("another machine".to_owned());
+    }
+    differences.retain(|difference| !difference.is_empty());
+    if differences.is_empty() { None } else { Some(differences.join(", ")) }
+}

@@ -1,0 +1,94 @@
+use labctl_core::config::Experiment;
+use labctl_core::model::{Fingerprint, Project, ReplicationOrder, uniform_ms};
+
+use super::*;
+use crate::compare;
+use crate::fixture::{RunBuilder, right_leader};
+
+fn runs(seed: u64, configure: impl Fn(&mut Experiment)) -> Vec<RunData> {
+    let run = |w| RunBuilder::new(w).configure(|config| config.seed = seed).configure(&configure).load(right_leader);
+    (1..=5).map(|w| run(w).build()).collect()
+}
+
+fn lab(runs: &[RunData]) -> LabSample {
+    LabSample::new(&runs[0].manifest, runs.iter().map(sample_of).collect())
+}
+
+fn changes(before: &[RunData], after: &[RunData]) -> BeforeAfter {
+    BeforeAfter::new(&lab(before), &lab(after)).unwrap()
+}
+
+fn latency_changes(found: &BeforeAfter) -> Vec<Change> {
+    found.quorums.iter().map(|quorum| quorum.latency).collect()
+}
+
+#[test]
+fn version_checks_change_only_the_divergence() {
+    let (before, after) = (runs(1, |_| {}), runs(2, |config| config.network.order = ReplicationOrder::Version));
+    let found = changes(&before, &after);
+    let divergence = found.divergence.unwrap();
+    assert_eq!((divergence.change, divergence.after), (Change::Fell, ValueCounts { divergent: 0, compared: 250 }));
+    assert_eq!(changes(&after, &before).divergence.unwrap().change, Change::Rose);
+    assert_eq!(latency_changes(&found), [Change::WithinChance; 5]);
+    let compared = compare(&before, &after).unwrap();
+    assert!(found.quorums.iter().zip(&compared.runs).all(|(ours, theirs)| ours.mean == theirs.mean));
+}
+
+#[test]
+fn longer_delays_raise_the_latency() {
+    let (before, after) = (runs(1, |_| {}), runs(2, |config| config.network.delay = uniform_ms(200, 1200).unwrap()));
+    assert_eq!(latency_changes(&changes(&before, &after)), [Change::Rose; 5]);
+    assert_eq!(latency_changes(&changes(&after, &before)), [Change::Fell; 5]);
+}
+
+#[test]
+fn other_seeds_are_rarely_a_change() {
+    let labs: Vec<LabSample> =
+        (0..40).map(|seed| lab(&runs(seed, |config| config.workload.writes = 40.try_into().unwrap()))).collect();
+    let mut alarms = 0;
+    for pair in labs.chunks(2) {
+        let found = BeforeAfter::new(&pair[0], &pair[1]).unwrap();
+        let mut all = latency_changes(&found).into_iter().chain([found.divergence.unwrap().change]);
+        alarms += usize::from(all.any(|change| matches!(change, Change::Rose | Change::Fell)));
+    }
+    assert!(alarms <= 2, "{alarms} of 20");
+}
+
+#[test]
+fn a_few_values_or_one_key_are_within_chance() {
+    let group = |keys, divergent| KeyGroup { keys, compared: 5, divergent };
+    let change =
+        |before: &[KeyGroup]| DivergenceChange::new(before, &[group(50, 0)], critical_value(6)).unwrap().change;
+    assert_eq!(change(&[group(50, 0)]), Change::WithinChance);
+    assert_eq!(change(&[group(47, 0), group(3, 1)]), Change::WithinChance);
+    assert_eq!(change(&[group(48, 0), group(2, 5)]), Change::WithinChance);
+    assert_eq!(change(&[group(40, 0), group(10, 1)]), Change::Fell);
+}
+
+#[test]
+fn correlated_latencies_and_unfinished_replication_give_no_verdict() {
+    let before = runs(1, |_| {});
+    let mut unsettled = before.clone();
+    unsettled.iter_mut().for_each(|run| run.manifest.settled = false);
+    let mut after = lab(&unsettled);
+    after.runs[0].is_dependent = true;
+    let found = BeforeAfter::new(&lab(&before), &after).unwrap();
+    assert_eq!(
+        (found.quorums[0].latency, found.quorums[0].after, found.divergence),
+        (Change::Inconclusive, None, None)
+    );
+    assert_eq!(BeforeAfter::new(&lab(&before[..2]), &lab(&before[2..])), None);
+}
+
+#[test]
+fn a_declared_order_is_no_other_condition_for_a_users_node() {
+    let with_code = |mut runs: Vec<RunData>, sum: &str| {
+        let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), sum.to_owned())].into()));
+        runs[0].manifest.project = Some(Project { fingerprint, ..Project::default() });
+        runs
+    };
+    let (before, after) = (runs(1, |_| {}), runs(1, |config| config.network.order = ReplicationOrder::Version));
+    assert!(changes(&before, &after).other_conditions.unwrap().contains("network.order"));
+    let found = changes(&with_code(before, "1"), &with_code(after, "2"));
+    assert_eq!((found.changed_files, found.other_conditions), (Some(["node.py".to_owned()].into()), None));
+}

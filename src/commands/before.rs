@@ -1,0 +1,71 @@
+//! `report --before` and `--no-before`, which choose the earlier lab that a report is compared with.
+
+use std::path::Path;
+
+use anyhow::{Context, bail};
+use labctl_core::data::{DataFolder, LabSample, SavedExperiment};
+use labctl_core::paths::resolve;
+use labctl_core::suggestion::Suggestion;
+use labctl_metrics::sample_of;
+
+use super::saved;
+use crate::cli::{Paths, ReportArgs};
+
+/// Saves or removes the earlier lab of the selected experiments, as the flags ask.
+pub(super) fn apply(paths: &Paths, args: &ReportArgs, all: &[SavedExperiment<'_>]) -> anyhow::Result<()> {
+    if args.before.is_none() && !args.no_before {
+        return Ok(());
+    }
+    let _lock = DataFolder::lock(&paths.data)?;
+    match (&args.before, all) {
+        (None, _) => Ok(all.iter().try_for_each(|saved| LabSample::remove_earlier(&saved.folder))?),
+        (Some(directory), [present]) => {
+            Ok(read(directory, present).context("--before")?.save_as_earlier(&present.folder)?)
+        }
+        (Some(_), _) => bail!("--before applies to one experiment, but -e selects {}", all.len()),
+    }
+}
+
+fn read(directory: &Path, present: &SavedExperiment<'_>) -> anyhow::Result<LabSample> {
+    let mut earlier = saved::in_folder(directory)?;
+    if resolve(directory) == resolve(present.folder.path()) {
+        bail!(
+            "{} contains the present runs; pass an earlier lab, such as an archive that `labctl aside` lists",
+            directory.display()
+        );
+    }
+    if !has_common_quorum(&earlier, present) {
+        bail!(
+            "the runs in {} and in {} have no write quorum in common",
+            directory.display(),
+            present.folder.path().display()
+        );
+    }
+    let runs = earlier.read(|run| sample_of(&run))?;
+    saved::warn(&earlier);
+    earlier.check_sound()?;
+    Ok(LabSample::new(&earlier.first_round.first().context("there are no runs")?.manifest, runs))
+}
+
+fn has_common_quorum(earlier: &SavedExperiment<'_>, present: &SavedExperiment<'_>) -> bool {
+    earlier
+        .first_round
+        .iter()
+        .any(|old| present.first_round.iter().any(|new| new.manifest.quorum == old.manifest.quorum))
+}
+
+/// Suggests the comparison with an `archive`, if its runs measured an earlier version of the code next to it.
+pub(super) fn suggestion(paths: &Paths, archive: &Path) -> Option<String> {
+    let earlier = saved::in_folder(archive).ok()?;
+    let present = saved::in_folder(archive.parent()?).ok()?;
+    let [old, new] = [&earlier, &present].map(|lab| lab.first_round.first()?.manifest.fingerprint());
+    if old?.changed_files(new?).is_empty()
+        || present.folder.round_number() > 1
+        || !has_common_quorum(&earlier, &present)
+    {
+        return None;
+    }
+    let name = if present.folder.path() == paths.data { None } else { Some(&present.name) };
+    let command = paths.suggest(Suggestion::new("report").optional("-e", name).path("--before", archive));
+    Some(format!("to show in the report what your edit changed, run `{command}`"))
+}

@@ -1,0 +1,68 @@
+//! `labctl report --before`, on the path from an edit to the hand-in.
+
+use std::fs;
+
+use crate::integration::users_node;
+use crate::lab::{Lab, SMALL, files};
+
+fn section(lab: &Lab) -> Option<String> {
+    let report = lab.read("report/report.md");
+    let (_, rest) = report.split_once(" Before and after\n")?;
+    Some(rest.split("\n## ").next()?.to_owned())
+}
+
+fn edit_and_run(lab: &Lab) -> String {
+    lab.edit("node.sh", |script| format!("# edited\n{script}"));
+    let ended = lab.run(&["run", "1"]);
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    ended.stderr
+}
+
+#[test]
+fn the_suggested_comparison_stays_with_its_data() {
+    let lab = users_node("");
+    lab.ok(&["run", "1"]);
+    assert_eq!(edit_and_run(&lab).matches("`labctl report --before data/aside.1`").count(), 1);
+    assert_eq!(section(&lab), None);
+    lab.ok(&["report", "--before", "data/aside.1"]);
+    let text = section(&lab).unwrap();
+    assert!(text.contains("`node.sh` changed") && !text.contains("conditions differ"), "{text}");
+    assert!(!lab.read("data/before.json").contains("hunter2"));
+
+    let report = files(&lab.path("report"));
+    lab.ok(&["aside", "--remove", "all"]);
+    fs::remove_dir_all(lab.path("report")).unwrap();
+    lab.ok(&["report"]);
+    assert!(files(&lab.path("report")).iter().all(|file| report.contains(file)) && section(&lab).is_some());
+    assert!(!lab.run(&["run", "1"]).stderr.contains("--before") && section(&lab).is_some());
+
+    edit_and_run(&lab);
+    assert!(lab.path("data/aside.1/before.json").is_file() && section(&lab).is_none());
+    lab.ok(&["report", "--before", "data/aside.1"]);
+    lab.ok(&["report", "--no-before"]);
+    assert!(section(&lab).is_none() && !lab.path("report/before-after.png").exists());
+}
+
+#[test]
+fn other_settings_are_named_and_nothing_is_attributed_to_the_code() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "all", "--backend", "sim", "--seed", "1"]);
+    assert!(!lab.run(&["run", "all", "--backend", "sim", "--seed", "2"]).stderr.contains("--before"));
+    lab.ok(&["report", "--before", "data/aside.1"]);
+    let text = section(&lab).unwrap();
+    assert!(text.contains("seed 1 instead of 2") && text.contains("cannot be attributed to the code"), "{text}");
+}
+
+#[test]
+fn an_unsuitable_directory_is_refused_and_changes_nothing() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "1", "--backend", "sim"]);
+    lab.ok(&["run", "2", "--backend", "sim", "--data", "other", "--no-report"]);
+    for (directory, reason) in
+        [("./data/", "the present runs"), ("other", "no write quorum in common"), ("report", "no runs")]
+    {
+        let ended = lab.run(&["report", "--before", directory]);
+        assert!(ended.code != Some(0) && ended.stderr.contains(reason), "{ended:?}");
+        assert!(!lab.path("data/before.json").exists());
+    }
+}
