@@ -202,6 +202,9 @@ impl<'ast> Visit<'ast> for PathCollector<'_> {
         self.import(&item.tree, Vec::new(), !matches!(item.vis, syn::Visibility::Inherited));
     }
 
+    /// `pub(in PATH)` imports nothing.
+    fn visit_visibility(&mut self, _: &'ast syn::Visibility) {}
+
     fn visit_path(&mut self, path: &'ast syn::Path) {
         let segments: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
         if segments.len() > 1 {
