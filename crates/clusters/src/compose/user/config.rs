@@ -351,4 +351,16 @@ mod tests {
         }));
         assert_eq!(services[0].environment["PEERS"], "http://b:1,c:2,elsewhere:3");
     }
+
+    #[test]
+    fn a_file_of_variables_in_utf_16_is_named_if_compose_fails() {
+        let folder = tempfile::tempdir().unwrap();
+        let compose = Call::new("false", std::time::Duration::from_secs(60));
+        let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+        for (content, is_named) in [(utf16("\u{feff}A=1"), true), (utf16("A=1"), true), ("\u{feff}A=1".into(), false)] {
+            fs::write(folder.path().join(".env"), content).unwrap();
+            let result = read_project(&compose, &folder.path().join("compose.yml"), &CancellationToken::new());
+            assert_eq!(matches!(result, Err(ConfigError::Other(ClusterError::Utf16(_)))), is_named);
+        }
+    }
 }
