@@ -47,7 +47,7 @@ use self::restarts::Restarts;
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 use self::user::file::{JoinedNetwork, ResolvedFile};
 use self::user::mounts::MountCopy;
-use self::user::run::{Additions, variables};
+use self::user::run::{RunChanges, variables};
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
 use super::{Cluster, ClusterError, ClusterSpec, Isolation, NodeFailure, Owner, port_after};
@@ -181,7 +181,7 @@ impl ComposeCluster {
                 self.awaited = file.awaited_services();
                 self.restarts = Restarts::new(&file, project);
                 self.project.environment = file.secret_values.clone();
-                file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
+                file.write(&self.project.file, &RunChanges { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
                 self.networks = networks.collect_btree();
                 Ok(services)

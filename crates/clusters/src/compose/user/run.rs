@@ -17,7 +17,7 @@ use labctl_text::shown_path;
 const FOLDER: &str = "/tmp";
 
 /// The settings that a run adds to the user's file.
-pub(in crate::compose) struct Additions<'a> {
+pub(in crate::compose) struct RunChanges<'a> {
     pub(in crate::compose) run: ComposeSettings<'a>,
     /// Maps nodes to services.
     pub(in crate::compose) project: &'a ProjectSpec,
@@ -30,20 +30,20 @@ impl ResolvedFile {
     ///
     /// # Errors
     /// If the file cannot be written, or one of the user's services has the name of a proxy.
-    pub(in crate::compose) fn write(&self, target: &Path, additions: &Additions<'_>) -> Result<(), ClusterError> {
-        additions.run.write(target, Value::Object(self.changed(additions)?))
+    pub(in crate::compose) fn write(&self, target: &Path, changes: &RunChanges<'_>) -> Result<(), ClusterError> {
+        changes.run.write(target, Value::Object(self.changed(changes)?))
     }
 
-    fn changed(&self, additions: &Additions<'_>) -> Result<Map<String, Value>, ClusterError> {
-        let Additions { run, project, .. } = additions;
+    fn changed(&self, changes: &RunChanges<'_>) -> Result<Map<String, Value>, ClusterError> {
+        let RunChanges { run, project, .. } = changes;
         let mut services = Map::new();
         for (name, service) in self.services() {
-            services.insert(name.to_owned(), Value::Object(additions.isolated_service(name, service)));
+            services.insert(name.to_owned(), Value::Object(changes.isolated_service(name, service)));
         }
         for spec in &run.cluster.nodes {
             let name = project.service(spec.node);
             let Some(service) = services.get_mut(&name).and_then(Value::as_object_mut) else { continue };
-            additions.make_node(spec, service);
+            changes.make_node(spec, service);
         }
         for link in &run.cluster.links {
             let to = project.service(link.to());
@@ -86,7 +86,7 @@ impl ResolvedFile {
     }
 }
 
-impl Additions<'_> {
+impl RunChanges<'_> {
     /// Labels a service and removes the settings that could conflict with another cluster.
     fn isolated_service(&self, name: &str, service: &Value) -> Map<String, Value> {
         let mut service = service.as_object().cloned().unwrap_or_default();
