@@ -29,7 +29,7 @@ mod workload;
 
 pub use caveats::conditions;
 pub use evaluate::{QuorumRow, evaluate};
-pub use experiment::{experiment_caveats, experiment_outline, experiment_toml};
+pub use experiment::{experiment_outline, experiment_toml};
 pub use gap::{Gap, Scope};
 pub use latency::{Estimate, WriteLatency};
 pub use question::{AdviceError, Basis, MAX_FOLLOWERS, Question};

@@ -128,7 +128,7 @@ impl Delay {
     }
 
     /// Adds a constant to every round trip.
-    pub fn lengthen(&mut self, extra: Millis) {
+    pub(crate) fn lengthen(&mut self, extra: Millis) {
         match self {
             Self::Probes(probes) => {
                 for probe in probes {

@@ -35,7 +35,7 @@ pub use backend::{
 };
 pub use compose::{
     BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectInputs, ProjectReader,
-    Service, TemporaryImages, built_images, check_builder, default_compose_file, images_built_from, is_invalid_project,
+    Service, TemporaryImages, check_builder, default_compose_file, images_built_from, is_invalid_project,
     network_error, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
@@ -56,7 +56,7 @@ use labctl_core::model::{BackendFacts, Dialer, Endpoints, NodeAction, NodeId, No
 const PORT_TRIES: u32 = 5;
 
 /// The leader's default port for `labctl up`. The followers use the next ports.
-pub const FIRST_UP_PORT: u16 = 8080;
+pub(crate) const FIRST_UP_PORT: u16 = 8080;
 
 /// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or [`FIRST_UP_PORT`] if that is not set.
 ///
@@ -133,12 +133,12 @@ impl ClusterSpec {
     }
 
     /// The name that clients connect to: that of the node or of its proxy.
-    pub fn name_for_clients(&self, node: NodeId) -> String {
+    pub(crate) fn name_for_clients(&self, node: NodeId) -> String {
         link_between(&self.links, None, node).map_or_else(|| node.to_string(), ProxiedLink::name)
     }
 
     /// The proxied link between two nodes, or `None` if they connect directly.
-    pub fn proxied_link(&self, from: NodeId, to: NodeId) -> Option<&ProxiedLink> {
+    pub(crate) fn proxied_link(&self, from: NodeId, to: NodeId) -> Option<&ProxiedLink> {
         link_between(&self.links, Some(from), to)
     }
 }

@@ -168,7 +168,7 @@ impl Check {
 
 /// A report in which no check was judged, for the reason `why`.
 #[must_use]
-pub fn not_judged(node: String, repeat: String, why: &str) -> NodeReport {
+pub(crate) fn not_judged(node: String, repeat: String, why: &str) -> NodeReport {
     NodeReport {
         node,
         repeat,

@@ -53,7 +53,7 @@ mod version;
 
 pub use assignment_tests::AssignmentTests;
 pub use candidate::{Assignment, Candidate};
-pub use checks::{CHECKS, Check, CheckedQuorum, not_judged};
+pub use checks::{CHECKS, Check, CheckedQuorum};
 pub use class::{Class, ClassOptions, Roster, STOPS_WITH_PARENT};
 pub use feedback::Issue;
 pub use formats::{GradeFiles, OUTPUTS, OutputFile, OutputFormat};

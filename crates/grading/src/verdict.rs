@@ -49,11 +49,11 @@ impl CheckVerdict {
         Self::Fails(BrokenRule { sent: sent.into(), got: got.into(), rule: rule.into(), usually })
     }
 
-    pub fn not_judged(why: impl Into<String>) -> Self {
+    pub(crate) fn not_judged(why: impl Into<String>) -> Self {
         Self::NotJudged { why: why.into() }
     }
 
-    pub fn does_not_apply(why: impl Into<String>) -> Self {
+    pub(crate) fn does_not_apply(why: impl Into<String>) -> Self {
         Self::DoesNotApply { why: why.into() }
     }
 

@@ -46,7 +46,6 @@ pub use error::Error;
 pub use evidence::STOPPED_EARLY;
 pub use measurement::{Cluster, Measurement, Policy, Round, Standby};
 pub use sampler::{MAX_DURATION, MAX_RATE, Sampler, Schedule};
-pub use saved::MEASUREMENT_FILE;
 pub use url::ConnectOptions;
 
 /// Resolves a URL or a libpq connection string to a database, without connecting to it.

@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::measurement::{Measurement, Round};
 
 /// The file that holds a complete measurement. `samples.csv` repeats its samples for other tools.
-pub const MEASUREMENT_FILE: &str = "measurement.json";
+pub(crate) const MEASUREMENT_FILE: &str = "measurement.json";
 const SCHEMA: u32 = 1;
 /// Enough for the longest run at the highest rate with the most replicas.
 const MAX_BYTES: u64 = 192 << 20;

@@ -44,7 +44,7 @@ impl ArrivalFigures {
     }
 
     /// Adds the model's estimate of failover loss across different seeds, if the system is labnode.
-    pub fn with_model(self, run: &RunData) -> Self {
+    pub(crate) fn with_model(self, run: &RunData) -> Self {
         if !is_labnode(run) {
             return self;
         }

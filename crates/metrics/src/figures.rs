@@ -5,10 +5,10 @@ use std::cmp::Reverse;
 use serde::Serialize;
 
 use crate::comparison::paired::{Pairable, Paired, paired, same_writes};
-use crate::prediction::expected::Expected;
-use crate::run::{Depth, RunAnalysis};
+use crate::run::RunAnalysis;
 use crate::statistics::descriptive::Interval;
 use labctl_core::config::{Experiment, ExperimentName};
+#[cfg(test)]
 use labctl_core::data::RunData;
 use labctl_core::model::{SystemFacts, SystemName};
 
@@ -89,19 +89,23 @@ impl CostPerAck {
 }
 
 impl ExperimentFigures {
-    /// Analyzes runs given in any order, using [`Expected::affordable_trials`] simulation trials. Returns `None` if
+    /// Analyzes runs given in any order, with the usual number of simulations. Returns `None` if
     /// there are no runs.
-    pub fn of<'a>(runs: impl IntoIterator<Item = &'a RunData>) -> Option<Self> {
-        Self::with_trials(runs, Expected::affordable_trials)
+    #[cfg(test)]
+    pub(crate) fn of<'a>(runs: impl IntoIterator<Item = &'a RunData>) -> Option<Self> {
+        Self::with_trials(runs, crate::Expected::affordable_trials)
     }
 
     /// Like [`Self::of`], but `trials` chooses the number of simulation trials.
-    pub fn with_trials<'a>(
+    #[cfg(test)]
+    pub(crate) fn with_trials<'a>(
         runs: impl IntoIterator<Item = &'a RunData>,
         trials: impl Fn(&Experiment) -> Option<u32>,
     ) -> Option<Self> {
         Self::from_runs(
-            runs.into_iter().map(|run| RunAnalysis::of(run, Depth::Totals, trials(&run.manifest.config))).collect(),
+            runs.into_iter()
+                .map(|run| RunAnalysis::of(run, crate::Depth::Totals, trials(&run.manifest.config)))
+                .collect(),
         )
     }
 

@@ -59,8 +59,8 @@ pub use comparison::conditions::{Concern, ConditionDifference, DifferingConditio
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};
 pub use comparison::systems::{
-    ComparedSystem, Known, LastAckTotals, LossAtLeaderDeath, MIN_WRITES, OverheadBasis, SideBySide, SystemLatency,
-    SystemOverhead, SystemRun, Throughput,
+    ComparedSystem, Known, LastAckTotals, LossAtLeaderDeath, OverheadBasis, SideBySide, SystemLatency, SystemOverhead,
+    SystemRun, Throughput,
 };
 pub use consistency::{
     Cause, CauseCounts, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, Overtaking,
@@ -84,9 +84,10 @@ pub use latency::open_loop::{LATE_MS, OpenLoop};
 pub use latency::overhead::{
     CLIENT_BOUND, DriverCost, Load, MACHINE_SATURATED, Overhead, WarmUp, WriteOverhead, write_overheads,
 };
-pub use latency::pooled::{Exclusion, MIN_WRITES_FOR_TREND, PooledLatency};
+pub use latency::pooled::{Exclusion, PooledLatency};
 pub(crate) use latency::samples::LatencySamples;
-pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_timelines};
+pub(crate) use latency::timeline::write_timelines;
+pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline};
 pub use limits::{
     FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99,
     LimitFacts, LimitKind, LimitVerdict, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
@@ -94,9 +95,8 @@ pub use limits::{
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,
 };
-pub use loss::failover::{
-    FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, delivers_within, keeps_order,
-};
+pub(crate) use loss::failover::keeps_order;
+pub use loss::failover::{FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, delivers_within};
 pub use loss::measured::{LossEvidence, MeasuredLoss};
 pub use loss::survival::{GoneWrite, NodeSurvival, Survival};
 pub use prediction::expected::{Expectation, Expected, SteadyLoad};

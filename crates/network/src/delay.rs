@@ -45,7 +45,13 @@ pub enum LinkPath {
 /// The result depends only on the arguments, and not on call order, quorum, platform or library versions. `seed`
 /// selects the ChaCha8 key, `write_id` the stream and `follower` the block. The first 64 bits of the block determine
 /// the write delay, and the next 64 bits the acknowledgement delay.
-pub fn seeded_delay_us(seed: u64, write_id: u64, follower: u32, path: LinkPath, distribution: &Distribution) -> u32 {
+pub(crate) fn seeded_delay_us(
+    seed: u64,
+    write_id: u64,
+    follower: u32,
+    path: LinkPath,
+    distribution: &Distribution,
+) -> u32 {
     let word = match path {
         LinkPath::Write => 0,
         LinkPath::Ack => 2,

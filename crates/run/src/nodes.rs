@@ -314,7 +314,7 @@ async fn poll_nodes(cluster: &SharedCluster, limit: Duration, cancel: &Cancellat
 }
 
 /// Resolves when a node exits unexpectedly, so that callers can stop waiting for it to become ready.
-pub async fn end_of_a_node(cluster: &SharedCluster, cancel: &CancellationToken) -> ClusterError {
+pub(crate) async fn end_of_a_node(cluster: &SharedCluster, cancel: &CancellationToken) -> ClusterError {
     loop {
         sleep(START_POLL).await;
         if let Some(ended) = check_nodes(cluster, cancel).await {

@@ -33,7 +33,7 @@ impl ReadPath<'_> {
 
     /// The guarantees of reading a node's local state, provided that nodes never replace a value with an older one.
     /// `acks_are_visible` states whether a follower makes a write readable before it acknowledges the write.
-    pub fn local_guarantees(&self, acks_are_visible: bool) -> Vec<Guarantee> {
+    pub(crate) fn local_guarantees(&self, acks_are_visible: bool) -> Vec<Guarantee> {
         let Experiment { clients, followers, faults, .. } = self.experiment;
         let from_leader = clients.read_from == ReadTarget::Leader;
         // A restarted node may have lost writes, and a leader fault may cause a failover.

@@ -56,7 +56,7 @@ pub fn experiment_outline(question: &Question, advice: &Advice) -> Vec<String> {
 }
 
 /// Sentences on how the experiment differs from the question, to print beside the command that runs it.
-pub fn experiment_caveats(question: &Question) -> Vec<String> {
+pub(crate) fn experiment_caveats(question: &Question) -> Vec<String> {
     let mut lines = Vec::new();
     lines.extend(
         why_survive_is_omitted(question).map(|reason| format!("The experiment omits survive, because {reason}.")),

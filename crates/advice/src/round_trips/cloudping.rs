@@ -16,7 +16,7 @@ const REGIONS: &str = include_str!("regions.csv");
 ///
 /// # Errors
 /// If a region is unknown. The message lists the known regions.
-pub fn region_round_trips(from: &str, to: &str) -> Result<Vec<(f64, f64)>, String> {
+pub(crate) fn region_round_trips(from: &str, to: &str) -> Result<Vec<(f64, f64)>, String> {
     let rows = || REGIONS.lines().skip(1).map(|line| line.split(',').collect::<Vec<_>>());
     let found = rows().find(|row| row[..2] == [from, to]);
     let times = found.and_then(|row| Some((row.get(2)?.parse().ok()?, row.get(3)?.parse().ok()?)));

@@ -27,7 +27,7 @@ mod text;
 use labctl_core::config::saved_text::refuse_pointer;
 use labctl_core::input::{MIB, NotText, decode, decode_lossy, with_line_feeds};
 
-pub use self::cloudping::region_round_trips;
+pub(crate) use self::cloudping::region_round_trips;
 use self::host::refuse;
 pub use self::host::{MeasuredHost, RoundTimes, RoundTripsProblem};
 pub use self::hosts::Reading;

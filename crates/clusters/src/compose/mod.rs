@@ -37,7 +37,7 @@ pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
 pub use user::config::{ProjectReader, default_compose_file};
 pub(crate) use user::images::remove_recorded_images;
-pub use user::images::{TemporaryImages, built_images, check_builder, images_built_from, remove_images};
+pub use user::images::{TemporaryImages, check_builder, images_built_from, remove_images};
 pub use user::inputs::ProjectInputs;
 pub use user::services::Service;
 

@@ -30,12 +30,12 @@ impl ProxiedLink {
     }
 
     /// Whether clients connect to the proxy.
-    pub fn is_for_clients(&self) -> bool {
+    pub(crate) fn is_for_clients(&self) -> bool {
         self.node.is_leader() && !matches!(self.dialer, Dialer::Both | Dialer::Mesh)
     }
 
     /// Whether the proxy belongs to a [mesh](Dialer::Mesh), in which it also carries traffic of other links.
-    pub fn is_mesh(&self) -> bool {
+    pub(crate) fn is_mesh(&self) -> bool {
         self.dialer == Dialer::Mesh
     }
 
@@ -63,7 +63,7 @@ impl ProxiedLink {
 
     /// Whether the proxy must use the target's port on a different IP address. This is needed if nodes advertise an
     /// address without a port.
-    pub fn has_port_of_node(&self) -> bool {
+    pub(crate) fn has_port_of_node(&self) -> bool {
         self.dialer == Dialer::All
     }
 

@@ -16,15 +16,15 @@ pub use link::{ProxiedLink, kill_holds_links, link_between, proxied_links};
 use labctl_core::model::{NodeId, ProxyOrder};
 
 /// The subcommand that runs labctl or labnode as a proxy.
-pub const PROXY_COMMAND: &str = "proxy";
+pub(crate) const PROXY_COMMAND: &str = "proxy";
 /// The prefix of the output line with a proxy's listening address.
 pub const LISTENING: &str = "listening on ";
 /// The prefix of the output line with a proxy's control address.
 pub const CONTROL: &str = "control on ";
 /// The time allowed until a proxy listens.
-pub const PROXY_START_LIMIT: Duration = Duration::from_secs(10);
+pub(crate) const PROXY_START_LIMIT: Duration = Duration::from_secs(10);
 /// The environment variable that makes a local proxy or labnode exit with its parent.
-pub const ENDS_WITH_LABCTL: (&str, &str) = ("EXIT_WITH_PARENT", "1");
+pub(crate) const ENDS_WITH_LABCTL: (&str, &str) = ("EXIT_WITH_PARENT", "1");
 /// The timeout for each of connecting, sending a command and reading the reply.
 const ORDER_LIMIT: Duration = Duration::from_secs(5);
 

@@ -98,7 +98,7 @@ impl Conditions {
     }
 
     /// Whether the conditions are equal apart from the seed, which differs between rounds.
-    pub fn are_of_one_experiment(&self, other: &Self) -> bool {
+    pub(crate) fn are_of_one_experiment(&self, other: &Self) -> bool {
         Self { seed: other.seed, ..self.clone() } == *other
     }
 

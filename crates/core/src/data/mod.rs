@@ -65,7 +65,6 @@ pub use crate::config::FaultEvent;
 pub use crate::model::{
     ArrivalRow, BackendFacts, ReadOutcome, ReplicationOutcome, ReplicationRow, StoreDump, WriteOutcome,
 };
-pub use crate::output::sync_folder;
 
 use crate::collections::CollectBTree as _;
 use crate::model::{NodeId, Packed, RowIndex, WriteId};
@@ -207,7 +206,7 @@ pub enum DataError {
 
 impl DataError {
     /// The `what` of [`Self::Missing`] if repeating the run would replace the file.
-    pub const MISSING_FROM_RUN: &str = "missing; repeat the run at this W";
+    pub(crate) const MISSING_FROM_RUN: &str = "missing; repeat the run at this W";
 
     /// Returns a function that adds the path and the attempted action to an I/O error.
     fn io(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Self + Copy {

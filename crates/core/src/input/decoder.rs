@@ -20,7 +20,7 @@ pub struct NotText {
 }
 
 impl NotText {
-    pub const MESSAGE: &str = "the file is not UTF-8 text; save it as UTF-8";
+    pub(crate) const MESSAGE: &str = "the file is not UTF-8 text; save it as UTF-8";
     /// The message for a file that may come from a spreadsheet.
     pub const TABLE_MESSAGE: &str = "the file is not UTF-8 text; save it as UTF-8 (\"CSV UTF-8\" in Excel)";
 

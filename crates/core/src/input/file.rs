@@ -19,7 +19,7 @@ pub fn read_file(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 /// [`io::ErrorKind::InvalidData`] as soon as the stream exceeds the limit.
-pub fn read_limited(source: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn read_limited(source: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut content = Vec::new();
     source.take(max_bytes.saturating_add(1)).read_to_end(&mut content)?;
     if content.len() as u64 > max_bytes { Err(too_large(max_bytes)) } else { Ok(content) }

@@ -26,7 +26,7 @@ pub(crate) use decoder::Decoder;
 pub use decoder::{NotText, decode, decode_lossy, read_text, text_of, with_line_feeds};
 pub use dotenv::dotenv;
 pub use excerpt::excerpt;
-pub use file::{MIB, read_file, read_limited};
+pub use file::{MIB, read_file};
 pub(crate) use harmless::{is_harmless, is_path, is_prose, may_name_credential};
 pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history};
 pub use listing::masked_listing;

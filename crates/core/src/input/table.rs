@@ -176,7 +176,7 @@ impl Rows<'_> {
     ///
     /// # Errors
     /// If the input is unreadable, too large or not text, or a quote is never closed.
-    pub fn next_row(&mut self) -> Result<Option<&Row>, TableError> {
+    pub(crate) fn next_row(&mut self) -> Result<Option<&Row>, TableError> {
         while !self.failed && self.advance().inspect_err(|_| self.failed = true)? {
             if self.row.cells().any(|cell| !cell.is_empty()) {
                 return Ok(Some(&self.row));
@@ -266,7 +266,7 @@ impl Row {
     }
 
     /// Like [`Row::cell`], for values in which surrounding whitespace is significant.
-    pub fn untrimmed_cell(&self, column: usize) -> &str {
+    pub(crate) fn untrimmed_cell(&self, column: usize) -> &str {
         self.record.get(column).unwrap_or_default()
     }
 

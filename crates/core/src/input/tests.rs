@@ -99,7 +99,7 @@ fn malformed_and_endless_input_is_refused() {
         error(&mut "a\n".repeat(200).as_bytes().chain(io::repeat(b'a'))).starts_with("line 201: the row is longer")
     );
     assert!(Table::from_reader(&b"a,b\n"[..], 3).is_err());
-    assert_eq!(read_limited(io::repeat(0), MIB).unwrap_err().kind(), io::ErrorKind::InvalidData);
+    assert_eq!(file::read_limited(io::repeat(0), MIB).unwrap_err().kind(), io::ErrorKind::InvalidData);
 }
 
 #[test]

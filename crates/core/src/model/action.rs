@@ -35,7 +35,7 @@ pub enum NodeAction {
 
 impl NodeAction {
     /// The action that reverses this one, or `None` if this is itself a recovery action.
-    pub const fn undone_by(self) -> Option<Self> {
+    pub(crate) const fn undone_by(self) -> Option<Self> {
         match self {
             Self::Kill | Self::Stop => Some(Self::Start),
             Self::Freeze => Some(Self::Thaw),

@@ -132,7 +132,7 @@ pub fn is_standard_output(path: &Path) -> bool {
 
 /// Flushes a directory's entries to disk, which syncing the files alone does not do (see fsync(2)). Succeeds on file
 /// systems that cannot sync directories.
-pub fn sync_folder(path: &Path) -> io::Result<()> {
+pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
     match File::open(path).and_then(|folder| folder.sync_all()) {
         Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
         synced => synced,

@@ -118,7 +118,7 @@ impl OutputFile {
 
     /// The path, if this is a single JSON file from which grading can resume.
     #[must_use]
-    pub fn resumable_path(&self) -> Option<&Path> {
+    pub(crate) fn resumable_path(&self) -> Option<&Path> {
         (self.format.kind == Kind::Record && !self.is_per_node()).then(|| Path::new(&self.path))
     }
 

@@ -4,9 +4,10 @@ use labctl_core::config::{CheckName, Marking};
 use serde_json::Value;
 
 use super::*;
+use crate::checks::not_judged;
 use crate::grade::PENDING;
 use crate::rules::delay::DELAY_RULE;
-use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport, not_judged};
+use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport};
 
 const STUDENT_FORMATS: [&str; 5] = ["vpl", "junit", "gradescope", "classroom50", "markdown"];
 

@@ -106,7 +106,7 @@ impl KeyResult {
     }
 
     /// Whether the search reached a limit, or the result depends on an unknown initial value.
-    pub fn is_undecided(&self) -> bool {
+    pub(crate) fn is_undecided(&self) -> bool {
         self.limit.is_some() || self.needed_initial.is_some()
     }
 

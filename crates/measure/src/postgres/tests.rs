@@ -11,7 +11,8 @@ use super::description::{Description, Override, Sender, ServerSettings, Setting,
 use super::manager::Manager;
 use super::policy::policy;
 use crate::configuration::{Configuration, Store};
-use crate::{Assessment, Cluster, MEASUREMENT_FILE, Measurement, Round, Standby};
+use crate::saved::MEASUREMENT_FILE;
+use crate::{Assessment, Cluster, Measurement, Round, Standby};
 
 /// Standbys a, b and c acknowledge after 2, 10 and 30 ms, and `barman` is an archiver.
 pub(super) fn measurement(names: &str, change: impl FnOnce(&mut ServerSettings)) -> Measurement {

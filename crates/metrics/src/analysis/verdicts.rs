@@ -149,7 +149,7 @@ impl ExperimentAnalysis {
 
     /// Whether the configuration says that a user's leader replicates in order, and no run contradicts it. The links of
     /// a node behind proxies are always configured as ordered, although it may use several connections.
-    pub fn declares_ordered_links(&self) -> bool {
+    pub(crate) fn declares_ordered_links(&self) -> bool {
         let Some(RunAnalysis { manifest, .. }) = self.runs.first() else { return false };
         let capabilities = manifest.capabilities();
         let is_declared = capabilities.own_delays && manifest.config.link_order() == LinkOrder::Ordered;

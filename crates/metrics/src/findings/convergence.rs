@@ -210,7 +210,7 @@ impl Convergence {
     }
 
     /// Whether some simulated runs diverge, and no mechanism is known that would have prevented it in these runs.
-    pub fn diverges_in_simulation(&self) -> bool {
+    pub(crate) fn diverges_in_simulation(&self) -> bool {
         self.mechanism.is_none() && self.simulated_probability > Some(0.0)
     }
 }

@@ -10,7 +10,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::Micros;
 
 /// The smallest number of acknowledged writes from which a trend is stated.
-pub const MIN_WRITES_FOR_TREND: u64 = 10;
+pub(crate) const MIN_WRITES_FOR_TREND: u64 = 10;
 
 /// Why the latency at one quorum is excluded from comparisons with other quorums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -67,7 +67,7 @@ pub struct FollowerLeg {
 
 /// The timelines of a run's median and slowest acknowledged writes. A tie for slowest goes to the earliest write. Empty
 /// if no write was acknowledged.
-pub fn write_timelines(history: &ReplicationHistory<'_>) -> Vec<WriteTimeline> {
+pub(crate) fn write_timelines(history: &ReplicationHistory<'_>) -> Vec<WriteTimeline> {
     let (run, copies) = (history.run, history.copies());
     let mut ok: Vec<&WriteRow> = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).collect();
     let worst = ok.iter().copied().min_by_key(|row| (Reverse(row.latency_us), row.write));

@@ -31,7 +31,7 @@ impl LossEvidence<'_> {
     }
 
     /// Whether the final dumps prove a loss. They cannot if the leader was alive but could not be read.
-    pub fn dumps_prove_loss(self) -> bool {
+    pub(crate) fn dumps_prove_loss(self) -> bool {
         let is_conclusive = self.leader_failed() || self.survival.nodes.iter().any(|node| node.node.is_leader());
         is_conclusive && self.survival.lost.is_some_and(|lost| lost.lower > 0)
     }

@@ -258,7 +258,7 @@ impl RunAnalysis {
     }
 
     /// Returns whether the data show that writes were lost or unprotected, in which case no guarantee may be quoted.
-    pub fn has_evidence_of_loss(&self) -> bool {
+    pub(crate) fn has_evidence_of_loss(&self) -> bool {
         self.lost_acknowledged_writes() || self.durability().is_some_and(has_unprotected_writes)
     }
 

@@ -30,13 +30,13 @@ impl Probability {
 
     /// The proportion of `events` in independent `trials`, with its Wilson score interval (see [`chance`]). `None` if
     /// `trials` is 0.
-    pub fn of_trials(events: u64, trials: u64) -> Option<Self> {
+    pub(crate) fn of_trials(events: u64, trials: u64) -> Option<Self> {
         let (value, interval) = chance(events, trials)?;
         Some(Self { value, standard_error: Some((value * (1.0 - value) / trials as f64).sqrt()), interval })
     }
 
     /// The mean of `n` probabilities, given their sum and sum of squares. `None` if `n` is 0.
-    pub fn of_mean(n: u64, sum: f64, squares: f64) -> Option<Self> {
+    pub(crate) fn of_mean(n: u64, sum: f64, squares: f64) -> Option<Self> {
         let count = (n > 0).then_some(n as f64)?;
         let value = snap_to_0_or_1(sum / count);
         let variance = snap_to_0_or_1(squares / count - value * value);
@@ -67,7 +67,7 @@ impl Probability {
     }
 
     /// The probability that the event does not occur.
-    pub fn complement(self) -> Self {
+    pub(crate) fn complement(self) -> Self {
         let Interval { lower, upper } = self.interval;
         let interval = Interval { lower: upper.map(|end| 1.0 - end), upper: lower.map(|end| 1.0 - end) };
         Self { value: 1.0 - self.value, interval, ..self }

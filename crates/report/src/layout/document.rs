@@ -172,7 +172,7 @@ impl Document {
 }
 
 impl Noted {
-    pub fn into_blocks(self) -> impl Iterator<Item = Block> {
+    pub(crate) fn into_blocks(self) -> impl Iterator<Item = Block> {
         std::iter::once(Block::Table(self.table)).chain(Block::list(self.notes))
     }
 }
@@ -238,12 +238,12 @@ impl Block {
         if table.rows.is_empty() { None } else { Some(Self::Details { summary: summary.to_owned(), table }) }
     }
 
-    pub const fn is_picture(&self) -> bool {
+    pub(crate) const fn is_picture(&self) -> bool {
         matches!(self, Self::Figure(_) | Self::Maps(_))
     }
 
     /// Removes the empty columns of this block's table, if it has one.
-    pub fn drop_empty_columns(&mut self) {
+    pub(crate) fn drop_empty_columns(&mut self) {
         match self {
             Self::Table(table) | Self::Details { table, .. } => table.drop_empty_columns(),
             Self::Figure(figure) => figure.table.drop_empty_columns(),

@@ -13,12 +13,12 @@ pub fn ms(value: f64) -> String {
 }
 
 /// A short time in milliseconds with two decimals, without its unit.
-pub fn short_ms(value: f64) -> String {
+pub(crate) fn short_ms(value: f64) -> String {
     fixed(value, 2)
 }
 
 /// Formats milliseconds without a unit, to about three significant digits: `187`, `33.4` or `0.25`.
-pub fn compact_ms(value: f64) -> String {
+pub(crate) fn compact_ms(value: f64) -> String {
     fixed(value, usize::from(value.abs() < 99.95) + usize::from(value.abs() < 9.995))
 }
 

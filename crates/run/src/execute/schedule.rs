@@ -1,13 +1,12 @@
 //! The run loop. Start reading at [`Schedule::run`].
 
 use std::collections::{BTreeMap, VecDeque};
-use std::num::NonZeroU32;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use labctl_clusters::{Backend, ClusterError};
-use labctl_core::config::{BackendChoice, Experiment, ExperimentName};
+use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::data::{ExperimentTests, IntegrationTests, NewRuns, Placement, RunData};
 use labctl_core::model::{Quorum, file_list};
 use tokio::runtime::Handle;
@@ -25,22 +24,6 @@ use crate::machine::process_limit_warning;
 use crate::nodes::choose_backend;
 use crate::sim::simulate_watched;
 use crate::sources::MissingFiles;
-
-/// Runs the experiment's quorums one after the other on its backend, and returns one run per quorum. Warnings go to the
-/// `tracing` log. A [`Schedule`] can also repeat, save, resume and test experiments; its requirements apply here too.
-///
-/// # Errors
-/// Fails if the system or the backend is unavailable, if a run fails, or on cancellation.
-pub async fn run_experiment(
-    name: &ExperimentName,
-    experiment: &Experiment,
-    cancel: &CancellationToken,
-) -> anyhow::Result<Vec<RunData>> {
-    let plan = Plan { jobs: Some(NonZeroU32::MIN), ..Plan::new(name.clone(), experiment.clone()) };
-    let mut runs = Vec::new();
-    Schedule::new(&[plan])?.run(&mut runs, cancel).await?;
-    Ok(runs)
-}
 
 /// The rounds of one or more plans, in the order in which they run.
 pub struct Schedule {

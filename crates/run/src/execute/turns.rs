@@ -69,7 +69,7 @@ impl Turns {
     }
 
     /// Waits until nodes may stop without disturbing a measurement.
-    pub async fn may_stop(&self) {
+    pub(crate) async fn may_stop(&self) {
         if let Overlap::Together(runs) = self.overlap {
             wait_for(&self.measured, runs.get() as usize).await;
         }
@@ -85,7 +85,7 @@ impl Turns {
     }
 
     /// Records that the next run has been saved.
-    pub fn mark_saved(&self) {
+    pub(crate) fn mark_saved(&self) {
         self.saved.send_modify(|saved| *saved += 1);
     }
 }
@@ -132,7 +132,7 @@ impl Turn {
     }
 
     /// Waits until no other run can disturb this measurement.
-    pub async fn may_measure(&self) {
+    pub(crate) async fn may_measure(&self) {
         match self.turns.overlap {
             Overlap::Runs(_) => {}
             Overlap::Together(runs) => {

@@ -22,7 +22,8 @@ pub(crate) mod unmeasured;
 use std::collections::BTreeMap;
 
 pub use faults::{Injector, NoFaults};
-pub use record::{await_ready, observe, record, record_across_machines};
+pub(crate) use record::record_across_machines;
+pub use record::{await_ready, observe, record};
 
 use serde::{Deserialize, Serialize};
 

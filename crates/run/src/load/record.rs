@@ -58,7 +58,7 @@ pub async fn record<I: Injector>(
 }
 
 /// Like [`record`], for nodes on other machines. Measures their clock offsets before, during and after the workload.
-pub async fn record_across_machines<I: Injector>(
+pub(crate) async fn record_across_machines<I: Injector>(
     session: &dyn Session,
     experiment: &Experiment,
     injector: &I,

@@ -20,7 +20,8 @@ pub use self::footprint::Task;
 pub use self::git::{commit_of, git};
 use self::memory::memory_mib;
 pub use self::memory::{available_memory_mib, check_file_memory, check_memory, check_workload, usable_memory_mib};
-pub use self::open_files::{check_open_files, raise_open_files};
+pub(crate) use self::open_files::check_open_files;
+pub use self::open_files::raise_open_files;
 pub(crate) use self::processes::process_limit_warning;
 
 /// The host properties that affect latency.

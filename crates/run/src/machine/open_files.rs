@@ -24,7 +24,11 @@ pub fn raise_open_files() {
 }
 
 /// Rejects a run that may exceed the limit on open files. Set `with_nodes` if the nodes are child processes.
-pub fn check_open_files(system: &dyn System, experiment: &Experiment, with_nodes: bool) -> Result<(), LimitError> {
+pub(crate) fn check_open_files(
+    system: &dyn System,
+    experiment: &Experiment,
+    with_nodes: bool,
+) -> Result<(), LimitError> {
     let limit = getrlimit(Resource::Nofile);
     match (needs(system, experiment, with_nodes).into_iter().max_by_key(|(_, needed)| *needed), limit.current) {
         (Some((who, needed)), Some(allowed)) if needed > allowed => Err(LimitError::TooFew { who, needed, allowed }),

@@ -43,7 +43,7 @@ pub fn simulate(
 }
 
 /// Like [`simulate`], with progress reporting.
-pub fn simulate_watched(
+pub(crate) fn simulate_watched(
     name: &ExperimentName,
     experiment: &Experiment,
     quorum: Quorum,

@@ -44,7 +44,7 @@ impl fmt::Display for Trigger {
 
 impl Elapsed {
     /// The longest accepted time, an hour in milliseconds.
-    pub const LIMIT_MS: u32 = 3_600_000;
+    pub(crate) const LIMIT_MS: u32 = 3_600_000;
 
     pub const fn duration(self) -> Duration {
         Duration::from_millis(self.0 as u64)

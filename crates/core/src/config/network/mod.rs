@@ -114,7 +114,7 @@ impl Network {
     }
 
     /// The delays of a follower without overrides.
-    pub fn common_link(&self) -> LinkDelays {
+    pub(crate) fn common_link(&self) -> LinkDelays {
         LinkDelays { write: self.delay.clone(), ack: self.ack_delay.clone() }
     }
 

@@ -104,7 +104,7 @@ impl Secrets {
     }
 
     /// Like [`Self::redact`], but keeps bytes that are not UTF-8.
-    pub fn redact_bytes(&self, bytes: &[u8]) -> Vec<u8> {
+    pub(crate) fn redact_bytes(&self, bytes: &[u8]) -> Vec<u8> {
         let can_start = self.first_bytes();
         let mut redacted = Vec::with_capacity(bytes.len());
         // Values may overlap, so the search continues inside a match.

@@ -298,8 +298,8 @@ fn inspecting_a_lock_does_not_prevent_taking_it() {
 #[test]
 fn folders_are_synced() {
     let folder = tempfile::tempdir().unwrap();
-    sync_folder(folder.path()).unwrap();
-    assert!(sync_folder(&folder.path().join("gone")).is_err());
+    crate::output::sync_folder(folder.path()).unwrap();
+    assert!(crate::output::sync_folder(&folder.path().join("gone")).is_err());
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 pub use self::run::{Known, LossAtLeaderDeath, OverheadBasis, SystemLatency, SystemOverhead, SystemRun};
-pub use self::throughput::{MIN_WRITES, Throughput};
+pub use self::throughput::Throughput;
 use self::throughput::{throughputs, version};
 use crate::comparison::conditions::{Concern, DifferingCondition, differing};
 use crate::figures::ExperimentFigures;

@@ -1,3 +1,4 @@
+use super::throughput::MIN_WRITES;
 use super::*;
 use crate::fixture::{RunBuilder, right_leader, without_trace};
 use crate::statistics::bounds::Bounds;

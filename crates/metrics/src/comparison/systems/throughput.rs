@@ -11,7 +11,7 @@ use labctl_core::data::HostFacts;
 use labctl_core::model::SystemFacts;
 
 /// The minimum number of writes for a throughput measurement. Connection setup would distort a shorter run.
-pub const MIN_WRITES: u32 = 1_000;
+pub(crate) const MIN_WRITES: u32 = 1_000;
 
 /// The throughput of one system at one W under one workload.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

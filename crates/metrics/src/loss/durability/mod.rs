@@ -222,7 +222,7 @@ impl Durability {
     }
 
     /// Adds the distribution of loss across seeds, since a single run is only one sample.
-    pub fn with_model(self, run: &RunData) -> Self {
+    pub(crate) fn with_model(self, run: &RunData) -> Self {
         Self { expected_loss: ExpectedLoss::simulate(&run.manifest.config, run.manifest.quorum), ..self }
     }
 }

@@ -166,7 +166,7 @@ fn is_read_in_order(run: &RunData, kind: FailoverKind) -> bool {
 }
 
 /// Whether links are ordered and lossless, so that a labnode follower with one write also has all earlier writes.
-pub fn keeps_order(config: &Experiment) -> bool {
+pub(crate) fn keeps_order(config: &Experiment) -> bool {
     let limit_ms = config.network.replication_timeout_s.secs() * 1000.0;
     config.link_order() == LinkOrder::Ordered
         && config.network.links(config.followers.get()).iter().all(|link| delivers_within(link, limit_ms))

@@ -26,7 +26,7 @@ use self::build_file::BuildFiles;
 pub(in crate::compose) use self::builder::BUILD_PROJECT;
 pub use self::builder::check_builder;
 use self::names::image_name;
-pub use self::names::{built_images, images_built_from, remove_images};
+pub use self::names::{images_built_from, remove_images};
 use self::plan::Plan;
 pub use self::temporary::TemporaryImages;
 pub(crate) use self::temporary::remove_recorded_images;

@@ -16,7 +16,7 @@ const IMAGES_LIMIT: Duration = Duration::from_secs(30);
 
 /// The images that labctl has built from users' Compose files. Empty if no engine responds.
 #[must_use]
-pub fn built_images() -> BTreeSet<String> {
+pub(crate) fn built_images() -> BTreeSet<String> {
     // The pattern matches the names from `image_name`.
     let listed = ["image", "ls", "--format", "{{.Repository}}", "--filter", "reference=labctl-????????-*"];
     let names = Call::new(Programs::default().docker, IMAGES_LIMIT).args(listed).read(&CancellationToken::new());
