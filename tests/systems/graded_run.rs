@@ -25,7 +25,10 @@ fn the_grade_stays_with_the_runs_of_its_code() {
     let score = &json(&lab, "data/grade.json")["score"];
     let report = lab.read("report/report.md");
     assert!(score["earned"] != 100 && report.contains(&format!("{} of 100 points", score["earned"])), "{report}");
-    assert!(report.contains(": FAILED. Sent: PUT /kv/") && !report.contains("`read-after-write`"), "{report}");
+    assert!(
+        report.contains("`one-leader`: FAILED. Sent: a write of ") && !report.contains("`read-after-write`"),
+        "{report}"
+    );
     assert!(lab.read("report/details.md").contains("| `read-after-write` |"));
     assert!(!lab.read("data/grade.json").contains("\"/"));
 
