@@ -6,6 +6,8 @@ use labctl_test_support::lab::{Lab, copy, files};
 use labctl_test_support::wait::wait_until;
 
 use crate::conformance::{CONFIG, json, submit};
+use crate::discovery::repository;
+use crate::python_node::build_base_image;
 
 fn lab(mode: &str) -> Lab {
     let config =
@@ -60,4 +62,19 @@ fn a_grade_is_not_saved_after_an_edit_that_follows_the_runs() {
     });
     assert!(ended.code == Some(4) && ended.stderr.contains("not saved, because `node.py` changed"), "{ended:?}");
     assert!(!lab.path("data/grade.json").exists());
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn discovered_nodes_are_graded_without_a_configuration() {
+    build_base_image();
+    let lab = repository("");
+    let ended = lab.run(&["run", "all", "--grade", "--writes", "10"]);
+    let saved = json(&lab, "data/grade.json");
+    let score = format!("{} of 100 points", saved["score"]["earned"]);
+    let report = lab.read("report/report.md");
+    assert!(ended.stdout.contains(&score) && report.contains(&score), "{ended:?}");
+    assert_eq!(ended.code, Some(i32::from(saved["score"]["earned"] != 100)), "{ended:?}");
+    lab.ok(&["report"]);
+    assert_eq!(lab.read("report/report.md"), report);
 }
