@@ -16,6 +16,11 @@ pub(super) struct Certificate<'a> {
     pub(super) public_key: Vec<u8>,
 }
 
+struct Constraints {
+    is_ca: bool,
+    path_length: Option<u32>,
+}
+
 impl<'a> Certificate<'a> {
     pub(super) fn parse(der: &'a [u8]) -> Option<Self> {
         let parsed = CertificateInner::<Raw>::from_der(der).ok()?;
@@ -31,6 +36,19 @@ impl<'a> Certificate<'a> {
     /// Fails if the extension is malformed or repeated.
     fn extension<T: DecodeOwned<Error = der::Error> + AssociatedOid>(&self) -> der::Result<Option<T>> {
         Ok(self.fields().get_extension()?.map(|(_, extension)| extension))
+    }
+
+    /// The parser's own type limits the path length to 255, which real roots exceed.
+    fn basic_constraints(&self) -> der::Result<Option<Constraints>> {
+        let mut extensions = self.fields().extensions().into_iter().flatten();
+        let Some(extension) = extensions.find(|extension| extension.extn_id == BasicConstraints::OID) else {
+            return Ok(None);
+        };
+        let sequence = der::AnyRef::from_der(extension.extn_value.as_bytes())?;
+        sequence.sequence(|fields| {
+            let is_ca = Option::<bool>::decode(fields)?.unwrap_or(false);
+            Ok(Some(Constraints { is_ca, path_length: Option::<u32>::decode(fields)? }))
+        })
     }
 
     pub(super) fn is_version_1(&self) -> bool {
@@ -61,19 +79,19 @@ impl<'a> Certificate<'a> {
 
     /// Whether this certificate may issue others. Like OpenSSL, this accepts roots that predate basic constraints.
     pub(super) fn is_ca(&self) -> bool {
-        let (Ok(usage), Ok(constraints)) = (self.extension::<KeyUsage>(), self.extension::<BasicConstraints>()) else {
+        let (Ok(usage), Ok(constraints)) = (self.extension::<KeyUsage>(), self.basic_constraints()) else {
             return false;
         };
         let may_sign = usage.map(|usage| usage.key_cert_sign());
         match constraints {
-            Some(constraints) => constraints.ca && may_sign != Some(false),
+            Some(Constraints { is_ca, .. }) => is_ca && may_sign != Some(false),
             None => self.is_self_issued() && may_sign.unwrap_or(self.is_version_1()),
         }
     }
 
     /// The number of intermediate CAs that may follow this one, if it is limited.
     pub(super) fn path_length(&self) -> Option<usize> {
-        self.extension::<BasicConstraints>().ok()??.path_len_constraint.map(usize::from)
+        self.basic_constraints().ok()??.path_length.map(|length| length as usize)
     }
 
     /// `None` if the names are malformed.

@@ -41,6 +41,13 @@ fn fields(certificate: &Certificate<'_>) -> impl PartialEq + use<> {
 }
 
 #[test]
+fn a_path_length_may_exceed_one_byte() {
+    let root = der(include_bytes!("../../tests/certificates/long-path.pem"));
+    let root = Certificate::parse(&root).unwrap();
+    assert_eq!((root.is_ca(), root.path_length()), (true, Some(1000)));
+}
+
+#[test]
 fn a_truncated_certificate_is_refused() {
     for whole in [CA, SERVERS[0], SERVERS[1]].map(der) {
         assert!(Certificate::parse(&whole).is_some());
