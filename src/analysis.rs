@@ -6,7 +6,7 @@ use labctl_metrics::{AnalyzedRuns, BeforeAfter, ExperimentAnalysis, RunAnalysis,
 use labctl_report::{Presentation, Rendered, ReportError};
 use labctl_run::systems::documented_guarantee;
 
-/// Analyzes an experiment, one run at a time, and compares it with the `others` that have all their files. The
+/// Analyzes an experiment, one run at a time, and compares it with the `others` whose first round is complete. The
 /// limits of `configured` are checked.
 ///
 /// # Errors
@@ -31,7 +31,8 @@ pub fn analyze(
     let mut compared = Vec::new();
     for other in others {
         match other.read(|run| RunAnalysis::for_comparison(&run, &first.manifest)) {
-            Err(DataError::Missing { .. }) => {}
+            Err(DataError::Missing { path, .. }) if other.first_round.iter().any(|run| path.starts_with(&run.path)) => {
+            }
             runs => compared.push(runs?),
         }
     }

@@ -108,3 +108,12 @@ fn experiments_alternate_within_each_round() {
         "{ended:?}"
     );
 }
+
+#[test]
+fn a_missing_file_in_a_later_round_of_another_experiment_is_reported() {
+    let lab = Lab::new("default = 'a'\n[experiment.a]\n[experiment.b]\nseed = 5");
+    lab.ok(&["run", "1", "-e", "a,b", "--backend", "sim", "--writes", "10", "--rounds", "2", "--no-report"]);
+    std::fs::remove_file(lab.path("data/b/rounds/2/W1/writes.csv")).unwrap();
+    let ended = lab.run(&["report"]);
+    assert!(ended.code == Some(4) && ended.stderr.contains("data/b/rounds/2/W1/writes.csv: missing"), "{ended:?}");
+}
