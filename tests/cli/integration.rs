@@ -88,13 +88,18 @@ fn the_results_survive_a_repeated_run_until_the_settings_change() {
 
     // labctl 0.2 saved the results only in the last run's manifest.
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
+    let saved: Value = serde_json::from_str(&lab.read("data/integration-tests.json")).unwrap();
+    lab.edit("data/W3/manifest.json", |text| {
+        text.replacen('{', &format!("{{\"integration_tests\": {},", saved["tests"]), 1)
+    });
     fs::remove_file(lab.path("data/integration-tests.json")).unwrap();
     lab.ok(&["run", "3", "--backend", "sim"]);
     assert_eq!(lab.read("report/report.md"), report);
 
     lab.ok(&["run", "3", "--backend", "sim", "--seed", "99"]);
     assert!(lab.read("report/report.md").contains("The integration tests were not run."));
-    assert!(lab.path("data/aside.1/integration-tests.json").exists());
+    // The first archive has the run whose manifest was edited.
+    assert!(lab.path("data/aside.2/integration-tests.json").exists());
 }
 
 #[test]
