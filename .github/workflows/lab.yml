@@ -35,7 +35,7 @@ jobs:
         id: lab
         run: |
           # The report must not include runs that a student has committed.
-          rm -rf data/W* data/rounds data/integration-tests.json data/grade.json report/report.* report/details.*
+          rm -rf data/W* data/rounds data/integration-tests.json data/grade.json data/before.json report/report.* report/details.*
           cargo run -- run all
       # After a failed integration test, `run all` exits with 1, but has written the data and the report.
       - name: Check consistency

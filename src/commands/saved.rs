@@ -89,7 +89,7 @@ fn no_runs(paths: &Paths, selected: Option<&str>, is_empty: bool) -> DataError {
         None | Some("all") => "there are no runs here".to_owned(),
         Some(name) => format!("there are no runs of experiment {name} here"),
     };
-    match DataFolder::at(&path).elsewhere() {
+    match DataFolder::at(&path).elsewhere(true) {
         Some(what) if selected.is_none() || is_empty => DataError::Missing { path, what },
         // The user is in the wrong directory, where a run would start a second lab.
         _ if experiments::parent_lab(paths).is_some() => DataError::Missing { path, what },
@@ -105,7 +105,7 @@ pub(super) fn in_folder(folder: &Path) -> Result<SavedExperiment<'static>, DataE
     let found = DataFolder::experiments(folder)?.into_iter().find(|(_, found)| found.path() == folder);
     let Some((name, folder)) = found else {
         let advice = "there are no runs here; pass a folder that contains W1, W2, ...";
-        let what = DataFolder::at(folder).elsewhere().unwrap_or_else(|| advice.to_owned());
+        let what = DataFolder::at(folder).elsewhere(false).unwrap_or_else(|| advice.to_owned());
         return Err(DataError::Missing { path: folder.to_owned(), what });
     };
     SavedExperiment::load(name, folder)

@@ -26,7 +26,7 @@ fn the_suggested_comparison_stays_with_its_data() {
     assert_eq!(section(&lab), None);
     lab.ok(&["report", "--before", "data/aside.1"]);
     let text = section(&lab).unwrap();
-    assert!(text.contains("`node.sh` changed") && !text.contains("conditions differ"), "{text}");
+    assert!(text.contains("another version of `node.sh`") && !text.contains("conditions differ"), "{text}");
     assert!(!lab.read("data/before.json").contains("hunter2"));
 
     let report = files(&lab.path("report"));
@@ -39,6 +39,8 @@ fn the_suggested_comparison_stays_with_its_data() {
     edit_and_run(&lab);
     assert!(lab.path("data/aside.1/before.json").is_file() && section(&lab).is_none());
     lab.ok(&["report", "--before", "data/aside.1"]);
+    lab.edit("data/before.json", |text| format!("<<<<<<< HEAD\n{text}"));
+    assert!(lab.run(&["report"]).stderr.contains("`--no-before`"));
     lab.ok(&["report", "--no-before"]);
     assert!(section(&lab).is_none() && !lab.path("report/before-after.png").exists());
 }
@@ -58,9 +60,12 @@ fn an_unsuitable_directory_is_refused_and_changes_nothing() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--backend", "sim"]);
     lab.ok(&["run", "2", "--backend", "sim", "--data", "other", "--no-report"]);
-    for (directory, reason) in
-        [("./data/", "the present runs"), ("other", "no write quorum in common"), ("report", "no runs")]
-    {
+    for (directory, reason) in [
+        ("./data/", "the present runs"),
+        ("other", "no write quorum in common"),
+        ("report", "no runs"),
+        ("other/W2", "instead: `other`"),
+    ] {
         let ended = lab.run(&["report", "--before", directory]);
         assert!(ended.code != Some(0) && ended.stderr.contains(reason), "{ended:?}");
         assert!(!lab.path("data/before.json").exists());

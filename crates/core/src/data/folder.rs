@@ -180,13 +180,15 @@ impl DataFolder {
         folders_in(self.path()).into_iter().filter(|path| !is_run_or_archive(path)).filter_map(warning).collect()
     }
 
-    /// Suggests where the runs are when this directory has none. Returns `None` if there are no runs nearby.
-    pub fn elsewhere(&self) -> Option<String> {
+    /// Suggests where the runs are when this directory has none. Returns `None` if there are no runs nearby. Unless the
+    /// directory `is_data_option`, the user passed it as another argument, which neither `--data` nor `-e` replaces.
+    pub fn elsewhere(&self, is_data_option: bool) -> Option<String> {
         let path = self.path();
+        let flag = if is_data_option { "--data " } else { "" };
         if read::manifest(path).is_ok() {
             let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
             return Some(format!(
-                "this folder contains a single run; pass its parent folder instead: `--data {}`",
+                "this folder contains a single run; pass its parent folder instead: `{flag}{}`",
                 shell_word(&parent.to_string_lossy())
             ));
         }
@@ -195,10 +197,10 @@ impl DataFolder {
         }
         let (name, folder) = find_runs_below(path, SEARCH_DEPTH)?;
         let is_experiment = folder.parent() == Some(path) && folder.file_name().is_some_and(|last| *last == *name);
-        let option = if is_experiment {
+        let option = if is_experiment && is_data_option {
             format!("-e {name}")
         } else {
-            format!("--data {}", shell_word(&folder.to_string_lossy()))
+            format!("{flag}{}", shell_word(&folder.to_string_lossy()))
         };
         Some(format!("the runs are in the subfolder {}; pass `{option}` to read them", folder.display()))
     }

@@ -63,7 +63,8 @@ impl SavedGrade {
         if !path.exists() {
             return Ok(None);
         }
-        let file: GradeFile = read_json(&path)?;
+        let file: GradeFile =
+            read_json(&path).map_err(|error| error.with_remedy("delete the file, and run `labctl report`"))?;
         let has_same_config = runs.first().is_some_and(|run| run.shared_config_sha256() == file.config_sha256);
         Ok(if has_same_config && runs.iter().all(|run| file.is_of_code_in(run)) { Some(file.grade) } else { None })
     }

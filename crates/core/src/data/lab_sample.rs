@@ -11,6 +11,8 @@ use super::own_files::BEFORE_FILE;
 use super::{DataError, DataFolder, Manifest};
 use crate::model::{Fingerprint, Project, Quorum, TIME_LIMIT, TimeSpan};
 
+const REMEDY: &str = "run `labctl report` with `--before DIR` or `--no-before`";
+
 /// One lab's measurements. Unlike the results of a comparison, they still apply after the other lab's runs are repeated.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LabSample {
@@ -61,9 +63,9 @@ impl LabSample {
         if !path.exists() {
             return Ok(None);
         }
-        let lab: Self = read_json(&path)?;
+        let lab: Self = read_json(&path).map_err(|error| error.with_remedy(REMEDY))?;
         if !lab.runs.iter().all(RunSample::is_valid) {
-            return Err(invalid(&path, 1, "a latency or a count is out of range; repeat `labctl report --before`"));
+            return Err(invalid(&path, 1, "a latency or a count is out of range").with_remedy(REMEDY));
         }
         Ok(Some(lab))
     }

@@ -208,6 +208,16 @@ impl DataError {
     /// The `what` of [`Self::Missing`] if repeating the run would replace the file.
     pub(crate) const MISSING_FROM_RUN: &str = "missing; repeat the run at this W";
 
+    /// Adds a remedy to the message about a file with invalid data.
+    fn with_remedy(self, remedy: &str) -> Self {
+        match self {
+            Self::Invalid { path, line, message } => {
+                Self::Invalid { path, line, message: format!("{message}; {remedy}") }
+            }
+            other => other,
+        }
+    }
+
     /// Returns a function that adds the path and the attempted action to an I/O error.
     fn io(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::Io { path: path.to_owned(), action, source }

@@ -14,6 +14,7 @@ pub(super) struct Before {
     /// Whether both labs recorded their code.
     has_code: bool,
     changed_files: String,
+    has_other_binary: bool,
     /// The conditions that only the earlier lab had, each with the present one.
     other_conditions: String,
     /// `None` if no W has a count in both labs.
@@ -44,6 +45,7 @@ impl Before {
         }
         Self {
             has_code: changes.changed_files.is_some(),
+            has_other_binary: changes.has_other_binary,
             changed_files: listed(names),
             other_conditions: changes.other_conditions.as_deref().map(conditions).unwrap_or_default(),
             divergence: changes.divergence.map(|divergence| Divergence {
@@ -65,9 +67,9 @@ fn one_line(text: &str) -> String {
     code_in_paragraph(&text.replace(char::is_control, " "))
 }
 
-/// The description may quote the user's settings, so it is set as code.
+/// The description may quote the user's settings, which must not contain markup.
 fn conditions(description: &str) -> String {
-    listed(description.split(", ").map(one_line))
+    description.replace(char::is_control, " ").replace('`', "'")
 }
 
 fn share(counts: ValueCounts) -> String {

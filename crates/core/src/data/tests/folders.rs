@@ -249,10 +249,10 @@ fn suggests_the_location_of_misplaced_runs() {
         ("other", "the runs are in the subfolder "),
         ("other", "`-e quorum` to read them"),
     ] {
-        let found = at(name).elsewhere().unwrap();
+        let found = at(name).elsewhere(true).unwrap();
         assert!(found.contains(expected), "{name}: {found}");
     }
-    assert_eq!(at("nowhere").elsewhere(), None);
+    assert_eq!(at("nowhere").elsewhere(true), None);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{Conditions, KeyGroup, LabSample, Manifest, RunData, RunSample, WriteOutcome};
-use labctl_core::model::{Micros, Quorum, TimeSpan};
+use labctl_core::model::{Micros, Quorum, SystemName, TimeSpan};
 use statrs::distribution::{ContinuousCDF as _, Normal};
 
 use super::data_sets::{Shift, mean_shift};
@@ -25,6 +25,8 @@ mod tests;
 pub struct BeforeAfter {
     /// `None` unless both labs recorded their code.
     pub changed_files: Option<BTreeSet<String>>,
+    /// Whether the labs ran different builds of labnode.
+    pub has_other_binary: bool,
     /// How the earlier lab's conditions differ. If they do, no change can be attributed to the code.
     pub other_conditions: Option<String>,
     /// The quorums of both labs, in ascending order.
@@ -126,6 +128,7 @@ impl BeforeAfter {
         }
         Some(Self {
             changed_files: earlier.fingerprint().zip(present.fingerprint()).map(|(old, new)| old.changed_files(new)),
+            has_other_binary: has_other_binary(&earlier, &present),
             other_conditions: other_conditions(earlier, &present),
             quorums,
             divergence: DivergenceChange::new(&keys_before, &keys_after, critical),
@@ -222,7 +225,15 @@ fn mean_of(groups: &[KeyGroup], function: impl Fn(f64) -> f64) -> f64 {
     total / key_count(groups)
 }
 
+/// The manifest of another system records labctl's own binary, which is not the measured code.
+fn has_other_binary(earlier: &Manifest, present: &Manifest) -> bool {
+    let are_recorded = earlier.node_sha256.is_some() && present.node_sha256.is_some();
+    present.system_name() == SystemName::LABNODE && are_recorded && earlier.node_sha256 != present.node_sha256
+}
+
 fn other_conditions(mut earlier: Manifest, present: &Manifest) -> Option<String> {
+    // Another binary is a change of the code, or irrelevant.
+    earlier.node_sha256.clone_from(&present.node_sha256);
     // These settings only describe the code of a user's node, which does not receive them.
     if present.fingerprint().is_some() {
         earlier.config.network.order = present.config.network.order;

@@ -92,3 +92,14 @@ fn a_declared_order_is_no_other_condition_for_a_users_node() {
     let found = changes(&with_code(before, "1"), &with_code(after, "2"));
     assert_eq!((found.changed_files, found.other_conditions), (Some(["node.py".to_owned()].into()), None));
 }
+
+#[test]
+fn another_binary_is_a_change_of_the_code() {
+    let [before, after] = ["1", "2"].map(|sum| {
+        let mut runs = runs(1, |_| {});
+        runs[0].manifest.node_sha256 = Some(sum.to_owned());
+        runs
+    });
+    let found = changes(&before, &after);
+    assert_eq!((found.has_other_binary, found.other_conditions), (true, None));
+}
