@@ -42,12 +42,12 @@ pub mod data {
 
 /// Checks a history of reads and writes for consistency violations.
 pub mod history {
-    pub use labctl_history::{Guarantee, HistoryBuilder, Kind, Operation, Outcome, check};
+    pub use labctl_history::{Guarantee, HistoryBuilder, Kind, Operation, Outcome, TimeUnit, check};
 }
 
 /// The results of a run, and of an experiment.
 pub mod metrics {
-    pub use labctl_metrics::{ExperimentAnalysis, RunConsistency, Summary};
+    pub use labctl_metrics::{ExperimentAnalysis, RunConsistency, Summary, Verdict};
 }
 
 /// The values of settings.

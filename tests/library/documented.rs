@@ -6,9 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use labctl::clusters::Backend;
-use labctl::config::{Experiment, ExperimentName, SwarmSettings};
-use labctl::data::{DataFolder, IntegrationTests, RunData};
+use labctl::config::{Config, Experiment, ExperimentName, Problem, SwarmSettings, parse};
+use labctl::data::{DataFolder, IntegrationTests, RunData, SavedExperiment};
+use labctl::history::{Guarantee, HistoryBuilder, Kind, Operation, Outcome, TimeUnit, check};
+use labctl::metrics::{RunConsistency, Summary, Verdict};
 use labctl::model::Quorum;
+use labctl::report::{Presentation, Rendered, ReportError};
 use labctl::{AssignmentTests, FinishedRun, Observer, Plan, Round, RunObserver, Schedule};
 use tokio_util::sync::CancellationToken;
 
@@ -51,4 +54,27 @@ const MAIN: fn() -> ExitCode = labctl::commands::main;
 
 fn command() -> ExitCode {
     labctl::commands::run(["labctl", "run", "all"])
+}
+
+fn history() -> Option<String> {
+    let mut builder = HistoryBuilder::new(TimeUnit::Microseconds);
+    let (op, outcome) = (Kind::Write, Outcome::Ok);
+    builder
+        .push(Operation { line: 1, session: "a", op, key: "k", value: Some("v"), start: 0, end: Some(1), outcome })
+        .ok()?;
+    Some(check(&builder.finish().ok()?).result(Guarantee::Linearizable).verdict())
+}
+
+fn configuration(text: &str) -> Result<Config, Vec<Problem>> {
+    parse(text, &|file| std::fs::read(file), &labctl::systems::KINDS)
+}
+
+fn one_run(run: &RunData) -> (Option<f64>, bool) {
+    (Summary::of(run).mean_ms, RunConsistency::of(run).verdict == Verdict::Consistent)
+}
+
+fn with_limits_and_title(mut saved: SavedExperiment<'_>, configured: &Experiment) -> Result<Rendered, ReportError> {
+    let mut presentation = Presentation::default();
+    presentation.title = Some("Lab 4".to_owned());
+    Rendered::new(labctl::analyze(&mut saved, &mut [], Some(configured))?, &presentation)
 }
