@@ -97,7 +97,6 @@ pub enum Cause {
 /// The number of divergent values with each cause.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct CauseCounts {
     /// An older write arrived after the newest and overwrote it.
     pub reordered: u64,

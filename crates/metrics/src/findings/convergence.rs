@@ -12,7 +12,6 @@ use labctl_core::model::NodeId;
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ConvergenceState {
     /// Every follower matched, and a mechanism allows no other outcome.
     Guaranteed,
@@ -28,7 +27,6 @@ pub enum ConvergenceState {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum MissingEvidence {
     Leader,
     SeparateStores,
@@ -55,7 +53,6 @@ impl MissingEvidence {
 /// The finding on convergence at one quorum.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct Convergence {
     /// W.
     pub quorum: u32,

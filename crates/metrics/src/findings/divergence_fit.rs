@@ -32,7 +32,6 @@ const QUANTILES: u32 = 50;
 
 /// The last writes of a run and their outcome, or the totals of several runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-#[non_exhaustive]
 pub struct LastWrites {
     pub compared: u64,
     pub divergent: u64,
@@ -152,7 +151,6 @@ impl LastWrites {
 
 /// The cause that predicts the divergent values in every run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum DivergenceFit {
     /// An older write overwrote a newer one. This explains the values in [`LastWrites::older`], which are the majority.
     Race,

@@ -14,7 +14,6 @@ use labctl_core::model::{FailoverKind, NodeId, WriteId};
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FailureCause {
     /// W exceeds the number of followers.
     ImpossibleQuorum,
@@ -53,7 +52,6 @@ impl FailureCause {
 /// The finding on failed writes at one quorum.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct WriteFailures {
     /// The number of failed writes with each cause that occurred.
     #[cfg_attr(feature = "schema", schemars(with = "BTreeMap<String, u64>"))]

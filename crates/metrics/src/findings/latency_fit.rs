@@ -28,7 +28,6 @@ const OWN_WORK_MS: f64 = 250.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FitVerdict {
     Follows,
     Departs,
@@ -39,7 +38,6 @@ pub enum FitVerdict {
 /// A possible reason for a departure from the theory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum LatencyCause {
     Timeout,
     Queueing,
@@ -55,7 +53,6 @@ pub enum LatencyCause {
 
 /// The finding on whether the configured delays explain the latency.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct LatencyFit {
     pub verdict: FitVerdict,
     /// The measured minus the predicted mean at each tested W, in order of W. It is never empty.
@@ -72,7 +69,6 @@ pub struct LatencyFit {
 
 /// With a fixed number of writers, a limit on throughput sets a floor under the mean latency (Little's law).
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct ThroughputLimit {
     /// The values of W at which the floor decides the latency.
     pub quorums: Vec<u32>,

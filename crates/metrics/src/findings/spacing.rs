@@ -10,7 +10,6 @@ use labctl_core::model::{Key, Micros, NodeId, TimeSpan, Version};
 /// The measurements that decide whether an older write can overtake a newer one.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Spacing {
     /// The number of writes that followed an earlier write to their key.
     pub rewrites: u64,

@@ -7,7 +7,6 @@ const STEP_TOLERANCE: f64 = 0.5;
 
 /// The finding on latency. The whole range decides whether latency rises, so one flat or noisy step does not.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct LatencyTrend {
     /// The change from the lowest to the highest W that can be compared.
     pub whole: LatencyChange,

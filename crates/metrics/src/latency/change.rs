@@ -20,7 +20,6 @@ pub enum Direction {
 
 /// The change in mean latency from a lower to a higher quorum.
 #[derive(Debug, Clone, Copy, PartialEq)]
-#[non_exhaustive]
 pub struct LatencyChange {
     pub from: u32,
     pub to: u32,

@@ -97,7 +97,6 @@ fn drawn_mean_ms(run: &RunAnalysis) -> Option<f64> {
 
 /// The latency of the acknowledged writes at one quorum. Every statement about latency across quorums uses these values.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct PooledLatency {
     pub quorum: u32,
     pub rounds: usize,

@@ -22,7 +22,6 @@ pub enum LimitError {
 
 /// Work that is refused because it cannot fit in memory.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum MemoryError {
     #[error(
         "{writes} writes need about {needed_mib} MiB of memory, but only {free_mib} MiB are available; reduce `writes`, \

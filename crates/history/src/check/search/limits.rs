@@ -8,7 +8,6 @@ use serde::Serialize;
 /// The reason that a search ended without a verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Limit {
     Time,
     Memory,
