@@ -20,7 +20,9 @@ use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl_core::model::{Quorum, ReplicationOrder, uniform_ms};
 use labctl_grading::{CHECKS, Check, CheckVerdict, TestCluster};
-use labctl_metrics::{Latency, LeaderDefect, LeaderEvidence, ReplicationHistory, diagnose};
+use labctl_metrics::{
+    AnalyzedRuns, ExperimentAnalysis, Latency, LeaderDefect, LeaderEvidence, ReplicationHistory, RunAnalysis, diagnose,
+};
 use labctl_network::clock::Clock;
 use labctl_report::warnings;
 use labctl_run::load::{NoFaults, Progress, RunRecord, await_ready, record};
@@ -87,7 +89,9 @@ fn quorums() -> impl Iterator<Item = Quorum> {
 
 /// The report's diagnoses and warnings.
 fn report_findings(runs: &[RunData]) -> (Vec<LeaderDefect>, Vec<String>) {
-    let report = labctl::analyze(&mut runs.into(), &mut [], None).unwrap();
+    // The loader would refuse real runs with the manifest of a simulation.
+    let runs = runs.iter().map(RunAnalysis::for_report).collect();
+    let report = ExperimentAnalysis::new(AnalyzedRuns { runs, ..AnalyzedRuns::default() }).unwrap();
     (report.diagnoses.iter().map(|diagnosis| diagnosis.fault).collect(), warnings(&report))
 }
 
