@@ -58,7 +58,7 @@ const PORT_TRIES: u32 = 5;
 /// The leader's default port for `labctl up`. The followers use the next ports.
 pub(crate) const FIRST_UP_PORT: u16 = 8080;
 
-/// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or [`FIRST_UP_PORT`] if that is not set.
+/// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or `FIRST_UP_PORT` if that is not set.
 ///
 /// # Errors
 /// If the variable is not a port number.

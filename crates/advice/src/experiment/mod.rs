@@ -40,7 +40,7 @@ pub fn experiment_toml(question: &Question, advice: &Advice) -> Result<String, A
     Ok(text)
 }
 
-/// Sentences on the runs of the experiment, followed by the [`experiment_caveats`].
+/// Sentences on the runs of the experiment, followed by its caveats.
 pub fn experiment_outline(question: &Question, advice: &Advice) -> Vec<String> {
     let run_s = workload::steady().writes.get() / RATE_PER_S;
     let runs = (LEAST_ROUNDS * quorums(question, advice).len()) as u32;

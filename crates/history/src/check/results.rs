@@ -43,7 +43,7 @@ pub struct GuaranteeResult {
     /// The number of reads that could have shown a violation.
     pub eligible_reads: usize,
     pub counterexample: Option<Counterexample>,
-    /// For linearizability, the number of [undecided](KeyResult::is_undecided) keys. Otherwise, the number of keys that were
+    /// For linearizability, the number of undecided keys. Otherwise, the number of keys that were
     /// only partly checked, because a read has several possible writes. The histories of labctl's own runs have no such keys.
     #[serde(skip_serializing_if = "is_zero")]
     #[cfg_attr(feature = "schema", schemars(skip))]

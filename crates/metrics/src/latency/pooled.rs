@@ -19,7 +19,7 @@ pub enum Exclusion {
     Interrupted,
     /// More than half of the writes failed. The survivors are typically the fastest writes.
     MostFailed,
-    /// Fewer than [`MIN_WRITES_FOR_TREND`] writes were acknowledged.
+    /// Fewer than `MIN_WRITES_FOR_TREND` writes were acknowledged.
     TooFewWrites,
 }
 

@@ -28,7 +28,7 @@ pub fn write_all(folder: &Path, files: &[(&str, &[u8])]) -> Result<(), ReportErr
 /// are archived, and the archive's directory is returned.
 ///
 /// # Errors
-/// As [`write_all`], and [`ReportError::SetAside`].
+/// As [`write_all`], and [`ReportError::Data`].
 pub fn write_pages(folder: &Path, files: &[(&str, &[u8])]) -> Result<Option<PathBuf>, ReportError> {
     replace(folder, files, &[], None)
 }

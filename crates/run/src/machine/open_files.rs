@@ -12,7 +12,7 @@ const BASE: u64 = 64;
 /// File descriptors per child process: its log, two pipes, and a socket that reserves its port while it is down.
 const PER_CHILD: u64 = 4;
 
-/// Raises the soft limit on open files as far as possible. Child processes inherit the limit. [`check_open_files`]
+/// Raises the soft limit on open files as far as possible. Child processes inherit the limit. `check_open_files`
 /// reports a limit that is still too low.
 pub fn raise_open_files() {
     let mut limit = getrlimit(Resource::Nofile);

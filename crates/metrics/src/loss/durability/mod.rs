@@ -81,7 +81,7 @@ pub struct Durability {
     pub exposure: Vec<Exposure>,
     /// The acknowledged writes that a leader failure would lose.
     pub loss: LossAtDeath,
-    /// The loss predicted by the model; see [`Self::with_model`]. Absent if there were faults or the workload is too
+    /// The loss predicted by the model; see `Self::with_model`. Absent if there were faults or the workload is too
     /// large to simulate.
     pub expected_loss: Option<ExpectedLoss>,
     /// Acknowledged writes known to have been overwritten by an older write on at least one follower.
