@@ -20,7 +20,7 @@ pub fn delay(_: &mut SchemaGenerator) -> Schema {
 }
 
 /// A network delay, given either as uniform bounds or as a distribution.
-pub(crate) fn network_delay(generator: &mut SchemaGenerator) -> Schema {
+pub fn network_delay(generator: &mut SchemaGenerator) -> Schema {
     let bound = json_schema!({ "type": "integer", "minimum": 0 });
     json_schema!({
         "type": "object",
@@ -33,12 +33,12 @@ pub fn millis(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "number", "minimum": 0 })
 }
 
-pub(crate) fn list_of_millis(generator: &mut SchemaGenerator) -> Schema {
+pub fn list_of_millis(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "array", "items": millis(generator) })
 }
 
 /// An interval between 0 and 1. A bound is null if the sample is too small to estimate it.
-pub(crate) fn interval_of_shares(_: &mut SchemaGenerator) -> Schema {
+pub fn interval_of_shares(_: &mut SchemaGenerator) -> Schema {
     let end = json_schema!({ "type": ["number", "null"], "minimum": 0, "maximum": 1 });
     json_schema!({
         "type": "object",
@@ -68,7 +68,7 @@ pub fn outcome(_: &mut SchemaGenerator) -> Schema {
 }
 
 /// The outcome of a replication message, or null.
-pub(crate) fn maybe_outcome(_: &mut SchemaGenerator) -> Schema {
+pub fn maybe_outcome(_: &mut SchemaGenerator) -> Schema {
     one_of(&OUTCOMES.map(Some).into_iter().chain([None]).collect::<Vec<_>>())
 }
 
