@@ -6,6 +6,7 @@ mod adapter;
 mod adapter_nodes;
 mod adapter_page;
 mod adapter_restarts;
+mod adapter_settings;
 mod assignment_node;
 mod backend_choice;
 mod cassandra;
