@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use labctl_metrics::{ClaimKind, ExperimentAnalysis, SummaryRow};
+use labctl_metrics::{ClaimKind, ClientReads, ExperimentAnalysis, SummaryRow};
 use labctl_text::capitalized;
 use tera::{Context, Tera, TeraResult};
 
@@ -89,9 +89,7 @@ fn render(mut analysis: ExperimentAnalysis, presentation: &Presentation) -> Resu
     let run_warnings = warnings(&analysis);
     let notes = data_warnings(&analysis);
     let all_warnings = [notes.as_slice(), &run_warnings].concat();
-    let reads: Vec<_> = analysis.all_rounds().flat_map(|run| &run.reads).cloned().collect();
-    let reads: Vec<_> = reads.iter().collect();
-    let facts = Facts::new(&analysis, &reads, &first_round).ok_or(ReportError::NoRuns)?;
+    let facts = Facts::new(&analysis, &client_reads(&analysis), &first_round).ok_or(ReportError::NoRuns)?;
     let tera = presentation.templates.prose()?;
     let (context, evidence) = facts.with_wording(&tera)?;
     let prose = Prose::render(&tera, context)?;
@@ -99,6 +97,7 @@ fn render(mut analysis: ExperimentAnalysis, presentation: &Presentation) -> Resu
         claim.sentence = format!("{}.", capitalized(&evidence));
     }
 
+    let reads = client_reads(&analysis);
     let recipe =
         analysis.runs.first().and_then(|run| recipe(&run.manifest, analysis.configured.as_ref(), presentation).ok());
     let mut figures = Figures::default();
@@ -149,6 +148,10 @@ fn render(mut analysis: ExperimentAnalysis, presentation: &Presentation) -> Resu
         summary: analysis.rows,
         figures,
     })
+}
+
+fn client_reads(analysis: &ExperimentAnalysis) -> Vec<&ClientReads> {
+    analysis.all_rounds().flat_map(|run| &run.reads).collect()
 }
 
 fn notes_with_figures(
