@@ -57,13 +57,16 @@ struct CheckedRun {
 
 impl CheckedRun {
     /// Applies the file's expectations, as the flags of the run would change them, if the file defines the experiment.
-    fn from_run(lab: &Lab, run: &RunData) -> Self {
+    fn from_run(lab: &Lab, run: &RunData, format: Format) -> Self {
         let Manifest { experiment, config, quorum, .. } = &run.manifest;
         let expect = match lab.file.as_ref().and_then(|file| file.experiments.get(experiment)) {
             Some(defined) => Planned::new(experiment, defined, config, *quorum).experiment.expect,
             None => config.expect.clone(),
         };
-        let consistency = RunConsistency::of(run);
+        let consistency = match format {
+            Format::Json => RunConsistency::of(run),
+            _ => RunConsistency::without_matches(run),
+        };
         let survival = Survival::of(run);
         let expected = expect.consistent_at.contains(quorum);
         let exit = if expected { exit_unless_consistent(&consistency) } else { None };
@@ -151,7 +154,7 @@ pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
         let (mut runs, mut later) = (Vec::new(), Vec::new());
         for run in saved.runs_mut()? {
             let round = if run.round == 1 { &mut runs } else { &mut later };
-            round.push(CheckedRun::from_run(lab, &run.read()?));
+            round.push(CheckedRun::from_run(lab, &run.read()?, args.format));
         }
         for run in &mut runs {
             run.add_rounds(&later);

@@ -125,14 +125,14 @@ fn tampering_is_reported_with_file_line_node_and_key() {
         (
             |run| {
                 let dump = run.settled.get_mut(&NodeId::Follower(1)).unwrap();
-                dump.store.insert("k3".to_owned(), "never written".to_owned());
+                dump.store.insert("k3".into(), "never written".into());
             },
             "f2.json: f2, key k3: the value differs from the one written as version ",
         ),
         (
             |run| {
                 let dump = run.settled.get_mut(&NodeId::Leader).unwrap();
-                dump.versions.insert("k3".to_owned(), 104);
+                dump.versions.insert("k3".into(), 104);
             },
             "leader.json: leader, key k3: the dump holds version 104 with a value that was never written to this key",
         ),
@@ -201,8 +201,8 @@ fn both_dumps_must_match_the_last_arrival() {
     let value = run.writes.iter().find(|row| row.version == Some(other)).unwrap().value.clone();
     for moment in [&mut run.settled, &mut run.at_last_ack] {
         let dump = moment.get_mut(&NodeId::Follower(1)).unwrap();
-        dump.store.insert("k3".to_owned(), value.clone());
-        dump.versions.insert("k3".to_owned(), other.get());
+        dump.store.insert("k3".into(), value.as_str().into());
+        dump.versions.insert("k3".into(), other.get());
         dump.store.remove("k4");
         dump.versions.remove("k4");
     }
@@ -263,8 +263,8 @@ fn a_leader_missing_its_own_writes_is_reported() {
     let before = run.writes.iter().filter(|row| row.key == "k3" && row.version < last.version);
     let before = before.max_by_key(|row| row.version).unwrap().clone();
     let dump = run.settled.get_mut(&NodeId::Leader).unwrap();
-    dump.store.insert("k3".to_owned(), before.value);
-    dump.versions.insert("k3".to_owned(), before.version.unwrap().get());
+    dump.store.insert("k3".into(), before.value.into());
+    dump.versions.insert("k3".into(), before.version.unwrap().get());
     let expected = format!(
         "leader.json: leader, key k3: the dump holds version {}, but according to writes.csv and replication.csv version {} was the \
          last to be applied",

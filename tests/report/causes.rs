@@ -32,7 +32,7 @@ pub(crate) fn leave_behind(runs: &mut [RunData], kept: fn(u32) -> u32) {
     for run in runs {
         for follower in (kept(run.manifest.quorum.get())..5).map(NodeId::Follower) {
             for (key, value) in &mut run.settled.get_mut(&follower).unwrap().store {
-                *value = key.replace('k', "v");
+                *value = key.replace('k', "v").into();
             }
         }
     }

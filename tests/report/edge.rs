@@ -160,8 +160,8 @@ fn a_lost_replication_message_is_explained() {
     }
     for snapshot in [&mut run.settled, &mut run.at_last_ack] {
         let dump = snapshot.get_mut(&NodeId::Follower(1)).unwrap();
-        dump.store.insert(key.to_string(), "v89".to_owned());
-        dump.versions.insert(key.to_string(), 90);
+        dump.store.insert(key.as_str().into(), "v89".into());
+        dump.versions.insert(key.as_str().into(), 90);
     }
     let rendered = render(&runs);
     assert!(html(&rendered).contains("the replication of v99 timed out"));

@@ -63,10 +63,10 @@ fn the_report_has_the_required_content_and_the_details_have_the_appendices() {
 fn the_value_table_is_a_bounded_and_escaped_excerpt() {
     let mut runs = runs();
     for dump in runs[0].settled.values_mut() {
-        dump.store.extend((4..2000).map(|number| (format!("k{number}"), "same".to_owned())));
+        dump.store.extend((4..2000).map(|number| (format!("k{number}").into(), "same".into())));
     }
     let value = format!("<script>|\n{}", "x".repeat(5000));
-    runs[0].settled.get_mut(&NodeId::Follower(0)).unwrap().store.insert("k1999".to_owned(), value);
+    runs[0].settled.get_mut(&NodeId::Follower(0)).unwrap().store.insert("k1999".into(), value.into());
     let Rendered { markdown, html, .. } = edge::render(&runs);
     assert!(markdown.contains("Excerpt: 12 of 2,000 keys."));
     assert!(markdown.contains("| k1999 | same | **&lt;script>\\| xxxxxxxxxxxxxx...** | same | same |"));

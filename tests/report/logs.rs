@@ -52,7 +52,10 @@ fn log_runs(setting: &str, shift: usize) -> Vec<RunData> {
         for (node, dump) in run.settled.iter_mut().chain(&mut run.at_last_ack) {
             let mut messages: Vec<String> = run.writes.iter().map(|write| write.value.clone()).collect();
             messages.rotate_left(if *node == NodeId::Leader { 0 } else { shift });
-            dump.store = (1..).map(|position| format!("#{position:04}")).zip(messages).collect();
+            dump.store = (1..)
+                .map(|position| format!("#{position:04}").into())
+                .zip(messages.into_iter().map(Into::into))
+                .collect();
         }
     }
     runs

@@ -185,15 +185,15 @@ impl Simulation {
         let mut snapshot = Snapshot::new();
         let mut leader = empty(NodeId::Leader, Role::Leader);
         for row in &self.writes {
-            leader.store.insert(row.key.to_string(), row.value.clone());
-            leader.versions.insert(row.key.to_string(), row.version.map_or(0, Version::get));
+            leader.store.insert(row.key.as_str().into(), row.value.as_str().into());
+            leader.versions.insert(row.key.as_str().into(), row.version.map_or(0, Version::get));
         }
         snapshot.insert(NodeId::Leader, leader);
         for name in NodeId::followers(self.followers) {
             let mut dump = empty(name, Role::Follower);
             for row in self.arrivals.iter().filter(|r| r.follower == name && r.applied && r.at_us <= until_us) {
-                dump.store.insert(row.key.to_string(), format!("v{}", row.version.get() - 1));
-                dump.versions.insert(row.key.to_string(), row.version.get());
+                dump.store.insert(row.key.as_str().into(), format!("v{}", row.version.get() - 1).into());
+                dump.versions.insert(row.key.as_str().into(), row.version.get());
             }
             snapshot.insert(name, dump);
         }

@@ -68,7 +68,7 @@ impl RunOutcome {
         let count = |outcome| run.writes.iter().filter(|row| row.outcome == outcome).count() as u64;
         let ok = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok);
         let latencies_us: Vec<u32> = ok.map(|row| to_u32(row.latency_us.get())).collect();
-        let consistency = RunConsistency::of(run);
+        let consistency = RunConsistency::without_matches(run);
         let config = &run.manifest.config;
         let copies = (latencies_us.len() * followers) as u64;
         let load_us = run.manifest.load_us.get() as f64;

@@ -276,11 +276,9 @@ impl<'a> TestCluster<'a> {
     pub(crate) async fn holds(&self, node: NodeId, write: &PlannedWrite) -> Checked<bool> {
         match self.session.holds(node, write).await {
             // Only the checks of the leader's read request fail if it is broken.
-            Ok(false) if node.is_leader() => Ok(self
-                .session
-                .dump(node)
-                .await
-                .is_ok_and(|dump| dump.store.get(write.key.as_str()) == Some(&write.value))),
+            Ok(false) if node.is_leader() => {
+                Ok(self.session.dump(node).await.is_ok_and(|dump| dump.has(&write.key, &write.value)))
+            }
             Ok(holds) => Ok(holds),
             Err(error) if self.session.can_dump(node) || self.has_read_request(&write.key).await => {
                 let sent = format!("a read of {} from {node}", write.key);

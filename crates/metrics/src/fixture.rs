@@ -289,8 +289,8 @@ fn dump(node: NodeId, applied: impl Iterator<Item = (String, String, Version)>) 
     let role = if node.is_leader() { Role::Leader } else { Role::Follower };
     let mut dump = StoreDump { node: node.to_string(), role, store: BTreeMap::new(), versions: BTreeMap::new() };
     for (key, value, version) in applied {
-        dump.store.insert(key.clone(), value);
-        dump.versions.insert(key, version.get());
+        dump.store.insert(key.as_str().into(), value.into());
+        dump.versions.insert(key.into(), version.get());
     }
     dump
 }

@@ -5,6 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
+pub use smol_str::SmolStr;
 
 /// A node's role in its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,7 +49,8 @@ pub enum CatchUp {
     Snapshot,
 }
 
-/// The response to `GET /debug/store`.
+/// The response to `GET /debug/store`. A run keeps two dumps of each node, so short texts are stored inline, and long texts
+/// can be shared.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreDump {
     /// `NODE_NAME`.
@@ -56,10 +58,17 @@ pub struct StoreDump {
     /// The node's role.
     pub role: Role,
     /// Every key and its value.
-    pub store: BTreeMap<String, String>,
+    pub store: BTreeMap<SmolStr, SmolStr>,
     /// The version of each key. Implementations without versions omit this field.
     #[serde(default)]
-    pub versions: BTreeMap<String, u64>,
+    pub versions: BTreeMap<SmolStr, u64>,
+}
+
+impl StoreDump {
+    /// Whether `key` has this value.
+    pub fn has(&self, key: &str, value: &str) -> bool {
+        self.store.get(key).is_some_and(|stored| stored == value)
+    }
 }
 
 /// The status of replicating one write to one follower.

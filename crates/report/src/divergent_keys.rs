@@ -118,7 +118,7 @@ impl Value {
 fn value(run: &RunData, node: NodeId, key: &str, write: Option<WriteId>) -> Value {
     match (write, run.settled.get(&node).and_then(|dump| dump.store.get(key))) {
         (Some(write), _) => Value::Written(write),
-        (None, Some(text)) => Value::Foreign(text.clone()),
+        (None, Some(text)) => Value::Foreign(text.to_string()),
         (None, None) => Value::Missing,
     }
 }

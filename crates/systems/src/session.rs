@@ -9,6 +9,7 @@ use futures_util::{FutureExt, TryFutureExt};
 
 use super::delays::Quiet;
 use super::explained::Explained;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{
     ArrivalRow, ClockFacts, Endpoints, Key, Micros, NodeId, Packed, ReplicationRow, Role, StoreDump, Version, WriteId,
     WriteOutcome,
@@ -330,6 +331,8 @@ pub struct Found {
 /// Builds a node's dump. `versions` is empty if the system reports none.
 pub(super) fn store_dump(node: NodeId, store: BTreeMap<String, String>, versions: BTreeMap<String, u64>) -> StoreDump {
     let role = if node.is_leader() { Role::Leader } else { Role::Follower };
+    let store = store.into_iter().map(|(key, value)| (key.into(), value.into())).collect_btree();
+    let versions = versions.into_iter().map(|(key, version)| (key.into(), version)).collect_btree();
     StoreDump { node: node.to_string(), role, store, versions }
 }
 

@@ -47,7 +47,7 @@ pub(super) fn saved_violations(saved: &mut SavedExperiment<'_>, plan: &Plan) -> 
         }
         let run = saved.read()?;
         if run.has_sound_writes() {
-            for Violation { text, exit } in violations(&run, &RunConsistency::of(&run), expect) {
+            for Violation { text, exit } in violations(&run, &RunConsistency::without_matches(&run), expect) {
                 all.push(Violation { text: format!("saved round {}: {text}", run.round), exit });
             }
         }

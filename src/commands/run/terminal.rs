@@ -216,7 +216,7 @@ impl Observer for Terminal<'_> {
         }
         let data = run.data.without_contradicted();
         let summary = Summary::of(&data);
-        let consistency = RunConsistency::of(&data);
+        let consistency = RunConsistency::without_matches(&data);
         if self.args.format == Format::Text {
             let kept = if run.is_kept { "  (kept)" } else { "" };
             say!("{}{kept}", result_line(&summary, consistency.settled.total.pairs(), &data));

@@ -72,6 +72,21 @@ use crate::model::{NodeId, Packed, RowIndex, WriteId};
 /// Every node's store at one point in time. Unreachable nodes are absent.
 pub type Snapshot = BTreeMap<NodeId, StoreDump>;
 
+/// Adds a node's dump to a snapshot. A long value that equals the leader's then shares its memory.
+pub fn add_dump(snapshot: &mut Snapshot, node: NodeId, mut dump: StoreDump) {
+    if let Some(leader) = snapshot.get(&NodeId::Leader) {
+        for (key, value) in &mut dump.store {
+            if value.is_heap_allocated()
+                && let Some(on_leader) = leader.store.get(key)
+                && on_leader == value
+            {
+                *value = on_leader.clone();
+            }
+        }
+    }
+    snapshot.insert(node, dump);
+}
+
 /// The leader's name in files, services and figures.
 pub const LEADER: &str = "leader";
 
@@ -139,8 +154,11 @@ impl RunData {
             *text = secrets.redact(text);
         }
         for StoreDump { store, versions, .. } in dumps {
-            *store = store.iter().map(|(key, value)| (secrets.redact(key), secrets.redact(value))).collect_btree();
-            *versions = versions.iter().map(|(key, version)| (secrets.redact(key), *version)).collect_btree();
+            *store = store
+                .iter()
+                .map(|(key, value)| (secrets.redact(key).into(), secrets.redact(value).into()))
+                .collect_btree();
+            *versions = versions.iter().map(|(key, version)| (secrets.redact(key).into(), *version)).collect_btree();
         }
         for log in self.logs.values_mut() {
             *log = secrets.redact_bytes(log);

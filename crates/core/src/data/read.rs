@@ -281,8 +281,7 @@ fn read_failover(folder: &Path, manifest: &Manifest) -> Result<Option<FailoverRe
 fn read_snapshot(folder: &Path, manifest: &Manifest) -> Result<Snapshot, DataError> {
     let mut snapshot = Snapshot::new();
     for node in NodeId::all(manifest.config.followers).filter(|node| !manifest.absent_nodes.contains(node)) {
-        let dump = read_json(&folder.join(format!("{node}.json")))?;
-        snapshot.insert(node, dump);
+        super::add_dump(&mut snapshot, node, read_json(&folder.join(format!("{node}.json")))?);
     }
     Ok(snapshot)
 }

@@ -50,8 +50,8 @@ pub use project::{Fingerprint, Project, file_list};
 pub use replication::uniform_between;
 pub use replication::{
     CatchUp, Delays, Distribution, FAMILIES, Family, LinkDelays, LinkOrder, Millis, Number, OrderedDirection,
-    OrderedLink, Parameters, Part, ProxyOrder, ReadOutcome, ReplicationOrder, ReplicationOutcome, Role, StoreDump,
-    Uniform, WriteOutcome, as_uniform_ms, measured_distribution, named_stream, uniform_ms,
+    OrderedLink, Parameters, Part, ProxyOrder, ReadOutcome, ReplicationOrder, ReplicationOutcome, Role, SmolStr,
+    StoreDump, Uniform, WriteOutcome, as_uniform_ms, measured_distribution, named_stream, uniform_ms,
 };
 pub use row_index::RowIndex;
 pub use shard::Shard;

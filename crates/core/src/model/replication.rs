@@ -7,7 +7,7 @@ pub use labctl_network::delay::{
 };
 pub use labctl_network::proxy::Order as ProxyOrder;
 pub use labctl_network::replication::{CatchUp, LinkOrder, ReplicationOrder};
-pub use labctl_network::replication::{Outcome as ReplicationOutcome, Role, StoreDump};
+pub use labctl_network::replication::{Outcome as ReplicationOutcome, Role, SmolStr, StoreDump};
 use serde::{Deserialize, Serialize};
 
 use super::accepted::{accepts, one_of};

@@ -69,7 +69,7 @@ impl ListsAtMiss {
 }
 
 async fn list_of(cluster: &TestCluster<'_>, node: NodeId) -> Option<Vec<String>> {
-    Some(cluster.session.dump(node).await.ok()?.store.into_values().collect())
+    Some(cluster.session.dump(node).await.ok()?.store.into_values().map(String::from).collect())
 }
 
 /// The messages that `node` shows, if it still lacks the write afterwards. A follower may reveal hidden messages one by one.

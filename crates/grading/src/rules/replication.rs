@@ -187,7 +187,7 @@ async fn values_on(cluster: &TestCluster<'_>, nodes: &[NodeId], key: &str) -> BT
         if let Ok(found) = cluster.session.read(*node, key).await {
             values.insert(*node, found.map(|found| found.value));
         } else if let Ok(mut dump) = cluster.session.dump(*node).await {
-            values.insert(*node, dump.store.remove(key));
+            values.insert(*node, dump.store.remove(key).map(String::from));
         }
     }
     values

@@ -6,15 +6,15 @@ use super::cell::{Cause, Cell};
 use crate::copies::WrittenValues;
 use crate::early::EarlyFollower;
 use labctl_core::data::{ArrivalRow, FaultEvent, ReadRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
-use labctl_core::model::{Micros, NodeId, RestartState, Version, WriteId};
+use labctl_core::model::{Micros, NodeId, RestartState, SmolStr, Version, WriteId};
 
 /// The order in which the client sent its writes.
 pub(crate) fn send_order(write: &WriteRow) -> (Micros, WriteId) {
     (write.start_us + write.late_by(), write.write)
 }
 
-/// Indexes on a run's writes, traces and reads. The maps are never iterated, so their order cannot affect the output.
-/// To save memory, only writes that appear in a dump are indexed.
+/// Indexes on a run's writes, traces and reads. The order of the hash tables does not affect the output.
+/// To save memory, only the writes that a dump has for the given keys are indexed.
 pub(super) struct History<'a> {
     run: &'a RunData,
     /// The writes whose values appear in either snapshot.
@@ -32,19 +32,21 @@ pub(super) struct History<'a> {
 }
 
 impl<'a> History<'a> {
-    pub(super) fn new(run: &'a RunData) -> Self {
+    pub(super) fn new(run: &'a RunData, keys: &HashSet<&SmolStr>) -> Self {
         let early = EarlyFollower::all(run);
         let mut reads: HashMap<_, Vec<&ReadRow>> = HashMap::new();
         for row in run.reads.iter().filter(|row| early.iter().all(|early| early.follower != row.node)) {
             reads.entry((row.node, row.key.as_str())).or_default().push(row);
         }
         let dumps = || run.at_last_ack.values().chain(run.settled.values());
-        let writes = WrittenValues::new(run, dumps());
-        let held = dumps().flat_map(|dump| &dump.store).filter_map(|(key, value)| writes.find(key, value));
+        let entries = || dumps().flat_map(|dump| keys.iter().filter_map(|key| dump.store.get_key_value(*key)));
+        let writes = WrittenValues::of_entries(run, entries());
+        let held = entries().filter_map(|(key, value)| writes.find(key, value));
         let held: HashMap<WriteId, &WriteRow> = held.map(|row| (row.write, row)).collect();
         let traced = run.replication.matching(|row| held.contains_key(&row.write));
         let versions: HashMap<WriteId, Version> = traced.map(|(_, row)| (row.write, row.version)).collect();
-        let numbered = dumps().flat_map(|dump| dump.versions.values()).map(|version| Version::new(*version));
+        let numbered = dumps().flat_map(|dump| keys.iter().filter_map(|key| dump.versions.get(*key)));
+        let numbered = numbered.map(|version| Version::new(*version));
         let known: HashSet<Version> =
             held.values().filter_map(|row| row.version).chain(versions.values().copied()).chain(numbered).collect();
         let copies = run.replication.matching(|row| known.contains(&row.version));

@@ -2,17 +2,18 @@
 //!
 //! The comparison uses values only. Versions, traces and polling are used to find the cause of a mismatch.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
+use hashbrown::HashSet;
 use serde::Serialize;
 
 pub use self::cell::{Cause, CauseCounts, Cell, CellState, Overtaking, RacingCopy};
 use self::history::History;
 pub(crate) use self::history::send_order;
 pub use self::mechanism::{Mechanism, can_be_replaced};
-use labctl_core::collections::CollectBTree as _;
+use labctl_core::collections::join_by_key;
 use labctl_core::data::{RunData, Snapshot};
-use labctl_core::model::{Micros, NodeId, Version, WriteId};
+use labctl_core::model::{Micros, NodeId, SmolStr, Version, WriteId};
 
 mod cell;
 mod history;
@@ -56,6 +57,19 @@ impl Counts {
     pub const fn differing(self) -> u64 {
         self.stale + self.missing + self.foreign
     }
+
+    fn of<'a>(cells: impl Iterator<Item = &'a Cell>, unlisted_matches: u64) -> Self {
+        let mut counts = Self { matching: unlisted_matches, ..Self::default() };
+        for cell in cells {
+            match cell.state {
+                CellState::Match => counts.matching += 1,
+                CellState::Stale => counts.stale += 1,
+                CellState::Missing => counts.missing += 1,
+                CellState::Foreign => counts.foreign += 1,
+            }
+        }
+        counts
+    }
 }
 
 /// How one follower compares with its leader.
@@ -77,7 +91,7 @@ pub struct Consistency {
     pub total: Counts,
     /// All followers in index order, including absent ones.
     pub followers: Vec<FollowerConsistency>,
-    /// All compared pairs, sorted by follower and key.
+    /// The compared pairs, sorted by follower and key. [`RunConsistency::without_matches`] omits those that match.
     pub cells: Vec<Cell>,
 }
 
@@ -123,14 +137,68 @@ pub struct RunConsistency {
 impl RunConsistency {
     /// Compares a run's followers with their leader.
     pub fn of(run: &RunData) -> Self {
-        let history = History::new(run);
-        let settled = compare(run, &history, Moment::Settled);
+        Self::listing(run, |_| true)
+    }
+
+    /// Like [`Self::of`], but only counts the pairs that match. With many keys, this saves most of the time and memory.
+    pub fn without_matches(run: &RunData) -> Self {
+        Self::listing(run, |pair| !pair.matches)
+    }
+
+    fn listing(run: &RunData, is_listed: fn(&Pair<'_>) -> bool) -> Self {
+        let at_last_ack = Selection::of(&run.at_last_ack, is_listed);
+        let settled = Selection::of(&run.settled, is_listed);
+        let keys: HashSet<&SmolStr> = at_last_ack.listed.iter().chain(&settled.listed).map(|pair| pair.key).collect();
+        let history = History::new(run, &keys);
+        let settled = compare(run, &history, Moment::Settled, &settled);
         Self {
             quorum: run.manifest.quorum.get(),
-            at_last_ack: compare(run, &history, Moment::AtLastAck),
+            at_last_ack: compare(run, &history, Moment::AtLastAck, &at_last_ack),
             verdict: verdict(run, &settled),
             settled,
         }
+    }
+}
+
+/// A follower, and a key that it or the leader has.
+pub(crate) struct Pair<'a> {
+    pub(crate) follower: NodeId,
+    pub(crate) key: &'a SmolStr,
+    pub(crate) matches: bool,
+}
+
+/// The pairs of a snapshot, sorted by follower and key. There are none without the leader's dump.
+pub(crate) fn pairs(snapshot: &Snapshot) -> impl Iterator<Item = Pair<'_>> {
+    let leader = snapshot.get(&NodeId::Leader);
+    let followers = snapshot.iter().filter(|(node, _)| !node.is_leader());
+    followers.filter_map(move |(node, own)| Some((*node, leader?, own))).flat_map(|(follower, leader, own)| {
+        join_by_key(&leader.store, &own.store).map(move |(key, leader, own)| Pair {
+            follower,
+            key,
+            matches: leader == own,
+        })
+    })
+}
+
+/// The pairs of a snapshot that get a cell.
+#[derive(Default)]
+struct Selection<'a> {
+    listed: Vec<Pair<'a>>,
+    /// The number of other pairs of each follower. They all match.
+    unlisted: BTreeMap<NodeId, u64>,
+}
+
+impl<'a> Selection<'a> {
+    fn of(snapshot: &'a Snapshot, is_listed: fn(&Pair<'_>) -> bool) -> Self {
+        let mut selection = Self::default();
+        for pair in pairs(snapshot) {
+            if is_listed(&pair) {
+                selection.listed.push(pair);
+            } else {
+                *selection.unlisted.entry(pair.follower).or_default() += 1;
+            }
+        }
+        selection
     }
 }
 
@@ -147,34 +215,25 @@ fn verdict(run: &RunData, settled: &Consistency) -> Verdict {
     }
 }
 
-fn compare(run: &RunData, history: &History<'_>, moment: Moment) -> Consistency {
+fn compare(run: &RunData, history: &History<'_>, moment: Moment, selection: &Selection<'_>) -> Consistency {
     let (snapshot, moment_us) = match moment {
         Moment::AtLastAck => (&run.at_last_ack, run.manifest.last_ack_us()),
         Moment::Settled => (&run.settled, run.manifest.settled_us()),
     };
     let later = (moment == Moment::AtLastAck).then_some(&run.settled);
     let checker = Checker { snapshot, later, history, moment_us };
-    let nodes = NodeId::all(run.manifest.config.followers);
-    let by_follower: Vec<(NodeId, Option<Vec<Cell>>)> =
-        NodeId::followers(run.manifest.config.followers).map(|follower| (follower, checker.cells(follower))).collect();
-    let follower = |(follower, cells): &(NodeId, Option<Vec<Cell>>)| FollowerConsistency {
-        follower: *follower,
-        counts: cells.as_deref().map(count),
-    };
-    let followers = by_follower.iter().map(follower).collect();
-    let cells: Vec<Cell> = by_follower.into_iter().filter_map(|(_, cells)| cells).flatten().collect();
-    let absent = nodes.filter(|node| !snapshot.contains_key(node)).collect();
-    Consistency { moment, absent, total: count(&cells), followers, cells }
-}
-
-fn count(cells: &[Cell]) -> Counts {
-    let count_in = |state| cells.iter().filter(|cell| cell.state == state).count() as u64;
-    Counts {
-        matching: count_in(CellState::Match),
-        stale: count_in(CellState::Stale),
-        missing: count_in(CellState::Missing),
-        foreign: count_in(CellState::Foreign),
+    let cells: Vec<Cell> = selection.listed.iter().map(|pair| checker.cell(pair.follower, pair.key)).collect();
+    let absent: Vec<NodeId> =
+        NodeId::all(run.manifest.config.followers).filter(|node| !snapshot.contains_key(node)).collect();
+    let mut followers = Vec::new();
+    for follower in NodeId::followers(run.manifest.config.followers) {
+        let own = cells.iter().filter(|cell| cell.follower == follower);
+        let counts = Counts::of(own, selection.unlisted.get(&follower).copied().unwrap_or_default());
+        let is_compared = !absent.contains(&NodeId::Leader) && !absent.contains(&follower);
+        followers.push(FollowerConsistency { follower, counts: is_compared.then_some(counts) });
     }
+    let total = Counts::of(cells.iter(), selection.unlisted.values().sum());
+    Consistency { moment, absent, total, followers, cells }
 }
 
 /// The context needed to check one snapshot.
@@ -187,14 +246,6 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// A follower's cells, sorted by key. `None` if its dump or the leader's is missing.
-    fn cells(&self, follower: NodeId) -> Option<Vec<Cell>> {
-        let leader = self.snapshot.get(&NodeId::Leader)?;
-        let own = self.snapshot.get(&follower)?;
-        let keys: BTreeSet<&String> = leader.store.keys().chain(own.store.keys()).collect_btree();
-        Some(keys.into_iter().map(|key| self.cell(follower, key)).collect())
-    }
-
     fn cell(&self, follower: NodeId, key: &str) -> Cell {
         let (leader, own) = (self.stored(NodeId::Leader, key), self.stored(follower, key));
         let state = match (leader.value, own.value) {
@@ -214,7 +265,7 @@ impl Checker<'_> {
             cause: None,
         };
         let lagging = || {
-            let arrives_later = self.later?.get(&follower)?.store.get(key).map(String::as_str) == leader.value;
+            let arrives_later = self.later?.get(&follower)?.store.get(key).map(SmolStr::as_str) == leader.value;
             arrives_later.then_some(Cause::Lagging { version: leader.version, arrived_us: None })
         };
         cell.cause = match state {

@@ -87,7 +87,7 @@ fn equal_values_match_without_versions() {
     for dump in run.settled.values_mut() {
         dump.versions.clear();
         let value = "v1".to_owned();
-        dump.store.insert("k0".to_owned(), value);
+        dump.store.insert("k0".into(), value.into());
     }
     run.replication.clear();
     run.arrivals.clear();
@@ -97,8 +97,8 @@ fn equal_values_match_without_versions() {
 #[test]
 fn values_and_keys_the_leader_never_had_are_foreign() {
     let mut run = RunBuilder::new(1).write(planned(0, 0, [1; 5])).build();
-    run.settled.get_mut(&NodeId::Follower(1)).unwrap().store.insert("k0".to_owned(), "other".to_owned());
-    run.settled.get_mut(&NodeId::Follower(2)).unwrap().store.insert("k9".to_owned(), "v0".to_owned());
+    run.settled.get_mut(&NodeId::Follower(1)).unwrap().store.insert("k0".into(), "other".into());
+    run.settled.get_mut(&NodeId::Follower(2)).unwrap().store.insert("k9".into(), "v0".into());
     let result = RunConsistency::of(&run);
     let foreign: Vec<(NodeId, &str)> =
         result.settled.differing().map(|cell| (cell.follower, cell.key.as_str())).collect();

@@ -62,7 +62,7 @@ impl PolledFollower {
         let written = WrittenValues::new(run, [dump]);
         let keys: BTreeSet<&str> = run.writes.iter().map(|row| row.key.as_str()).collect_btree();
         for key in keys {
-            let write = |value: &String| index.get(&written.find(key, value)?.write);
+            let write = |value: &str| index.get(&written.find(key, value)?.write);
             let content = dump.store.get(key).map_or(Content::Nothing, |value| content_of(write(value)));
             let observations = self.observations.entry(key.to_owned()).or_default();
             let at_us = run.manifest.settled_us().max(observations.last_asked_us());

@@ -75,8 +75,7 @@ impl VisibilityDelay {
 fn without_gap_us(run: &RunData, writes: &[WriteCopies<'_>]) -> Vec<Vec<Option<Micros>>> {
     let by_value: HashMap<&str, usize> =
         writes.iter().enumerate().map(|(index, write)| (write.row.value.as_str(), index)).collect();
-    let mut log: Vec<(&String, &String)> =
-        run.settled.get(&NodeId::Leader).into_iter().flat_map(|dump| &dump.store).collect();
+    let mut log: Vec<_> = run.settled.get(&NodeId::Leader).into_iter().flat_map(|dump| &dump.store).collect();
     log.sort_by_key(|(place, _)| (place.len(), *place));
     let for_follower = |follower: usize| {
         let mut contiguous_us = vec![None; writes.len()];

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use hashbrown::HashMap;
 
 use labctl_core::data::{RunData, StoreDump, WriteOutcome, WriteRow};
-use labctl_core::model::{Micros, Packed, Version, pack_fields};
+use labctl_core::model::{Micros, Packed, SmolStr, Version, pack_fields};
 
 /// When a write first arrived at a follower, in microseconds from the run's start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -135,8 +135,12 @@ pub(crate) struct WrittenValues<'a> {
 
 impl<'a> WrittenValues<'a> {
     pub(crate) fn new(run: &'a RunData, dumps: impl IntoIterator<Item = &'a StoreDump>) -> Self {
+        Self::of_entries(run, dumps.into_iter().flat_map(|dump| &dump.store))
+    }
+
+    pub(crate) fn of_entries(run: &'a RunData, entries: impl Iterator<Item = (&'a SmolStr, &'a SmolStr)>) -> Self {
         let mut writes: HashMap<(&str, &str), Option<&WriteRow>> = HashMap::new();
-        for (key, value) in dumps.into_iter().flat_map(|dump| &dump.store) {
+        for (key, value) in entries {
             writes.insert((run.name_of(key, value), value.as_str()), None);
         }
         for row in &run.writes {

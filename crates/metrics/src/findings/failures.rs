@@ -81,7 +81,7 @@ impl WriteFailures {
         for write in failed {
             let cause = cause(run, write, &faults, lost.get(&write.write).copied().unwrap_or_default());
             *failures.causes.entry(cause).or_default() += 1;
-            if run.settled.values().any(|dump| dump.store.get(write.key.as_str()) == Some(&write.value)) {
+            if run.settled.values().any(|dump| dump.has(&write.key, &write.value)) {
                 failures.still_stored += 1;
             }
             if failures.first_error.is_none() && cause >= FailureCause::ErrorResponse {

@@ -208,7 +208,12 @@ fn few_values_are_attributed_to_the_closer_prediction() {
 fn a_follower_with_the_later_write_did_not_lose_a_race() {
     let mut runs = runs_with(&ALL, |config| config.network.order = ReplicationOrder::Version, right_leader);
     for key in 0..3 {
-        runs[0].settled.get_mut(&NodeId::Leader).unwrap().store.insert(format!("k{key}"), format!("v8{key}"));
+        runs[0]
+            .settled
+            .get_mut(&NodeId::Leader)
+            .unwrap()
+            .store
+            .insert(format!("k{key}").into(), format!("v8{key}").into());
     }
     let last = LastWrites::total(&last_writes(&runs));
     assert_eq!((last.older, last.newer, divergence(&runs)), (0, 15, None));

@@ -61,12 +61,20 @@ impl RunAnalysis {
         analysis
     }
 
-    /// Also returns the comparison of every value, which is too large to keep.
+    /// Also returns all mismatches, which may be too many to keep.
     fn totals(history: &ReplicationHistory<'_>) -> (Self, RunConsistency) {
         let run = history.run;
         let (replaced, (latency, overhead, consistency, survival, pairable)) = at_once(
             || if Need::Trace.is_met(run) { Some(history.copies().tally().overwritten_writes) } else { None },
-            || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
+            || {
+                (
+                    Latency::of(run),
+                    Overhead::of(run),
+                    RunConsistency::without_matches(run),
+                    Survival::of(run),
+                    Pairable::of(run),
+                )
+            },
         );
         let series = WriteSeries::from_run(run);
         let faults = FaultFigures::of(run, &consistency);
@@ -150,7 +158,7 @@ impl RunAnalysis {
         self.distribution = DistributionCurves::from_latency(&self.latency, latencies);
         let overheads: Sample = write_overheads(run).iter().map(|write| write.overhead_us).collect();
         self.overhead.values_ms = downsample(&overheads).into_iter().map(|point| point.ms).collect();
-        self.consistency.add_mismatches(consistency);
+        self.consistency.add_mismatches(run, consistency);
         self.overtaking = Overtaking::of(run, settled.differing());
         let mut lost_keys: Vec<&str> = self.survival.lost_writes.iter().map(|lost| lost.key.as_str()).collect();
         lost_keys.extend(self.failover.iter().flat_map(|failover| &failover.lost_writes).map(|lost| lost.key.as_str()));

@@ -1,12 +1,11 @@
 //! Bounded samples of a run's writes, latencies and divergent values, for plotting and listing.
 
-use std::collections::BTreeSet;
-
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{RunData, WriteOutcome, WriteRow};
+use hashbrown::HashSet;
+use labctl_core::data::{RunData, Snapshot, WriteOutcome, WriteRow};
 use labctl_core::model::NodeId;
 use serde::Serialize;
 
+use crate::consistency::pairs;
 use crate::{
     CauseCounts, Cell, Consistency, Counts, FollowerConsistency, Latency, Moment, Prediction, RunConsistency, Sample,
     Verdict,
@@ -170,9 +169,9 @@ impl ConsistencyReport {
         }
     }
 
-    pub(super) fn add_mismatches(&mut self, consistency: &RunConsistency) {
-        self.at_last_ack.add_mismatches(&consistency.at_last_ack);
-        self.settled.add_mismatches(&consistency.settled);
+    pub(super) fn add_mismatches(&mut self, run: &RunData, consistency: &RunConsistency) {
+        self.at_last_ack.add_mismatches(&run.at_last_ack, &consistency.at_last_ack);
+        self.settled.add_mismatches(&run.settled, &consistency.settled);
     }
 }
 
@@ -190,11 +189,11 @@ impl MomentReport {
         }
     }
 
-    fn add_mismatches(&mut self, consistency: &Consistency) {
-        let mut shown: BTreeSet<&str> = consistency.cells.iter().map(|cell| cell.key.as_str()).collect_btree();
+    fn add_mismatches(&mut self, snapshot: &Snapshot, consistency: &Consistency) {
+        let mut shown: HashSet<&str> = pairs(snapshot).map(|pair| pair.key.as_str()).collect();
         self.keys = shown.len() as u64;
         if shown.len() > MAX_KEYS {
-            shown = consistency.differing().map(|cell| cell.key.as_str()).collect_btree();
+            shown = consistency.differing().map(|cell| cell.key.as_str()).collect();
         }
         let mut shown: Vec<&str> = shown.into_iter().collect();
         // Sorting by length puts k9 before k10.

@@ -38,7 +38,7 @@ impl FinalValues {
             lost_keys.clear();
         }
         let mut all_keys: BTreeSet<&str> = lost_keys.iter().copied().collect_btree();
-        all_keys.extend(run.settled.values().flat_map(|dump| dump.store.keys().map(String::as_str)));
+        all_keys.extend(run.settled.values().flat_map(|dump| dump.store.keys().map(|text| text.as_str())));
         let divergent_keys = settled.differing().map(|cell| cell.key.as_str());
         let mut keys = first_distinct(divergent_keys.chain(lost_keys).chain(all_keys.iter().copied()), MAX_KEYS);
         // Sorting by length puts k9 before k10.

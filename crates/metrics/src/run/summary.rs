@@ -53,7 +53,7 @@ pub struct Summary {
 
 impl Summary {
     pub fn of(run: &RunData) -> Self {
-        Self::from_parts(run, &Latency::of(run), &Overhead::of(run), &RunConsistency::of(run))
+        Self::from_parts(run, &Latency::of(run), &Overhead::of(run), &RunConsistency::without_matches(run))
     }
 
     pub(super) fn from_parts(

@@ -134,7 +134,7 @@ fn inflict(run: &mut RunData, damage: &Damage) {
         }
         Damage::ForeignValue(at) => {
             let dump = run.settled.values_mut().nth(at.index(6));
-            dump.into_iter().for_each(|dump| drop(dump.store.insert("k0".to_owned(), "?".to_owned())));
+            dump.into_iter().for_each(|dump| drop(dump.store.insert("k0".into(), "?".into())));
         }
         Damage::Unsettled => run.manifest.settled = false,
         Damage::Times(load, settle) => {

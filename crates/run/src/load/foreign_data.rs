@@ -30,11 +30,11 @@ async fn foreign_key(session: &dyn Session, node: NodeId, keys: &BTreeSet<String
     // Some nodes return a text such as `not found` for an absent key. A key that nobody has written reveals that text.
     let unwritten = UnmeasuredWrites::new().marker;
     let stored = stored_values(session, node, [&unwritten].into_iter().chain(keys).map(String::as_str).collect()).await;
-    let absent = stored.get(&unwritten);
+    let absent = stored.get(unwritten.as_str());
     for (key, value) in &stored {
         let is_absent = absent.is_some_and(|text| text.replace(&unwritten, key) == *value);
-        if keys.contains(key) && !is_absent && !is_tagged_value(value) {
-            return Some((node, key.clone()));
+        if keys.contains(key.as_str()) && !is_absent && !is_tagged_value(value) {
+            return Some((node, key.to_string()));
         }
     }
     None

@@ -239,7 +239,7 @@ mod tests {
 
     fn dumps(follower_entries: &[(&str, &str)]) -> Snapshot {
         let dump = |node: NodeId, held: &[(&str, &str)]| {
-            let store = held.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+            let store = held.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
             (node, StoreDump { node: node.to_string(), role: Role::Follower, store, versions: Default::default() })
         };
         [dump(NodeId::Leader, &[("k0", "v0")]), dump(NodeId::Follower(0), follower_entries)].into()

@@ -160,7 +160,7 @@ pub(super) mod tests {
         }
 
         fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
-            let store = self.held.lock().unwrap().clone();
+            let store = self.held.lock().unwrap().iter().map(|(key, value)| (key.into(), value.into())).collect();
             let role = if node.is_leader() { Role::Leader } else { Role::Follower };
             async move { Ok(StoreDump { node: node.to_string(), role, store, versions: BTreeMap::new() }) }.boxed()
         }
@@ -224,7 +224,7 @@ pub(super) mod tests {
         assert_eq!((recorded.writes.len(), recorded.settled.len(), recorded.is_settled), (100, 6, true));
         assert_eq!((recorded.replication.len(), recorded.arrivals.len(), recorded.trace_dropped), (0, 0, 0));
         let read = session.read(NodeId::Follower(4), "k9").await.unwrap().unwrap();
-        assert_eq!((read.value.as_str(), &recorded.settled[&NodeId::Follower(4)].store["k9"]), ("v99", &read.value));
+        assert_eq!((read.value.as_str(), recorded.settled[&NodeId::Follower(4)].store["k9"].as_str()), ("v99", "v99"));
     }
 
     /// Records when the proxies' delay schedule starts, and how many keys had been written by then.

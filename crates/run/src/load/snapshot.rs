@@ -7,8 +7,8 @@ use futures_util::future::{join_all, try_join_all};
 use super::plan::Plan;
 use super::unmeasured::is_unmeasured;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{Snapshot, StoreDump};
-use labctl_core::model::{Followers, NodeId};
+use labctl_core::data::{Snapshot, StoreDump, add_dump};
+use labctl_core::model::{Followers, NodeId, SmolStr};
 use labctl_systems::{Session, SessionError};
 
 /// The key written to verify a new leader after failover. It is not part of the workload and is removed from dumps.
@@ -28,8 +28,12 @@ pub(super) async fn snapshot(
 
 /// Like [`snapshot`], but keeps the existing data and the unmeasured writes.
 pub(super) async fn dump_all(session: &dyn Session, nodes: &[NodeId]) -> Result<Snapshot, SessionError> {
-    let dumps = nodes.iter().map(|node| async move { Ok((*node, dump(session, *node).await?)) });
-    Ok(try_join_all(dumps).await?.into_iter().collect_btree())
+    let dumps = nodes.iter().map(|node| async move { Ok::<_, SessionError>((*node, dump(session, *node).await?)) });
+    let mut snapshot = Snapshot::new();
+    for (node, dump) in try_join_all(dumps).await? {
+        add_dump(&mut snapshot, node, dump);
+    }
+    Ok(snapshot)
 }
 
 /// Dumps one node, omitting [`PROOF_KEY`].
@@ -41,7 +45,7 @@ pub(super) async fn dump(session: &dyn Session, node: NodeId) -> Result<StoreDum
 }
 
 /// One node's values by key. Log messages are all stored under the empty key, because their positions may change.
-type ValuesByKey = BTreeMap<String, BTreeSet<String>>;
+type ValuesByKey = BTreeMap<SmolStr, BTreeSet<SmolStr>>;
 
 /// Data that the nodes contained before the first write.
 #[derive(Debug)]
@@ -65,7 +69,7 @@ impl<'a> Leftovers<'a> {
             for (node, store) in join_all(all).await {
                 let existing = leftovers.existing.entry(node).or_default();
                 for (key, value) in store.into_iter().filter(|(key, value)| !is_unmeasured(key, value)) {
-                    existing.entry(if is_log { String::new() } else { key }).or_default().insert(value);
+                    existing.entry(if is_log { SmolStr::default() } else { key }).or_default().insert(value);
                 }
             }
         }
@@ -102,11 +106,11 @@ impl<'a> Leftovers<'a> {
         dump.store.retain(|key, value| !self.has(node, key, value));
         dump.versions.retain(|key, _| dump.store.contains_key(key));
         if self.is_log {
-            let mut messages: Vec<(String, String)> = std::mem::take(&mut dump.store).into_iter().collect();
+            let mut messages: Vec<_> = std::mem::take(&mut dump.store).into_iter().collect();
             messages.sort_by(|(first, _), (second, _)| (first.len(), first).cmp(&(second.len(), second)));
             dump.store = (1..)
                 .zip(messages)
-                .map(|(position, (_, message))| (format!("#{position:04}"), message))
+                .map(|(position, (_, message))| (format!("#{position:04}").into(), message))
                 .collect_btree();
         }
         dump
@@ -114,7 +118,7 @@ impl<'a> Leftovers<'a> {
 }
 
 /// Returns as much of a node's contents as can be retrieved. `keys` are read unless the node has a dump of its own.
-pub(super) async fn stored_values(session: &dyn Session, node: NodeId, keys: Vec<&str>) -> BTreeMap<String, String> {
+pub(super) async fn stored_values(session: &dyn Session, node: NodeId, keys: Vec<&str>) -> BTreeMap<SmolStr, SmolStr> {
     let can_dump = session.can_dump(node);
     let dumped = if can_dump { session.dump(node).await.ok() } else { None };
     // A follower's read may begin with a dump, which would fail again for every key.
@@ -124,7 +128,7 @@ pub(super) async fn stored_values(session: &dyn Session, node: NodeId, keys: Vec
     if is_read_instead || session.dumps_by_reads() {
         for key in keys {
             match session.read(node, key).await {
-                Ok(Some(found)) => drop(store.insert(key.to_owned(), found.value)),
+                Ok(Some(found)) => drop(store.insert(key.into(), found.value.into())),
                 Ok(None) => {}
                 Err(_) => break,
             }
@@ -148,9 +152,14 @@ mod tests {
     }
 
     fn filtered(leftovers: &Leftovers<'_>, entries: &[(&str, &str)]) -> Vec<(String, String)> {
-        let store = entries.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        let store = entries.iter().map(|&(key, value)| (key.into(), value.into())).collect();
         let dump = StoreDump { node: "f1".to_owned(), role: Role::Follower, store, versions: BTreeMap::new() };
-        leftovers.removed_from(NodeId::Follower(0), dump).store.into_iter().collect()
+        leftovers
+            .removed_from(NodeId::Follower(0), dump)
+            .store
+            .into_iter()
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect()
     }
 
     fn plan(token: Option<&str>) -> Plan {

@@ -41,7 +41,7 @@ impl UnmeasuredArrivals {
         let known = self.0.len();
         for (node, dump) in dumps {
             let values = dump.store.values().filter(|value| is_unmeasured_value(value));
-            self.0.extend(values.map(|value| (*node, value.clone())));
+            self.0.extend(values.map(|value| (*node, value.to_string())));
         }
         self.0.len() > known
     }

@@ -180,7 +180,7 @@ impl Probed {
         };
         self.add("dump", explained.unwrap_or_else(|| plain_step(node, "dump".to_owned(), shown)));
         if let Ok(dump) = dump {
-            let in_place = dump.store.get(write.key.as_str()).is_some_and(|value| *value == write.value);
+            let in_place = dump.has(&write.key, &write.value);
             // The entries of an append-only log have positions instead of keys.
             let in_log =
                 dump.store.keys().all(|key| key.starts_with('#')) && dump.store.values().any(|v| *v == write.value);

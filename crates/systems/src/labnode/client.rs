@@ -16,7 +16,6 @@ use labnode::wire::{
 };
 
 use crate::session::{PlannedWrite, SessionError, WriteAnswer};
-use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{Endpoints, NodeId, Version};
 
 /// How long the client keeps waiting for a response after the leader's write timeout has expired.
@@ -158,8 +157,9 @@ fn store_dump(node: &Node, store: &Store) -> StoreDump {
     StoreDump {
         node: name,
         role,
-        store: entries.iter().map(|entry| (entry.key.to_string(), entry.value.to_string())).collect_btree(),
-        versions: entries.iter().map(|entry| (entry.key.to_string(), entry.version)).collect_btree(),
+        // `collect` fills the nodes of a tree, whereas insertion in order leaves them half empty.
+        versions: entries.iter().map(|entry| (Arc::clone(&entry.key).into(), entry.version)).collect(),
+        store: entries.into_iter().map(|entry| (entry.key.into(), entry.value.into())).collect(),
     }
 }
 

@@ -132,8 +132,8 @@ async fn followers_keep_the_last_arrival_in_arrival_order() {
     for follower in &cluster.followers {
         let trace: TraceDump<FollowerRecord> = follower.get("/debug/trace").await;
         assert_eq!(trace.records.len(), 20);
-        let last: BTreeMap<String, u64> =
-            trace.records.into_iter().map(|record| (record.key, record.version)).collect();
+        let last: BTreeMap<_, _> =
+            trace.records.into_iter().map(|record| (record.key.into(), record.version)).collect();
         let dump: StoreDump = follower.get("/debug/store").await;
         assert_eq!(dump.versions, last);
         diverged += usize::from(dump.versions != leader.versions);
@@ -149,6 +149,6 @@ async fn keys_of_any_kind_reach_the_followers() {
         assert_eq!(status, StatusCode::OK, "{key} {body}");
     }
     let dump: StoreDump = cluster.followers[4].get("/debug/store").await;
-    let keys: Vec<&str> = dump.store.keys().map(String::as_str).collect();
+    let keys: Vec<&str> = dump.store.keys().map(|text| text.as_str()).collect();
     assert_eq!(keys, ["\0", "%", ".", "..", "?#", "a+b", "a/b", "✓"]);
 }

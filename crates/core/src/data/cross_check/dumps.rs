@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use hashbrown::HashMap;
 
 use super::facts::{Contradiction, Facts, RunFile};
-use crate::collections::CollectBTree as _;
+use crate::collections::join_by_key;
 use crate::data::StoreDump;
-use crate::model::{Key, Micros, NodeId, Role, Version};
+use crate::model::{Key, Micros, NodeId, Role, SmolStr, Version};
 
 /// The interval in which a dump was taken. `until_us` is [`Micros::MAX`] if there is no known upper bound.
 struct Window {
@@ -51,32 +51,35 @@ pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
 
 /// Returns each inconsistent key in a dump with a description of the problem.
 fn keys(facts: &Facts<'_>, node: NodeId, dump: &StoreDump, window: &Window) -> Vec<(String, String)> {
-    let expected = if node.is_leader() { leader(facts, window) } else { follower(facts, node, window) };
-    let keys: BTreeSet<&str> = dump
-        .store
-        .keys()
-        .chain(dump.versions.keys())
-        .map(String::as_str)
-        .chain(expected.keys().map(|key| key.as_str()))
-        .collect_btree();
-    let problems = |key: &str| {
-        let value = dump.store.get(key).map(String::as_str);
-        let version = dump.versions.get(key).copied().map(Version::new);
-        let problem = match (value, version) {
-            (_, Some(_)) if !facts.has_versions() => Some(format!(
-                "the dump has a version, but according to manifest.json `{}` reports no versions",
-                facts.run.manifest.system_name()
-            )),
-            (Some(value), Some(version)) => check_value(facts, key, value, version),
-            (Some(_), None) if !facts.has_versions() => None,
-            (None, None) => None,
-            _ => Some("the dump has a value without a version, or a version without a value".to_owned()),
-        };
-        problem
-            .or_else(|| expected.get(key)?.check(version))
-            .or_else(|| (!expected.contains_key(key)).then(|| unexpected(facts, node, version)).flatten())
-    };
-    keys.into_iter().filter_map(|key| Some((key.to_owned(), problems(key)?))).collect()
+    let mut expected = if node.is_leader() { leader(facts, window) } else { follower(facts, node, window) };
+    let mut problems = Vec::new();
+    for (key, value, version) in join_by_key(&dump.store, &dump.versions) {
+        let version = version.copied().map(Version::new);
+        let allowed = expected.remove(key.as_str());
+        let problem = check_entry(facts, key, value.map(SmolStr::as_str), version).or_else(|| match allowed {
+            Some(allowed) => allowed.check(version),
+            None => unexpected(facts, node, version),
+        });
+        problems.extend(problem.map(|problem| (key.to_string(), problem)));
+    }
+    for (lacking, allowed) in expected {
+        problems.extend(allowed.check(None).map(|problem| (lacking.to_string(), problem)));
+    }
+    problems.sort();
+    problems
+}
+
+/// Checks that a key has a version if the system reports versions, and otherwise has none.
+fn check_entry(facts: &Facts<'_>, key: &str, value: Option<&str>, version: Option<Version>) -> Option<String> {
+    match (value, version) {
+        (_, Some(_)) if !facts.has_versions() => Some(format!(
+            "the dump has a version, but according to manifest.json `{}` reports no versions",
+            facts.run.manifest.system_name()
+        )),
+        (Some(value), Some(version)) => check_value(facts, key, value, version),
+        (Some(_), None) if !facts.has_versions() => None,
+        _ => Some("the dump has a value without a version, or a version without a value".to_owned()),
+    }
 }
 
 /// Checks that some write produced this combination of key, value and version.

@@ -20,8 +20,8 @@ fn run() -> RunData {
     let dump = |node: NodeId| StoreDump {
         node: node.to_string(),
         role: if node.is_leader() { Role::Leader } else { Role::Follower },
-        store: [("k0".to_owned(), "v99".to_owned())].into(),
-        versions: [("k0".to_owned(), 100)].into(),
+        store: [("k0".into(), "v99".into())].into(),
+        versions: [("k0".into(), 100)].into(),
     };
     let snapshot: Snapshot = NodeId::all(config.followers).map(|node| (node, dump(node))).collect();
     let write = |write: u64| WriteRow {

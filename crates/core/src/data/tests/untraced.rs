@@ -50,7 +50,7 @@ fn versions_from_an_unversioned_system_are_a_contradiction() {
     corrupt.manifest.load_us = TimeSpan::new(1_000_000);
     assert_eq!(contradictions(corrupt.clone()), Vec::<String>::new());
     corrupt.writes[4].version = Some(Version::new(5));
-    corrupt.settled.get_mut(&NodeId::Follower(1)).unwrap().versions.insert("k0".to_owned(), 100);
+    corrupt.settled.get_mut(&NodeId::Follower(1)).unwrap().versions.insert("k0".into(), 100);
     assert_eq!(
         contradictions(corrupt),
         [

@@ -11,7 +11,7 @@ use labctl_core::model::{Micros, Quorum, SystemName, TimeSpan};
 use statrs::distribution::{ContinuousCDF as _, Normal};
 
 use super::data_sets::{Shift, mean_shift};
-use crate::consistency::{CellState, RunConsistency};
+use crate::consistency::{RunConsistency, pairs};
 use crate::findings::Convergence;
 use crate::latency::distribution::{cut_off_us, latency_series};
 use crate::latency::pooled::MIN_WRITES_FOR_TREND;
@@ -71,13 +71,13 @@ pub enum Change {
 
 /// Reduces a run to the measurements that [`BeforeAfter`] needs.
 pub fn sample_of(run: &RunData) -> RunSample {
-    let consistency = RunConsistency::of(run);
+    let consistency = RunConsistency::without_matches(run);
     let mut by_key: BTreeMap<&str, (u16, u16)> = BTreeMap::new();
     if Convergence::of_run(run, &consistency).missing.is_none() {
-        for cell in &consistency.settled.cells {
-            let (compared, divergent) = by_key.entry(&cell.key).or_default();
+        for pair in pairs(&run.settled) {
+            let (compared, divergent) = by_key.entry(pair.key).or_default();
             *compared += 1;
-            *divergent += u16::from(cell.state != CellState::Match);
+            *divergent += u16::from(!pair.matches);
         }
     }
     let mut groups: BTreeMap<(u16, u16), u32> = BTreeMap::new();

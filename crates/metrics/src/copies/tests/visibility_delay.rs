@@ -80,7 +80,7 @@ fn a_gap_in_a_log_hides_later_messages() {
     let log = |mut run: RunData| {
         run.manifest.system.as_mut().unwrap().capabilities.append_log = true;
         let leader = run.settled.get_mut(&NodeId::Leader).unwrap();
-        leader.store = (0..10).map(|write| (write.to_string(), format!("v{write}"))).collect();
+        leader.store = (0..10).map(|write| (write.to_string().into(), format!("v{write}").into())).collect();
         run
     };
     // Message 3 is five seconds late, and the following messages become visible only when it arrives.

@@ -61,7 +61,7 @@ fn as_log(traced: &RunData, hides_gaps: bool) -> RunData {
     log.manifest.system.as_mut().unwrap().capabilities.append_log = true;
     log.writes.iter_mut().for_each(|write| write.key = format!("k{}", write.write.get() % 3).as_str().into());
     let messages = log.writes.iter().map(|write| (format!("#{:04}", write.write.get()), write.value.clone()));
-    log.settled.get_mut(&NodeId::Leader).unwrap().store = messages.collect();
+    log.settled.get_mut(&NodeId::Leader).unwrap().store = messages.map(|(at, text)| (at.into(), text.into())).collect();
     let template = log.reads.iter().find(|read| read.purpose == ReadPurpose::Probe).unwrap().clone();
     let copies = Copies::new(traced);
     let mut reads = Vec::new();

@@ -104,11 +104,8 @@ impl FailoverFigures {
         };
         let lost_writes: Vec<FailoverLoss> = acknowledged.iter().filter_map(lost).collect();
         let after_ms = |at_us: &Option<Micros>| at_us.map(|at_us| at_us.since(*died_us).as_ms());
-        let is_held = |row: &&WriteRow| {
-            held.as_ref().is_some_and(|dump| {
-                dump.store.get(run.name_of(&row.key, &row.value)).is_some_and(|value| *value == row.value)
-            })
-        };
+        let is_held =
+            |row: &&WriteRow| held.as_ref().is_some_and(|dump| dump.has(run.name_of(&row.key, &row.value), &row.value));
         Some(Self {
             quorum: run.manifest.quorum.get(),
             facts: FailoverFacts {
@@ -244,7 +241,8 @@ impl LeaderLoss {
         let mut lost: Vec<LostWrite> = lost.collect();
         lost.sort_by_key(|write| write.write);
         let followers = run.settled.iter().filter(|(node, _)| !node.is_leader());
-        let held: HashSet<&String> = followers.flat_map(|(_, dump)| dump.store.values()).collect();
+        let held: HashSet<&str> =
+            followers.flat_map(|(_, dump)| dump.store.values()).map(|value| value.as_str()).collect();
         let unanswered = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Unknown);
         let unordered = copies.unordered_writes();
         Self {
@@ -257,7 +255,7 @@ impl LeaderLoss {
                 upper: lost.len() as u64 + unordered,
             },
             lost,
-            turned_up: unanswered.filter(|row| held.contains(&row.value)).count() as u64,
+            turned_up: unanswered.filter(|row| held.contains(row.value.as_str())).count() as u64,
         }
     }
 }

@@ -10,8 +10,8 @@ fn run(value: Option<(&str, u64)>) -> RunData {
     let mut run = writes.fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 9_000, &[8_000; 5])).build();
     let f2 = NodeId::Follower(1);
     let mut held = run.settled[&f2].clone();
-    held.store = value.iter().map(|(value, _)| ("k0".to_owned(), (*value).to_owned())).collect();
-    held.versions = value.iter().map(|(_, version)| ("k0".to_owned(), *version)).collect();
+    held.store = value.iter().map(|(value, _)| ("k0".into(), (*value).into())).collect();
+    held.versions = value.iter().map(|(_, version)| ("k0".into(), *version)).collect();
     run.failover = Some(FailoverRecord {
         died_us: Micros::new(201_000_000),
         facts: FailoverFacts {

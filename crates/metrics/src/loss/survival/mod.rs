@@ -125,8 +125,8 @@ pub(crate) struct StoredWrites<'a> {
 impl<'a> StoredWrites<'a> {
     /// `written` must index the values of this dump.
     pub(crate) fn new(dump: &'a StoreDump, run: &'a RunData, written: &WrittenValues<'a>) -> Self {
-        let write = |(key, value): (&'a String, &'a String)| (run.name_of(key, value), written.find(key, value));
-        Self { writes: dump.store.iter().map(write).collect(), dump }
+        let writes = dump.store.iter().map(|(key, value)| (run.name_of(key, value), written.find(key, value)));
+        Self { writes: writes.collect(), dump }
     }
 
     /// Whether the node certainly (`lower`) or possibly (`upper`) has neither this write nor a newer one for its key.

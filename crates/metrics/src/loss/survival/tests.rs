@@ -12,7 +12,7 @@ fn run() -> RunData {
 fn hold(run: &mut RunData, node: NodeId, value: Option<&str>) {
     let dump = run.settled.get_mut(&node).unwrap();
     dump.store.clear();
-    dump.store.extend(value.map(|value| ("k0".to_owned(), value.to_owned())));
+    dump.store.extend(value.map(|value| ("k0".into(), value.into())));
 }
 
 /// A leader fault between the last two writes.
@@ -104,10 +104,10 @@ fn the_version_of_an_unanswered_write_comes_from_the_dump() {
     run.settled.remove(&NodeId::Leader);
     for node in NodeId::followers(run.manifest.config.followers) {
         hold(&mut run, node, Some("v10"));
-        run.settled.get_mut(&node).unwrap().versions = [("k0".to_owned(), 2)].into();
+        run.settled.get_mut(&node).unwrap().versions = [("k0".into(), 2)].into();
     }
     assert_eq!(Survival::of(&run).lost, Some(Bounds::exactly(1)));
-    run.settled.values_mut().for_each(|dump| dump.versions = [("k0".to_owned(), 4)].into());
+    run.settled.values_mut().for_each(|dump| dump.versions = [("k0".into(), 4)].into());
     assert_eq!(Survival::of(&run).lost, Some(Bounds::exactly(0)));
 }
 

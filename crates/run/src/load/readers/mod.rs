@@ -327,16 +327,16 @@ impl<'a> Reader<'a> {
             Ok(dump) => dump,
             Err(error) => return keys.first().map(|key| self.row(key, began, ended, Err(error))).into_iter().collect(),
         };
-        let mut messages: Vec<(&String, &String)> = dump.store.iter().collect();
+        let mut messages: Vec<_> = dump.store.iter().collect();
         // Sort numerically: #10000 comes after #9999.
         messages.sort_by_key(|(position, _)| (position.len(), *position));
-        let mut by_key: BTreeMap<&str, Vec<(WriteId, &String)>> = BTreeMap::new();
+        let mut by_key: BTreeMap<&str, Vec<(WriteId, &str)>> = BTreeMap::new();
         for (_, message) in messages {
             if let Some(write) = self.shared.plan.write_of(message) {
                 by_key.entry(&write.key).or_default().push((write.id, message));
             }
         }
-        let found = |message: &String| Ok(Some(Found { value: message.clone(), version: None }));
+        let found = |message: &str| Ok(Some(Found { value: message.to_owned(), version: None }));
         let rows = |key: &&str| {
             let all = by_key.get(key).map_or(&[][..], Vec::as_slice);
             let is_new = |write: &WriteId| self.unseen.get(key).is_some_and(|unseen| unseen.writes.contains(write));

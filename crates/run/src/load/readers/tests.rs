@@ -98,7 +98,8 @@ impl Session for Followers {
             let sent = self.sent.lock().unwrap();
             let mut arrived: Vec<_> = sent.values().flat_map(|writes| self.arrived(Some(writes), delay_ms)).collect();
             arrived.sort_by_key(|(_, at_us)| *at_us);
-            let store = (1..).zip(arrived).map(|(place, (value, _))| (format!("#{place:04}"), value.clone())).collect();
+            let store =
+                (1..).zip(arrived).map(|(place, (value, _))| (format!("#{place:04}").into(), value.into())).collect();
             Ok(StoreDump { node: node.to_string(), role: Role::Follower, store, versions: BTreeMap::new() })
         };
         self.request(list).boxed()

@@ -89,6 +89,7 @@ impl Session for Slow {
         if !node.is_leader() {
             store.extend((self.others)(periods));
         }
+        let store = store.into_iter().map(|(key, value)| (key.into(), value.into())).collect();
         let dump = StoreDump { node: node.to_string(), role, store, versions: BTreeMap::new() };
         std::future::ready(Ok(dump)).boxed()
     }
