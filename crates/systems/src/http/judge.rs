@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::client::HttpResponse;
+use super::failure::reports_failure;
 use super::filter::{Filter, Outputs, shortened};
 use super::request::{Exchange, Status};
 use super::settings::{ReadRules, WriteRules};
@@ -51,6 +52,9 @@ impl WriteRules {
                 Ok(false) => Some((WriteOutcome::Failed, with_response("the `ok` filter returned false", response))),
                 Err(message) => Some((WriteOutcome::Unknown, rule_failed("ok", filter, &message, response))),
             });
+        }
+        if self.ok.is_none() && rejected.is_none() && reports_failure(&response.body) {
+            rejected = Some((WriteOutcome::Failed, with_response("the body reports a failure", response)));
         }
         let mut number = None;
         if let Some(filter) = &self.version

@@ -4,6 +4,7 @@
 mod client;
 #[cfg(test)]
 mod client_tests;
+mod failure;
 mod filter;
 mod filter_process;
 mod judge;

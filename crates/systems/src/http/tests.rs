@@ -177,6 +177,8 @@ fn status_and_filter_determine_the_write_outcome() {
         written("ok = '.success'\n", 200, "{\"success\":\"no\"}"),
         written("ok = 'empty'\n", 200, "{}"),
         written("ok = '. == \"OK\"'\n", 200, "OK\n"),
+        written("", 200, "{\"success\":false}"),
+        written("ok = 'true'\n", 200, "{\"success\":false}"),
     ];
     insta::assert_snapshot!(actual.join("\n"), @r#"
     Ok None
@@ -194,6 +196,8 @@ fn status_and_filter_determine_the_write_outcome() {
     Unknown None status 200: ok = `.success`: it returned null, neither true nor false; the response was: {}
     Unknown None status 200: ok = `.success`: it returned "no", neither true nor false; the response was: {"success":"no"}
     Unknown None status 200: ok = `empty`: it returned nothing; the response was: {}
+    Ok None
+    Failed None status 200: the body reports a failure: {"success":false}
     Ok None
     "#);
 }
