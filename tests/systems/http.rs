@@ -267,6 +267,16 @@ fn the_preset_accepts_a_dump_that_is_a_plain_dictionary() {
 
 #[test]
 #[ignore = "needs python"]
+fn a_dump_that_omits_a_readable_key_is_no_loss() {
+    require::python();
+    let lab = lab_with(&format!("{LAB}[system.mine.dump]\nentries = '.store | del(.k1) | to_entries[]'\n"));
+    let ended = run(&lab, "1");
+    assert_eq!(ended.code, Some(3), "{}", ended.stderr);
+    assert!(ended.stderr.contains("a read of k1 returns") && ended.stderr.contains("the dump omits"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
 fn read_rule_that_always_gives_null_is_reported() {
     require::python();
     let lab = lab_with(&format!("{LAB}[system.mine.read]\nvalue = \".vlaue\"\n"));

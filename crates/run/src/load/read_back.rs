@@ -2,8 +2,8 @@
 //!
 //! If the `read.value` filter of an `http` system never matches, every follower appears to be empty. The first
 //! acknowledged write is therefore read back once. In addition, status 404 can mean either a missing key or a missing
-//! endpoint, so a run in which no follower ever returns a value does not prove that the followers are empty. Nor do empty
-//! dumps prove a loss, if the leader's read contradicts them.
+//! endpoint, so a run in which no follower ever returns a value does not prove that the followers are empty. Nor does a
+//! dump prove a loss, if the leader's read contradicts it.
 
 use std::time::Duration;
 
@@ -82,15 +82,11 @@ async fn invisible_write_error(session: &dyn Session, write: &PlannedWrite) -> S
     SessionError::new(leader, request, reason).lasting()
 }
 
-/// Fails if every final dump is empty although the leader's read returns a value from this run. A database passes,
-/// because its dump is labctl's own, and its session explains no request.
+/// Fails if the leader's dump omits a key for which its read returns a value from this run. A database passes, because its
+/// dump is labctl's own, and its session explains no request.
 pub(super) async fn check_dumps(session: &dyn Session, plan: &Plan, record: &RunRecord) -> Result<(), SessionError> {
     let leader = NodeId::Leader;
-    if !record.settled.contains_key(&leader) || record.settled.values().any(|dump| !dump.store.is_empty()) {
-        return Ok(());
-    }
-    let acknowledged = record.writes.iter().rfind(|row| row.outcome == WriteOutcome::Ok);
-    let Some(key) = acknowledged.or(record.writes.last()).map(|row| row.key) else { return Ok(()) };
+    let Some(key) = omitted_key(record) else { return Ok(()) };
     let Some(explained) = session.explain(ProbeStep::Dump(leader)).await else { return Ok(()) };
     // An adapter's client uses the processes of the workload, whereas its session may have to start another.
     let read = match session.open_client() {
@@ -98,13 +94,24 @@ pub(super) async fn check_dumps(session: &dyn Session, plan: &Plan, record: &Run
         None => session.read(leader, &key).await,
     };
     let Some(found) = read.ok().flatten().filter(|found| is_planned(plan, &found.value)) else { return Ok(()) };
+    // The write may have been applied after the final dump.
+    if session.dump(leader).await?.store.contains_key(key.as_str()) {
+        return Ok(());
+    }
     let request = explained.request.clone();
-    let reason = format!(
-        "a read of {key} returns {:?}, but no node's dump contains a value from this run: {}",
-        found.value,
-        describe(explained)
-    );
+    let omission = match record.settled.values().all(|dump| dump.store.is_empty()) {
+        true => "no node's dump contains a value from this run",
+        false => "the dump omits that key, although it must list all keys",
+    };
+    let reason = format!("a read of {key} returns {:?}, but {omission}: {}", found.value, describe(explained));
     Err(SessionError::new(leader, request, reason).lasting())
+}
+
+/// A written key that the leader's final dump lacks, preferably one with an acknowledged write.
+fn omitted_key(record: &RunRecord) -> Option<Key> {
+    let dump = record.settled.get(&NodeId::Leader)?;
+    let omitted = record.writes.iter().filter(|row| !dump.store.contains_key(row.key.as_str()));
+    omitted.max_by_key(|row| row.outcome == WriteOutcome::Ok).map(|row| row.key)
 }
 
 /// Describes a response and the result of each configured rule that was applied to it.
