@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 
 use labctl_core::config::Experiment;
 use labctl_core::data::Snapshot;
@@ -89,6 +89,24 @@ pub(crate) async fn warm_up_write_path(session: &dyn Session, experiment: &Exper
     let batch: Vec<_> = (0..size).map(|n| series.write(FIRST_BATCH_ID + n, &format!("{PREFIX}{n}"))).collect();
     join_all(batch.iter().map(|write| send_unmeasured(session, write))).await;
     await_replication(experiment).await;
+    await_queue(session, experiment, &series, size).await;
+}
+
+/// Waits while the followers are still receiving a batch of `size` writes. A leader that replicates one message at a time
+/// would otherwise queue the measured writes behind them.
+pub(super) async fn await_queue(session: &dyn Session, experiment: &Experiment, series: &UnmeasuredWrites, size: u64) {
+    let followers: Vec<NodeId> =
+        NodeId::followers(experiment.followers).filter(|node| session.can_dump(*node)).collect();
+    let mut previous = 0;
+    while let Ok(dumps) = try_join_all(followers.iter().map(|node| session.dump(*node))).await {
+        let values = dumps.iter().flat_map(|dump| dump.store.values());
+        let arrived = values.filter(|value| value.starts_with(&series.marker)).count() as u64;
+        if arrived <= previous || arrived >= size * followers.len() as u64 {
+            return;
+        }
+        previous = arrived;
+        await_replication(experiment).await;
+    }
 }
 
 /// Gives the unmeasured writes that have been sent time to reach the followers.

@@ -6,7 +6,8 @@ use futures_util::future::BoxFuture;
 use super::*;
 use crate::load::plan::Plan;
 use crate::load::record::tests::{OneStore, Unwatched};
-use labctl_core::config::Workload;
+use crate::load::unmeasured::{UnmeasuredWrites, await_queue};
+use labctl_core::config::{Experiment, Workload};
 use labctl_core::model::{Endpoints, Followers, Role};
 use labctl_systems::{Found, PendingCopies, PlannedWrite, Trace, WriteAnswer};
 
@@ -182,6 +183,20 @@ async fn waits_for_writes_that_are_queued_behind_unmeasured_ones() {
         // The backlog outlasts both the quiet period and the timeout of 70 s.
         let session = Slow { others, delayed_by: 100, ..Slow::new(3, 1_000) };
         assert_eq!(settled(session).await, (Some(Duration::from_secs(1)), 104));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_workload_waits_only_while_the_warm_up_batch_is_arriving() {
+    let experiment = Experiment { followers: Followers::constant(1), ..Experiment::default() };
+    let series = UnmeasuredWrites { marker: "labctlwarmup1x".to_owned() };
+    let complete: fn(u64) -> Vec<_> = |_| (0..10).map(unmeasured).collect();
+    let queued = |periods: u64| (0..=periods.min(9)).map(unmeasured).collect();
+    let partly_lost = |_| (0..4).map(unmeasured).collect();
+    for (others, waited_s) in [(complete, 0), (queued, 9), (partly_lost, 1)] {
+        let session = Slow { others, ..Slow::new(0, 1_000) };
+        await_queue(&session, &experiment, &series, 10).await;
+        assert_eq!(session.clock.now_us() / 1_000_000, waited_s);
     }
 }
 
