@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
@@ -98,6 +98,11 @@ impl ClusterRun<'_> {
         check_limits(self.system, &logs, exhausted)?;
         let mut measurement = measurement?;
         released?;
+        ensure!(
+            jobs.is_none() || !measurement.recorded.has_met_another_run,
+            "the nodes hold values that a parallel run wrote, so the clusters share a store, such as a data file; omit \
+             --jobs, or keep each node's files in `{{folder}}`"
+        );
         add_notes(&mut logs, std::mem::take(&mut measurement.notes));
         let times = Times { started, finished, wall_us: TimeSpan::from(wall.elapsed()) };
         let manifest = manifest(self, facts, &measurement, &times, jobs)?;

@@ -8,6 +8,7 @@ pub(crate) mod foreign_data;
 mod gate;
 #[cfg(test)]
 mod kill_tests;
+mod log_order;
 mod owed;
 mod plan;
 mod read_back;
@@ -73,6 +74,8 @@ pub struct RunRecord {
     pub run_token: Option<String>,
     /// How many keys or messages nodes held before the first write.
     pub held_before: BTreeMap<NodeId, u64>,
+    /// Whether a value of another run appeared on a node during this run.
+    pub has_met_another_run: bool,
     /// The extra load on the followers from polling them to measure replication lag. `None` if they were not polled.
     pub reading: Option<ReadingCost>,
     /// The contents of each node when the last write completed.

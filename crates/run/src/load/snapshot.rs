@@ -94,6 +94,13 @@ impl<'a> Leftovers<'a> {
             || existing.is_some_and(|values| values.contains(value))
     }
 
+    /// Whether the dumps contain a value of another run that no node had before the first write.
+    pub(super) fn has_grown(&self, dumps: &Snapshot) -> bool {
+        let existing: BTreeSet<&SmolStr> = self.existing.values().flat_map(BTreeMap::values).flatten().collect_btree();
+        let mut values = dumps.values().flat_map(|dump| dump.store.values());
+        values.any(|value| self.plan.is_from_another_run(value) && !existing.contains(value))
+    }
+
     pub(super) fn removed_from_all(&self, dumps: Snapshot) -> Snapshot {
         dumps.into_iter().map(|(node, dump)| (node, self.removed_from(node, dump))).collect_btree()
     }
@@ -175,6 +182,17 @@ mod tests {
         // k3 is a late write from an earlier run. No client wrote k4's value, so the report must show it.
         let expected = [("k1", "v1kqzmbd"), ("k4", "lost")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         assert_eq!(filtered(&leftovers, &now), expected);
+    }
+
+    #[tokio::test]
+    async fn only_a_new_value_of_another_run_shows_a_shared_store() {
+        let plan = plan(Some("kqzmbd"));
+        let leftovers = leftovers_with(&plan, &[("k1", "v1bcdfgh")], false).await;
+        for (value, expected) in [("v1bcdfgh", false), ("v1kqzmbd", false), ("garbled", false), ("v11bcdfgh", true)] {
+            let store = [("k1".into(), value.into())].into();
+            let dump = StoreDump { node: "f1".to_owned(), role: Role::Follower, store, versions: BTreeMap::new() };
+            assert_eq!(leftovers.has_grown(&[(NodeId::Follower(0), dump)].into()), expected, "{value}");
+        }
     }
 
     #[tokio::test]

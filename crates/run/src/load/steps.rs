@@ -14,8 +14,8 @@ use super::owed::Owed;
 use super::plan::{Plan, connections};
 use super::readers::{Readers, SentWrites};
 use super::settle::{settle, settle_quietly};
-use super::snapshot::{Leftovers, snapshot};
-use super::{Progress, RecordError, RunRecord, read_back, traces};
+use super::snapshot::{Leftovers, dump_all, snapshot};
+use super::{Progress, RecordError, RunRecord, log_order, read_back, traces};
 use labctl_clusters::network::kill_holds_links;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{AfterLeaderDeath, Experiment};
@@ -223,6 +223,7 @@ impl<'a> RunSteps<'a> {
         };
         let settled_us = self.now();
         self.is_over.send_replace(true);
+        let settled = dump_all(session, &dumpable).await?;
         let is_unreadable = |node: &&NodeId| !faults.is_unreachable(**node);
         Ok(RunRecord {
             unreadable: absent_nodes
@@ -237,7 +238,8 @@ impl<'a> RunSteps<'a> {
             run_token: self.plan.token().map(str::to_owned),
             held_before: self.leftovers.counts(),
             at_last_ack,
-            settled: snapshot(session, &dumpable, &self.leftovers).await?,
+            has_met_another_run: self.leftovers.has_grown(&settled),
+            settled: self.leftovers.removed_from_all(settled),
             start_us,
             load_us: loaded.last_ack_us.since(start_us),
             settle_us: settled_us.since(loaded.last_ack_us),
@@ -272,6 +274,9 @@ impl<'a> RunSteps<'a> {
         };
         if read_back::applies(&self.capabilities, self.experiment) {
             read_back::check_dumps(self.session, self.plan, &recorded).await?;
+        }
+        if self.capabilities.append_log {
+            log_order::check(&recorded)?;
         }
         recorded.history = history;
         if let Some((reads, cost)) = probed {
