@@ -45,6 +45,18 @@ fn image_contains_only_the_program() {
 }
 
 #[test]
+fn an_image_is_built_again_only_for_another_program() {
+    let lists_labelled_image = r#"
+        case "$*" in "images "*) grep -qs "LABEL ${5#label=}" "$here/context/Dockerfile" && echo sha256:kept; exit 0 ;; esac"#;
+    let fake = Fake::new(&[ENGINE, lists_labelled_image, BUILDS]);
+    assert_eq!(build(&fake).unwrap().id, "sha256:abc");
+    assert_eq!(build(&fake).unwrap().id, "sha256:kept");
+    fs::write(fake.path("other"), "abd").unwrap();
+    let other = OwnImage::of(fake.path("other")).get(&fake.docker(), &|_| {}, &CancellationToken::new());
+    assert_eq!(other.unwrap().id, "sha256:abc");
+}
+
+#[test]
 fn build_falls_back_to_buildkit() {
     let only_plug_in = r#"
         case "$DOCKER_BUILDKIT $*" in

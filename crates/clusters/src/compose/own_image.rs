@@ -22,6 +22,9 @@ use labctl_core::platform;
 
 const NAME: &str = "labctl-node";
 
+/// The label that has the SHA-256 of the image's recipe and files.
+const INPUTS_LABEL: &str = "labctl.inputs";
+
 const BUILD_LIMIT: Duration = Duration::from_mins(2);
 
 /// The timeout for pulling a Rust image and compiling the node in it.
@@ -91,6 +94,21 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
         search_path = format!("ENV LD_LIBRARY_PATH={}\n", quoted(&folders.join(":")));
         files.extend(libraries.into_iter().chain([loader]).map(|file| (file.clone(), file)));
     }
+    // The container's user must own the files, because a strict umask makes them unreadable to other users.
+    let recipe = format!(
+        "FROM scratch\nCOPY --chown=65532:65532 root /\n{search_path}ENV LISTEN_ADDR=0.0.0.0:8000\n\
+         USER 65532:65532\nENTRYPOINT [\"/labctl\"]\n"
+    );
+    let program_sha256 = executable_sha256(&content);
+    let mut inputs = format!("{recipe}{program_sha256}");
+    for library in files.values().filter(|file| *file != program) {
+        let content = fs::read(library).map_err(|error| file_error(library, error))?;
+        inputs += &format!("{}{}", library.display(), executable_sha256(&content));
+    }
+    let label = format!("{INPUTS_LABEL}={}", executable_sha256(inputs.as_bytes()));
+    if let Some(id) = existing_image(docker, &label, cancel) {
+        return Ok(BuiltImage { id, program_sha256: Some(program_sha256) });
+    }
     let context = OwnedFolder::new().map_err(ClusterError::temporary)?;
     for (inside, file) in &files {
         let copy = context.path().join("root").join(inside.strip_prefix("/").unwrap_or(inside));
@@ -100,19 +118,22 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
             .and_then(|_| fs::set_permissions(&copy, Permissions::from_mode(0o755)))
             .map_err(ClusterError::temporary)?;
     }
-    // The container's user must own the files, because a strict umask makes them unreadable to other users.
-    let recipe = format!(
-        "FROM scratch\nCOPY --chown=65532:65532 root /\n{search_path}ENV LISTEN_ADDR=0.0.0.0:8000\n\
-         USER 65532:65532\nENTRYPOINT [\"/labctl\"]\n"
-    );
-    fs::write(context.path().join("Dockerfile"), recipe).map_err(ClusterError::temporary)?;
+    fs::write(context.path().join("Dockerfile"), format!("{recipe}LABEL {label}\n"))
+        .map_err(ClusterError::temporary)?;
     let call = build_call(docker, BUILD_LIMIT, &[], context.path());
     // Prefer the legacy builder, which needs no plugin. Newer clients may have removed it.
     match call.clone().env("DOCKER_BUILDKIT", "0").read(cancel) {
         Err(ClusterError::Failed { stderr, .. }) if needs_buildkit(&stderr) => drop(call.read(cancel)?),
         built => drop(built?),
     }
-    Ok(BuiltImage { id: built_id(docker)?, program_sha256: Some(executable_sha256(&content)) })
+    Ok(BuiltImage { id: built_id(docker)?, program_sha256: Some(program_sha256) })
+}
+
+/// The ID of the image, if it was built from the same inputs. Even a cached build sends the executable to the engine.
+fn existing_image(docker: &Docker, label: &str, cancel: &CancellationToken) -> Option<String> {
+    let arguments = ["images", "--quiet", "--no-trunc", "--filter", &format!("label={label}"), NAME];
+    let ids = docker.query().args(arguments).read(cancel).ok()?;
+    ids.lines().next().map(str::to_owned)
 }
 
 /// Quotes a value for a Dockerfile's `ENV` instruction.
