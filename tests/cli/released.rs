@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use labctl::commands::definition;
 use labctl_core::config::{Config, Marking};
 use labctl_core::data::config_sha256;
+use labctl_core::model::sha256;
 use labctl_run::systems::KINDS;
 use serde_json::Value;
 
@@ -224,12 +225,14 @@ fn options_keep_their_defaults_and_values() {
     }
 }
 
-/// The hash covers every default of an experiment and of its system.
+/// The recorded hash covers every default of an experiment and of its system, and also its credentials.
 #[test]
 fn settings_keep_their_defaults() {
     let config = Config::read(&released("ea6f5abe/defaults.toml"), &KINDS).unwrap();
-    let hashes =
-        config.experiments.iter().map(|(name, settings)| format!("{name} {}\n", config_sha256(settings).unwrap()));
+    let hashes = config
+        .experiments
+        .iter()
+        .map(|(name, settings)| format!("{name} {}\n", sha256(&serde_json::to_vec(settings).unwrap())));
     assert_eq!(hashes.collect::<String>(), fs::read_to_string(released("ea6f5abe/configurations")).unwrap());
 }
 

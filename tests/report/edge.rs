@@ -296,14 +296,14 @@ fn mixed_conditions_cause_a_warning() {
 #[test]
 fn an_explicit_default_link_or_another_list_of_quorums_is_no_other_configuration() {
     let default = Some(LinkOrder::Independent);
-    // With equal settings, only a credential can have changed the hash.
+    // The saved hash of an earlier release also covers credentials, which affect no result.
     for (link, quorums, differs) in [
         (default, [1, 2], false),
         (default, [2, 3], false),
         (None, [2, 3], false),
         (Some(LinkOrder::Ordered), [1, 2], true),
         (Some(LinkOrder::Ordered), [2, 3], true),
-        (None, [1, 2], true),
+        (None, [1, 2], false),
     ] {
         let mut runs = sample::runs("quorum", &with_quorums(&[1, 2]));
         let manifest = &mut runs[1].manifest;

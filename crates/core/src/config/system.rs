@@ -161,6 +161,11 @@ impl SystemSettings {
         self.places.get(key).map(String::as_str)
     }
 
+    /// Replaces each written credential by `{env:NAME}`.
+    pub(crate) fn mask_credentials(&mut self) {
+        secrets::mask_credentials(&mut self.settings);
+    }
+
     /// The settings as a manifest records them: with `{env:NAME}` in place of each credential, a mask in place of each
     /// other value that is not known to be harmless, and fingerprints of those values and of each other variable's value.
     pub fn masked(&self) -> Self {

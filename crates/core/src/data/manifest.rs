@@ -275,8 +275,11 @@ pub struct LeaderChangeFacts {
 }
 
 /// The hexadecimal SHA-256 of an experiment's canonical JSON, which has fields in declaration order and no whitespace.
+/// Credentials are masked first, because the hash is published, and a weak one could be guessed from it.
 pub fn config_sha256(experiment: &Experiment) -> serde_json::Result<String> {
-    Ok(sha256(&serde_json::to_vec(experiment)?))
+    let mut experiment = experiment.clone();
+    experiment.system.settings.mask_credentials();
+    Ok(sha256(&serde_json::to_vec(&experiment)?))
 }
 
 /// The state of the Git checkout.

@@ -39,6 +39,9 @@ pub struct Fingerprint {
     /// The files that were created, changed or removed while the nodes ran.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     written: BTreeSet<String>,
+    /// The files in `written` that existed before the nodes started.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    modified: BTreeSet<String>,
     /// The directories that were searched. labctl 0.5.0 recorded none, and searched the whole project.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     folders: Option<BTreeSet<String>>,
@@ -52,7 +55,7 @@ impl Fingerprint {
     fn with_written(files: BTreeMap<String, String>, written: BTreeSet<String>) -> Self {
         let sources = files.iter().filter(|(name, _)| !written.contains(*name));
         let listing: String = sources.map(|(name, sum)| format!("{sum}  {name}\n")).collect();
-        Self { sha256: sha256(listing.as_bytes()), files, written, folders: None }
+        Self { sha256: sha256(listing.as_bytes()), files, written, modified: BTreeSet::new(), folders: None }
     }
 
     /// Records the directories that were searched, as paths within the project. The project itself is the empty path.
@@ -77,8 +80,25 @@ impl Fingerprint {
     /// The fingerprint to save, if this one was taken after the nodes ran and `before` was taken before they started.
     #[must_use]
     pub fn since(self, before: &Self) -> Self {
-        let written = self.differing_files(before).cloned().collect_btree();
-        Self { folders: self.folders, ..Self::with_written(self.files, written) }
+        let written: BTreeSet<String> = self.differing_files(before).cloned().collect_btree();
+        let modified = written.iter().filter(|name| before.has(name)).cloned().collect_btree();
+        Self { modified, folders: self.folders, ..Self::with_written(self.files, written) }
+    }
+
+    /// The existing files that changed while the nodes ran. The run may have measured either version of them.
+    pub const fn modified_files(&self) -> &BTreeSet<String> {
+        &self.modified
+    }
+
+    /// The modified files that the user may have edited, given all `runs` of the experiment. Only a file that is different
+    /// after each of several runs is taken for the nodes' output.
+    pub fn possible_edits(&self, runs: &[&Self]) -> BTreeSet<String> {
+        let mut files = self.modified.clone();
+        files.retain(|name| {
+            let versions: BTreeSet<_> = runs.iter().map(|run| run.files.get(name)).collect_btree();
+            versions.len() < runs.len().max(2)
+        });
+        files
     }
 
     /// The files that differ between two saved fingerprints, except for the nodes' own output.
@@ -162,6 +182,18 @@ mod tests {
         assert_eq!(run("a=1 > a=1 db=1").sha256(), run("a=1").sha256());
         assert_ne!(run("a=1").sha256(), run("b=1").sha256());
         assert_eq!(file_list(&run("a=1 > a=1 db=1").outdated_files(&files("a=2 db=2"))), "`a`");
+    }
+
+    #[test]
+    fn a_file_that_changes_only_once_during_the_runs_may_be_an_edit() {
+        for (runs, expected) in [
+            (&["a=1 b=1 c=1 > a=2 b=1 gen=1"][..], "`a`, `c`"),
+            (&["a=1 db=1 > a=2 db=2", "a=1 db=1 > a=2 db=3"], "`a`"),
+            (&["a=1 > a=1 gen=1", "a=1 > a=1 gen=1"], ""),
+        ] {
+            let runs: Vec<Fingerprint> = runs.iter().map(|text| run(text)).collect();
+            assert_eq!(file_list(&runs[0].possible_edits(&Vec::from_iter(&runs))), expected);
+        }
     }
 
     #[test]

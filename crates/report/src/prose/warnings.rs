@@ -300,14 +300,9 @@ fn mixed(runs: &[RunAnalysis]) -> Option<String> {
     Some(format!("The runs were not made with the same {names}, so their results may not be comparable."))
 }
 
-/// Prefers the saved hashes, because only they cover credentials. They cannot be compared if only some runs omit `link`,
-/// or if `quorums` was edited between the runs, although neither affects a result.
+/// The saved hashes also depend on `quorums` and on whether `link` was omitted, although neither affects a result.
 fn configurations_differ(runs: &[RunAnalysis]) -> bool {
-    if differs(runs, |m| format!("{:?} {:?}", m.config.network.link, m.config.quorums)) {
-        differs(runs, normalized_sha256)
-    } else {
-        differs(runs, Manifest::shared_config_sha256)
-    }
+    differs(runs, normalized_sha256)
 }
 
 fn normalized_sha256(manifest: &Manifest) -> String {

@@ -10,8 +10,8 @@ use std::thread;
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::data::{Conditions, DataFolder, Manifest, OutdatedRuns, RunData, config_sha256, seed_of_round};
-use labctl_core::model::{NodeAction, NodeId, Project, Quorum, ignore_poison};
+use labctl_core::data::{Conditions, DataFolder, Manifest, OutdatedRuns, RunData, seed_of_round};
+use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, ignore_poison};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::Prediction;
 use tokio_util::sync::CancellationToken;
@@ -233,9 +233,14 @@ impl Round {
 
     fn check_resumable_code(&self) -> anyhow::Result<()> {
         let Some(data) = &self.data else { return Ok(()) };
+        let runs = self.resumable_runs().into_iter().map(|(_, path)| Manifest::load(&path));
+        let runs = runs.collect::<Result<Vec<_>, _>>()?;
+        let fingerprints: Vec<&Fingerprint> = runs.iter().filter_map(Manifest::fingerprint).collect();
         let mut outdated = OutdatedRuns::default();
-        for (quorum, path) in self.resumable_runs() {
-            outdated.add(quorum, self.changes_since(&Manifest::load(&path)?, MissingFiles::Count));
+        for run in &runs {
+            let mut files = self.changes_since(run, MissingFiles::Count);
+            files.extend(run.fingerprint().into_iter().flat_map(|own| own.possible_edits(&fingerprints)));
+            outdated.add(run.quorum, files);
         }
         let rounds = self.plan.rounds;
         let command = Suggestion::new("run").arg("all").optional("--rounds", (rounds > 1).then_some(rounds));
@@ -261,12 +266,11 @@ impl Round {
 
     fn check_resumable(&self, path: &Path, earlier: &Manifest, conditions: &Conditions) -> anyhow::Result<()> {
         let mut difference = Conditions::of(earlier).difference(conditions);
-        // The conditions cover the effective backend and link order, but the hash depends on whether they were omitted.
-        let mut planned = self.experiment.at(earlier.quorum);
-        planned.backend = earlier.config.backend;
-        planned.network.link = earlier.config.network.link;
-        if difference.is_empty() && earlier.config_sha256 != config_sha256(&planned)? {
-            "another value of `quorums`, `expect`, `reads` or a credential".clone_into(&mut difference);
+        let (saved, planned) = (&earlier.config, self.experiment.at(earlier.quorum));
+        let is_alike =
+            saved.quorums == planned.quorums && saved.expect == planned.expect && saved.reads == planned.reads;
+        if difference.is_empty() && !is_alike {
+            "another value of `quorums`, `expect` or `reads`".clone_into(&mut difference);
         }
         let keep = if self.number == 1 && Conditions::of(earlier).differ_only_in_seed(conditions) {
             format!("pass `--seed {}` to keep it, or ", earlier.seed)

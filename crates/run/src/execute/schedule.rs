@@ -8,7 +8,7 @@ use anyhow::{Context, bail};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::data::{ExperimentTests, IntegrationTests, NewRuns, Placement, RunData};
-use labctl_core::model::{Quorum, file_list};
+use labctl_core::model::{Fingerprint, Quorum, file_list};
 use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio_util::sync::CancellationToken;
@@ -336,14 +336,13 @@ impl<O: Observer> Attempt<'_, O> {
 
     /// A fingerprint takes every change during a run for the nodes' own output. Only the user knows whether it was an edit.
     fn warn_about_edits(&mut self, run: &RunData) {
-        let (Some(sources), Some(saved)) = (&self.round.sources, run.manifest.fingerprint()) else { return };
-        let files = sources.modified_files(saved);
+        let Some(files) = run.manifest.fingerprint().map(Fingerprint::modified_files) else { return };
         if !files.is_empty() && !*self.has_warned_about_edits {
             *self.has_warned_about_edits = true;
             O::note(&format!(
                 "warning: {} changed while the nodes ran; if you made that change, the runs may have measured different \
-                 versions, so repeat the experiment without --resume",
-                file_list(&files)
+                 versions, so repeat the experiment",
+                file_list(files)
             ));
         }
     }

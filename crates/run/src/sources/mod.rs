@@ -133,11 +133,6 @@ impl Sources {
         }
         self.search.fingerprint().since(&self.fingerprint)
     }
-
-    /// The files that existed at the start and differ in `saved`, which is from [`Self::after_running`].
-    pub(crate) fn modified_files(&self, saved: &Fingerprint) -> BTreeSet<String> {
-        self.fingerprint.outdated_files(saved).into_iter().filter(|file| self.fingerprint.has(file)).collect_btree()
-    }
 }
 
 fn compose_inputs(file: &Path) -> Option<ProjectInputs> {

@@ -36,8 +36,8 @@ fn new_files_and_isolated_projects_do_not_count_as_modified() {
     write(&folder, "edited.py", "b");
     write(&folder, "new.py", "b");
     fs::remove_file(folder.join("removed.py")).unwrap();
-    assert_eq!(Vec::from_iter(sources.modified_files(&sources.after_running(false))), ["edited.py", "removed.py"]);
-    assert!(sources.modified_files(&sources.after_running(true)).is_empty());
+    assert_eq!(Vec::from_iter(sources.after_running(false).modified_files()), ["edited.py", "removed.py"]);
+    assert!(sources.after_running(true).modified_files().is_empty());
 }
 
 #[test]

@@ -39,6 +39,17 @@ fn credentials_become_references() {
 }
 
 #[test]
+fn a_credential_cannot_be_guessed_from_the_configurations_hash() {
+    let hash = |name: &str, value: &str| {
+        let mut experiment = crate::config::Experiment::default();
+        experiment.system.settings = SystemSettings::of(&json!({ "environment": { name: value } }));
+        crate::data::config_sha256(&experiment).unwrap()
+    };
+    assert_eq!(hash("PASSWORD", "one"), hash("PASSWORD", "two"));
+    assert_ne!(hash("MODE", "one"), hash("MODE", "two"));
+}
+
+#[test]
 fn other_values_are_no_credentials() {
     let settings = json!({
         "environment": {
