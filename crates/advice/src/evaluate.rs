@@ -2,6 +2,7 @@
 
 use labctl_core::config::{Successor, Survive};
 use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, judge};
+use labctl_text::listed;
 
 use crate::latency::{Estimate, Sampled, WriteLatency, predict, quantile};
 use crate::question::{Basis, Question};
@@ -48,8 +49,8 @@ pub(crate) struct Evaluator<'a> {
     question: &'a Question,
     all: Group<'a>,
     without_nearest: Group<'a>,
-    /// The labels of the followers that lost most of their probes.
-    unresponsive: Vec<&'a str>,
+    /// The followers that lost most of their probes.
+    unresponsive: Vec<&'a Replica>,
 }
 
 struct Group<'a> {
@@ -61,8 +62,7 @@ impl<'a> Evaluator<'a> {
     pub(crate) fn new(question: &'a Question, voters: &[&'a Replica]) -> Self {
         let group = |replicas: Vec<&'a Replica>| Group { samples: Sampled::new(&replicas), replicas };
         let medians: Vec<f64> = voters.iter().map(|voter| median(voter).lower_ms).collect();
-        let unresponsive =
-            voters.iter().filter(|voter| voter.delay.loss_rate() >= 0.5).map(|voter| voter.label.as_str()).collect();
+        let unresponsive = voters.iter().copied().filter(|voter| voter.delay.loss_rate() >= 0.5).collect();
         let mut others = voters.to_vec();
         if let Some((nearest, _)) = medians.into_iter().enumerate().min_by(|a, b| a.1.total_cmp(&b.1)) {
             others.remove(nearest);
@@ -152,12 +152,20 @@ impl<'a> Evaluator<'a> {
             && let Some(survive) = LimitKind::survive_index(limits).and_then(|index| judged.get_mut(index))
             && survive.verdict == LimitVerdict::Passes
         {
-            survive.verdict = LimitVerdict::Fails(format!(
-                "writes would stop, because most probes to {} were lost",
-                self.unresponsive.join(" and ")
-            ));
+            survive.verdict = self.unresponsive_verdict();
         }
         judged
+    }
+
+    /// A follower that lost most of its probes is down, unless the input leaves that loss in doubt.
+    fn unresponsive_verdict(&self) -> LimitVerdict {
+        for Replica { label, gap, remedy, .. } in &self.unresponsive {
+            if let Some(gap) = gap.filter(|gap| gap.may_overstate_loss()) {
+                return LimitVerdict::NotJudged(format!("{}; {remedy}", gap.describe(label)));
+            }
+        }
+        let labels = listed(self.unresponsive.iter().map(|replica| &replica.label));
+        LimitVerdict::Fails(format!("writes would stop, because most probes to {labels} were lost"))
     }
 
     /// No quorum is large enough if failover may promote a follower that writes never wait for.

@@ -13,6 +13,8 @@ pub enum Gap {
     SeveralPaths,
     /// The probed host may be a router on the way to the follower.
     UnconfirmedHost,
+    /// fping does not distinguish a lost probe from a reply after its timeout.
+    LateReplies,
     /// A time of 0 may represent a failed probe.
     Zeros,
     /// ping counted replies without printing their times.
@@ -34,6 +36,11 @@ impl Gap {
         matches!(self, Self::ConnectionSetup | Self::SeveralPaths | Self::UnconfirmedHost)
     }
 
+    /// Whether probes that count as lost may have had a response.
+    pub(crate) fn may_overstate_loss(self) -> bool {
+        self == Self::LateReplies
+    }
+
     pub(crate) fn describe(self, label: &str) -> String {
         match self {
             Self::UncountedLoss => format!("the input does not count the requests to {label}, so its loss is unknown"),
@@ -43,6 +50,7 @@ impl Gap {
             Self::ConnectionSetup => "etcd's histogram includes connection setup, and does not show loss".to_owned(),
             Self::SeveralPaths => format!("the input combines several series or addresses for {label}"),
             Self::UnconfirmedHost => format!("the mtr route to {label} ends at another name, which may be a router"),
+            Self::LateReplies => format!("fping does not show whether its probes to {label} were lost or only late"),
             Self::Zeros => format!("round trips of exactly 0 to {label} may be failed probes"),
             Self::UnlistedReplies => format!("ping counted replies from {label} without printing their times"),
             Self::Snapshots => "the snapshots give only bounds for the writes that were in flight".to_owned(),

@@ -7,6 +7,10 @@ use crate::gap::Gap;
 /// How to decide a limit that a file of round trips leaves open.
 pub(crate) const RECORD_WITH_FPING: &str = "probe all followers together with `fping -C 300 -p 200 -t 2000 -q HOST...`";
 
+/// How to decide a limit that depends on the replies that fping discards.
+pub(crate) const RECORD_WITH_PING: &str =
+    "probe each follower with `ping -c 300 -i 0.2 HOST`, which records late replies";
+
 /// One follower.
 #[derive(Debug, Clone)]
 pub struct Replica {
@@ -54,7 +58,7 @@ pub struct Probe {
     pub round: usize,
     /// The time for an experiment, if one was recorded.
     pub ms: Option<f64>,
-    /// The bounds that verdicts use. Both are infinite for a lost probe, which counts as slower than any limit.
+    /// The bounds that verdicts use. Both are infinite for a probe that was certainly lost, which is slower than any limit.
     pub lower_ms: f64,
     pub upper_ms: f64,
     /// Whether the probe only stands for time that has passed. It has its share in the quantiles, but is not a sample.
@@ -73,6 +77,12 @@ impl Probe {
         Self { lower_ms: ms.unwrap_or(0.0), upper_ms: f64::INFINITY, ..Self::new(ms) }
     }
 
+    /// A probe without a response, which may still have been answered after `waited_ms`.
+    pub(crate) fn unanswered(waited_ms: f64) -> Self {
+        // A positive lower bound marks the probe as lost.
+        Self { lower_ms: waited_ms.max(f64::MIN_POSITIVE), ..Self::new(None) }
+    }
+
     fn is_lost(&self) -> bool {
         self.ms.is_none() && self.lower_ms > 0.0
     }
@@ -86,6 +96,16 @@ pub struct Summary {
     /// The number of probes sent, if the tool reported it.
     pub samples: Option<u64>,
     pub lost: u64,
+    /// How many of the `lost` probes may have had a response that the tool did not count.
+    pub doubtful: u64,
+}
+
+impl Summary {
+    /// The highest fraction of the probes that can have succeeded.
+    pub(crate) fn best_success_rate(&self) -> f64 {
+        let sent = self.samples.unwrap_or(0).saturating_sub(self.doubtful);
+        1.0 - self.lost.saturating_sub(self.doubtful) as f64 / sent.max(1) as f64
+    }
 }
 
 impl Delay {

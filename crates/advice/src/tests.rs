@@ -125,7 +125,8 @@ fn the_cost_of_losing_the_nearest_follower_is_reported() {
 #[test]
 fn a_minimum_or_maximum_decides_a_limit() {
     let choice = |samples, lost, limit_ms| {
-        let summary = Summary { quantiles: vec![(0.0, 100.0), (1.0, 130.0)], samples: Some(samples), lost };
+        let summary =
+            Summary { quantiles: vec![(0.0, 100.0), (1.0, 130.0)], samples: Some(samples), lost, doubtful: 0 };
         with_p99(cluster("", [Delay::Summary(summary)]), limit_ms).choice().unwrap()
     };
     assert_eq!(choice(300, 0, 130.0), QuorumChoice::Passing { least: 1, most: 1 });
@@ -136,7 +137,7 @@ fn a_minimum_or_maximum_decides_a_limit() {
 #[test]
 fn summaries_give_bounds_that_hold_for_any_dependence() {
     let quantiles = (0..=100).map(|ms| (f64::from(ms) / 100.0, f64::from(ms))).collect();
-    let uniform = Delay::Summary(Summary { quantiles, samples: None, lost: 0 });
+    let uniform = Delay::Summary(Summary { quantiles, samples: None, lost: 0, doubtful: 0 });
     let rows = advise(&cluster("", vec![uniform; 3])).unwrap().rows;
     let medians: Vec<_> =
         rows.iter().map(|row| &row.latency.median).map(|ms| (ms.lower_ms, ms.ms, ms.upper_ms)).collect();

@@ -53,13 +53,14 @@ impl Link {
     /// The round trips between two points may all be at the later point, or all just after the earlier one.
     fn of_summary(summary: &Summary, success_rate: f64) -> Self {
         let (mut slowest, mut fastest) = (Vec::new(), Vec::new());
+        let best_rate = summary.best_success_rate();
         let mut previous_ms = 0.0;
         for &(fraction, ms) in &summary.quantiles {
             slowest.push((ms, fraction * success_rate));
-            fastest.push((previous_ms, (fraction * success_rate - STRICTLY_BELOW).max(0.0)));
+            fastest.push((previous_ms, (fraction * best_rate - STRICTLY_BELOW).max(0.0)));
             previous_ms = ms;
         }
-        fastest.push((previous_ms, success_rate));
+        fastest.push((previous_ms, best_rate));
         Self { slowest: Steps(slowest), fastest: Steps(fastest) }
     }
 }

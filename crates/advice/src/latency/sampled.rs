@@ -126,13 +126,15 @@ impl<'a> Sampled<'a> {
     /// What the input leaves open, and how to decide it.
     fn uncertainty(&self) -> String {
         let gaps = self.replicas.iter().filter_map(|replica| Some((replica.gap?, replica)));
-        let cause = match gaps.min_by_key(|(gap, _)| !gap.hides_loss()) {
-            Some((gap, replica)) => gap.describe(&replica.label),
-            None if self.replicas.iter().any(|replica| replica.delay.is_summary()) => {
-                "a summary gives only bounds".to_owned()
-            }
-            None if self.has_rounds() => "some rounds lack a follower".to_owned(),
-            None => "the input does not show whether the followers stall together".to_owned(),
+        if let Some((gap, replica)) = gaps.min_by_key(|(gap, _)| !gap.hides_loss()) {
+            return format!("{}; {}", gap.describe(&replica.label), replica.remedy);
+        }
+        let cause = if self.replicas.iter().any(|replica| replica.delay.is_summary()) {
+            "a summary gives only bounds"
+        } else if self.has_rounds() {
+            "some rounds lack a follower"
+        } else {
+            "the input does not show whether the followers stall together"
         };
         format!("{cause}; {}", self.replicas.first().map_or("", |replica| replica.remedy))
     }

@@ -1,4 +1,7 @@
 //! The output of fping, as text and as JSON.
+//!
+//! fping discards a reply that exceeds its timeout, which is by default the time between probes. The output does not
+//! contain that timeout, so a probe without a reply is only known to be slower than the recorded ones.
 
 use std::collections::HashMap;
 
@@ -8,6 +11,7 @@ use super::document::{JsonDocument, Ms};
 use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTripsProblem, plausible, refuse};
 use super::hosts::{MeasuredHosts, Reading, check_size};
 use super::text::numbered;
+use crate::gap::Gap;
 use crate::replica::Probe;
 use labctl_core::input::excerpt;
 
@@ -221,20 +225,34 @@ impl Targets {
                     let host = summary.extremes.map(|extremes| MeasuredHost::with_extremes(&name, counts, extremes));
                     hosts.add(host.unwrap_or_else(|| MeasuredHost::with_each(&name, Vec::new(), counts.1)), line)?;
                 }
+                doubt_loss(&mut hosts, &name, line)?;
                 continue;
             }
             hosts.host(&name, line)?.has_own_run = is_one_after_another;
             let listed = probes.len() as u64;
+            let unanswered = Probe::unanswered(probes.iter().filter_map(|(_, ms)| *ms).fold(0.0, f64::max));
             for (sequence, ms) in probes {
-                hosts.add_probe(&name, Probe::new(ms), Some(sequence), line)?;
+                let probe = if ms.is_some() { Probe::new(ms) } else { unanswered };
+                hosts.add_probe(&name, probe, Some(sequence), line)?;
             }
             // Older versions print nothing for a lost probe but count it.
             for _ in listed..sent {
-                hosts.add_probe(&name, Probe::new(None), None, line)?;
+                hosts.add_probe(&name, unanswered, None, line)?;
             }
+            doubt_loss(&mut hosts, &name, line)?;
         }
         Ok(hosts.finish("fping", notes))
     }
+}
+
+/// Records that any probe without a reply may only have been late.
+fn doubt_loss(hosts: &mut MeasuredHosts, name: &str, line: usize) -> Result<(), RoundTripsProblem> {
+    let host = hosts.host(name, line)?;
+    host.doubtful = host.measured.lost;
+    if host.doubtful > 0 {
+        host.add_gap(Gap::LateReplies);
+    }
+    Ok(())
 }
 
 /// Parses `1.84 1.79 - 2.31 1.90`, where `-` is a lost probe.

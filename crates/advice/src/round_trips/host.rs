@@ -15,7 +15,7 @@ pub struct MeasuredHost {
     pub name: String,
     /// The number of probes that received a response.
     pub answered: u64,
-    /// The number of probes that failed or timed out. They count as slower than any limit.
+    /// The number of probes that failed or timed out.
     pub lost: u64,
     /// Whether the file reports the number of probes. If not, `answered` is 1.
     pub has_counts: bool,

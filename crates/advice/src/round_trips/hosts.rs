@@ -43,6 +43,8 @@ pub(crate) struct Host {
     /// Whether the host's rounds may not coincide with those of other hosts.
     pub(crate) has_own_run: bool,
     pub(crate) gap: Option<Gap>,
+    /// See [`Summary::doubtful`](crate::replica::Summary::doubtful).
+    pub(crate) doubtful: u64,
     /// Why the host could not be probed.
     pub(crate) error: Option<String>,
 }
@@ -59,6 +61,7 @@ impl Host {
             may_be_subscriber: false,
             has_own_run: false,
             gap: None,
+            doubtful: 0,
             error: None,
         }
     }

@@ -31,7 +31,8 @@ pub(super) fn verdicts(advice: &Advice) -> String {
             LimitVerdict::Passes => "passes",
             LimitVerdict::Fails(_) => "fails",
             LimitVerdict::NotJudged(reason) => {
-                assert!(reason.contains("`fping -C 300") || reason.contains("`labctl measure"), "{reason}");
+                let commands = ["`fping -C 300", "`ping -c 300", "`labctl measure"];
+                assert!(commands.iter().any(|command| reason.contains(command)), "{reason}");
                 "open"
             }
         });
@@ -176,5 +177,26 @@ fn the_verdict_names_what_it_does_not_claim() {
             with_median(&format!("pid,application_name,flush_lag{column}\n{}", String::from_iter(rows)), 900.0);
         assert!(advice.sentence().contains("not counting the leader's disk"), "{}", advice.sentence());
         assert_eq!(advice.sentence().contains("logical subscriber"), is_named);
+    }
+}
+
+#[test]
+fn a_probe_that_fping_gave_up_on_is_only_slower_than_the_others() {
+    let list = |unanswered| format!("a :{}{}\n", " 150".repeat(300 - unanswered), " -".repeat(unanswered));
+    let summary = |unanswered| format!("a : xmt/rcv/%loss = 300/{}/0%, min/avg/max = 150/150/150\n", 300 - unanswered);
+    for (unanswered, at_500_ms) in [(0, "passes"), (1, "passes"), (30, "open")] {
+        for input in [list(unanswered), summary(unanswered)] {
+            assert_eq!([100.0, 500.0].map(|ms| verdicts(&with_p99(&[&input], ms))), ["fails", at_500_ms], "{input}");
+        }
+    }
+}
+
+#[test]
+fn a_follower_that_may_only_be_slow_is_not_called_down() {
+    let table = format!("host,rtt_ms\n{}", "a,1\nb,190\na,1\nb,\na,1\nb,\n".repeat(2));
+    for (input, expected) in [("a : 1 1 1\nb : 190 - -\n", "open fails"), (&table, "fails fails")] {
+        let mut question = question(&[input]);
+        question.limits.survive = Some("1".parse().unwrap());
+        assert_eq!(verdicts(&advise(&question).unwrap()), expected, "{input}");
     }
 }

@@ -58,7 +58,8 @@ pub fn from_regions(arguments: &[String]) -> Result<Question, AdviceError> {
         let home = question.leader_zone.get_or_insert_with(|| region.to_owned());
         let quantiles =
             region_round_trips(home, region).map_err(|message| AdviceError(format!("--regions: {message}")))?;
-        let (delay, zone) = (Delay::Summary(Summary { quantiles, samples: None, lost: 0 }), Some(region.to_owned()));
+        let (delay, zone) =
+            (Delay::Summary(Summary { quantiles, samples: None, lost: 0, doubtful: 0 }), Some(region.to_owned()));
         let first = 1 + question.replicas.iter().filter(|replica| replica.zone == zone).count();
         let replica = |number| Replica {
             zone: zone.clone(),

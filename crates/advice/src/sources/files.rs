@@ -6,9 +6,9 @@ use std::path::Path;
 use labctl_core::input::{excerpt, read_file};
 
 use super::followers;
-use crate::gap::Scope;
+use crate::gap::{Gap, Scope};
 use crate::question::{AdviceError, Question};
-use crate::replica::{Delay, RECORD_WITH_FPING, Replica, Summary};
+use crate::replica::{Delay, RECORD_WITH_FPING, RECORD_WITH_PING, Replica, Summary};
 use crate::round_trips::{self, Host, MAX_FILE_BYTES, RoundTimes};
 
 /// Separates the two regions in the host names of a cloudping table.
@@ -87,12 +87,13 @@ fn routes_from(home: Option<&str>, routes: Vec<Host>) -> Result<Vec<Host>, Strin
 }
 
 fn replica(
-    Host { measured, probes, standby_name, is_standby, has_own_run, gap, .. }: Host,
+    Host { measured, probes, standby_name, is_standby, has_own_run, gap, doubtful, .. }: Host,
 ) -> Result<Replica, AdviceError> {
     let sent = measured.answered.saturating_add(measured.lost);
     let delay = match measured.times {
         RoundTimes::Quantiles(quantiles) => {
-            Delay::Summary(Summary { quantiles, samples: measured.has_counts.then_some(sent), lost: measured.lost })
+            let samples = if measured.has_counts { Some(sent) } else { None };
+            Delay::Summary(Summary { quantiles, samples, lost: measured.lost, doubtful })
         }
         RoundTimes::Each(_) if probes.iter().filter(|probe| !probe.is_repeat).count() as u64 == sent => {
             Delay::Probes(probes)
@@ -104,6 +105,10 @@ fn replica(
             )));
         }
     };
-    let remedy = if is_standby { MEASURE } else { RECORD_WITH_FPING };
+    let remedy = match gap {
+        _ if is_standby => MEASURE,
+        Some(Gap::LateReplies) => RECORD_WITH_PING,
+        _ => RECORD_WITH_FPING,
+    };
     Ok(Replica { server_name: standby_name, has_own_run, gap, remedy, ..Replica::new(measured.name, delay) })
 }

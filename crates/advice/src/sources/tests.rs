@@ -150,8 +150,12 @@ fn random_rounds_give_the_same_advice_in_every_format() {
                     .extend((!is_lost).then(|| format!("64 bytes from {host}: icmp_seq={round} ttl=9 time={ms} ms\n")));
             }
         }
-        let Advice { rows, followers, .. } = read(fping).unwrap();
-        assert_eq!(read(table).unwrap().rows, rows);
+        let Advice { rows, followers, .. } = read(table).unwrap();
+        // A probe that fping lacks may only have been late, so its lower bounds can be lower.
+        for (row, exact) in read(fping).unwrap().rows.iter().zip(&rows) {
+            let [median, exact] = [row, exact].map(|row| &row.latency.median);
+            assert!(median.lower_ms <= exact.lower_ms && median.upper_ms == exact.upper_ms, "{median:?} {exact:?}");
+        }
         // Separate runs of ping give bounds, which are exact for a single follower.
         assert_eq!(read(pings).unwrap().followers, followers);
     }
