@@ -31,7 +31,6 @@ fn requests_without_a_response_are_lost() {
     let count = ("smokeping_response_duration_seconds_count", 950);
     for input in [
         format!("{}{REQUESTS}{{host=\"a\"}} 1000", text(SMOKEPING)),
-        instant_query("", &[("", 1000)]),
         instant_query(SMOKEPING, &[(REQUESTS, 1000)]),
         instant_query(SMOKEPING, &[(REQUESTS, 1000), count]),
     ] {
@@ -49,6 +48,7 @@ fn a_histogram_that_cannot_show_its_loss_confirms_no_limit() {
         (instant_query("", &[("", 950)]), None),
         (instant_query(SMOKEPING, &[(REQUESTS, 950)]), None),
         (instant_query("", &[(REQUESTS, 90_000)]), Some("applies a function")),
+        (instant_query("", &[("", 100)]), Some("different periods")),
         (text(SMOKEPING), Some("does not count the requests")),
         (instant_query("", &[]), Some("does not count the requests")),
         (text("rtt_seconds_bucket"), Some("does not count the requests")),
@@ -70,4 +70,19 @@ fn slow_responses_fail_a_limit_unless_they_include_connection_setup() {
     let buckets = bucket_lines(&[("0.01", 0), ("0.1", 950), ("+Inf", 950)]);
     assert_eq!(verdicts(&advise(&buckets, "--p99 5ms")), ["fails"]);
     assert_eq!(verdicts(&advise(&buckets.replace("rtt_seconds_bucket", ETCD), "--p99 5ms")), ["not judged"]);
+}
+
+#[test]
+fn requests_that_may_cover_a_longer_period_fail_no_limit() {
+    let advice = advise(&instant_query("", &[("", 90_000)]), "--p99 500ms");
+    assert_eq!(verdicts(&advice), ["not judged"]);
+}
+
+#[test]
+fn requests_that_may_be_in_flight_fail_no_limit() {
+    let buckets = bucket_lines(&[("0.1", 0), ("0.2", 950), ("+Inf", 950)]);
+    for (requests, expected) in [(951, "passes"), (965, "not judged"), (1000, "fails")] {
+        let input = format!("{buckets}{REQUESTS}{{host=\"a\"}} {requests}\n");
+        assert_eq!(verdicts(&advise(&input, "--p99 500ms")), [expected], "{requests}");
+    }
 }

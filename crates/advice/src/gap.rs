@@ -7,6 +7,10 @@ pub enum Gap {
     UncountedLoss,
     /// The responses and the requests of a histogram may cover different periods.
     MixedPeriods,
+    /// The buckets and the requests are both results of functions, whose ranges may differ.
+    UnknownPeriods,
+    /// Some requests without a response may still have been in flight.
+    InFlight,
     /// The times can include more than a round trip, and only responses are counted.
     ConnectionSetup,
     /// The probes come from several paths, of which at most one is the follower's.
@@ -38,15 +42,23 @@ impl Gap {
 
     /// Whether probes that count as lost may have had a response.
     pub(crate) fn may_overstate_loss(self) -> bool {
-        self == Self::LateReplies
+        matches!(self, Self::LateReplies | Self::UnknownPeriods)
     }
 
     pub(crate) fn describe(self, label: &str) -> String {
         match self {
             Self::UncountedLoss => format!("the input does not count the requests to {label}, so its loss is unknown"),
             Self::MixedPeriods => format!(
-                "the query applies a function to only the buckets or only the requests of {label}, so its loss is unknown"
+                "the buckets and the requests of {label} may cover different periods, as when the query applies a function \
+                 to only one of them, so its loss is unknown"
             ),
+            Self::UnknownPeriods => format!(
+                "the result of the query does not show whether requests to {label} were lost, or cover a longer period than \
+                 the buckets"
+            ),
+            Self::InFlight => {
+                format!("the histogram gives only bounds, and requests to {label} may have been in flight")
+            }
             Self::ConnectionSetup => "etcd's histogram includes connection setup, and does not show loss".to_owned(),
             Self::SeveralPaths => format!("the input combines several series or addresses for {label}"),
             Self::UnconfirmedHost => format!("the mtr route to {label} ends at another name, which may be a router"),

@@ -23,7 +23,8 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
             other = other.or(Some((number, name.trim_end_matches("_bucket"))));
         } else if is_bucket || name == REQUESTS {
             let message = "malformed Prometheus metric; save the program's output unchanged";
-            let (_, labels, value) = sample(line).ok_or_else(|| RoundTripsProblem::new(number, message))?;
+            let (_, mut labels, value) = sample(line).ok_or_else(|| RoundTripsProblem::new(number, message))?;
+            labels.insert(NAME.to_owned(), name.to_owned());
             histograms.add(Some(name), labels, value, number)?;
         }
     }
@@ -70,6 +71,12 @@ const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a
 /// The counter of the probes that smokeping_prober has sent.
 const REQUESTS: &str = "smokeping_requests_total";
 
+/// The label with the name of the metric.
+const NAME: &str = "__name__";
+
+/// The shortest time between probes that is allowed for. smokeping_prober's default is one second.
+const SHORTEST_INTERVAL_S: f64 = 0.01;
+
 const HISTOGRAM_QUERY: &str =
     "run the single query `smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
 
@@ -108,7 +115,7 @@ fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(
     let response: Response<Series<String>> = document.read("Prometheus")?;
     for series in response.data.into_iter().flat_map(|data| data.result) {
         // Functions such as `sum` and `increase` remove the name.
-        let name = series.metric.get("__name__").cloned();
+        let name = series.metric.get(NAME).cloned();
         if let Some(name) = name.as_deref().filter(|name| *name != REQUESTS) {
             if !is_round_trip(name) {
                 return refuse(document.line, no_round_trips_in(Some(name.trim_end_matches("_bucket"))));
@@ -132,7 +139,7 @@ fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(
 fn add_samples(document: &JsonDocument, gauges: &mut Gauges) -> Result<(), RoundTripsProblem> {
     let response: Response<Series<MsOfSeconds>> = document.read("Prometheus")?;
     for series in response.data.into_iter().flat_map(|data| data.result) {
-        let name = series.metric.get("__name__").map(String::as_str);
+        let name = series.metric.get(NAME).map(String::as_str);
         match series.metric.get("phase").map(String::as_str) {
             Some("rtt") if name.is_none_or(|name| name == "probe_icmp_duration_seconds") => {}
             Some("resolve" | "setup") => continue,
@@ -242,8 +249,10 @@ impl Histograms {
         let mut hosts = MeasuredHosts::default();
         for histogram in self.histograms.iter().filter(|histogram| !histogram.buckets.is_empty()) {
             hosts.add(histogram.to_host()?, histogram.line)?;
-            if let Some(gap) = histogram.gap() {
-                hosts.host(&histogram.host, histogram.line)?.add_gap(gap);
+            let host = hosts.host(&histogram.host, histogram.line)?;
+            host.doubtful = histogram.doubtful(host.measured.lost);
+            if let Some(gap) = histogram.gap(host.doubtful) {
+                host.add_gap(gap);
             }
         }
         if self.has_unnamed_range {
@@ -254,7 +263,7 @@ impl Histograms {
 }
 
 impl Histogram {
-    fn gap(&self) -> Option<Gap> {
+    fn gap(&self, doubtful: u64) -> Option<Gap> {
         if self.is_from_etcd {
             Some(Gap::ConnectionSetup)
         } else if self.buckets.values().any(|series| series.len() > 1) {
@@ -263,15 +272,45 @@ impl Histogram {
             Some(Gap::UncountedLoss)
         } else if self.may_mix_periods() {
             Some(Gap::MixedPeriods)
+        } else if doubtful > 0 {
+            Some(if self.is_named() { Gap::InFlight } else { Gap::UnknownPeriods })
         } else {
             None
         }
     }
 
-    /// Whether a function has removed the name of only the buckets or only the requests.
+    /// Whether the buckets are the exporter's own counters. A function removes their name.
+    fn is_named(&self) -> bool {
+        self.buckets.values().flat_map(BTreeMap::keys).any(|labels| labels.contains_key(NAME))
+    }
+
+    /// Whether a function was applied to only the buckets or only the requests, or the responses outnumber the requests.
     fn may_mix_periods(&self) -> bool {
-        let is_named = self.buckets.values().flat_map(BTreeMap::keys).any(|labels| labels.contains_key("__name__"));
-        self.requests.keys().any(|labels| labels.contains_key("__name__") != is_named)
+        let answered = self.buckets.last_key_value().map_or(0.0, |(_, series)| series.values().sum());
+        let surplus = whole(answered - self.requests.values().sum::<f64>());
+        surplus > self.max_in_flight()
+            || self.requests.keys().any(|labels| labels.contains_key(NAME) != self.is_named())
+    }
+
+    /// The number of probes that can be in flight at once, given the slowest bucket that has a response.
+    fn max_in_flight(&self) -> u64 {
+        let mut slowest_s = 0.0;
+        let mut before = 0.0;
+        for (bound, series) in &self.buckets {
+            let count: f64 = series.values().sum();
+            let bound_s = f64::from_bits(*bound);
+            if count > before && bound_s.is_finite() {
+                slowest_s = bound_s;
+            }
+            before = count;
+        }
+        whole((slowest_s / SHORTEST_INTERVAL_S).ceil()).max(1)
+    }
+
+    /// How many of the `unanswered` requests need not be lost. The result of a function does not show its period, so the
+    /// requests may cover a longer one than the buckets.
+    fn doubtful(&self, unanswered: u64) -> u64 {
+        if self.is_named() { unanswered.min(self.max_in_flight()) } else { unanswered }
     }
 
     fn to_host(&self) -> Result<MeasuredHost, RoundTripsProblem> {
