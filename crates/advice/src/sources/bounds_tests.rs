@@ -172,9 +172,9 @@ fn the_verdict_names_what_it_does_not_claim() {
     assert!(!advice.notes.concat().contains("add it with --work"));
 
     for (column, cell, is_named) in [("", "", true), (",slot_type", ",", false)] {
-        let rows = (1..=6).map(|n| format!("1,a,0:0:0.00{n}{cell}\n"));
-        let advice =
-            with_median(&format!("pid,application_name,flush_lag{column}\n{}", String::from_iter(rows)), 900.0);
+        let header = format!("pid,application_name,flush_lag,flush_lsn,pg_current_wal_flush_lsn,epoch{column}");
+        let rows = (1..=6).map(|n| format!("1,a,0:0:0.00{n},0/{n},0/{n},{n}{cell}\n"));
+        let advice = with_median(&format!("{header}\n{}", String::from_iter(rows)), 900.0);
         assert!(advice.sentence().contains("not counting the leader's disk"), "{}", advice.sentence());
         assert_eq!(advice.sentence().contains("logical subscriber"), is_named);
     }

@@ -96,21 +96,22 @@ fn an_idle_primary_gives_one_sample_per_write() {
 }
 
 #[test]
-fn untimed_snapshots_confirm_only_limits_above_their_interval() {
-    let long: Standby = |at| if (2_000..5_000).contains(&at) { 5_002 } else { at + 2 };
+fn untimed_snapshots_confirm_no_limit_and_fail_one_only_by_their_lags() {
     for query in [Query::Untimed, Query::OnlyLags] {
-        assert_eq!(p99_verdicts(&capture(query, &every(1), [NEAR; 2]), [20.0, 200.0]), ["open open", "passes passes"]);
-        assert_eq!(p99_verdicts(&capture(query, &every(1), [long; 2]), [200.0, 5e3]), ["open open", "passes passes"]);
+        for standby in [NEAR, STALLED] {
+            assert_eq!(p99_verdicts(&capture(query, &every(1), [standby; 2]), [20.0, 5e3]), ["open open"; 2]);
+        }
+        let distant = capture(query, &every(1), [NEAR, |at| at + 800]);
+        assert_eq!(p99_verdicts(&distant, [500.0, 5e3]), ["open fails", "open open"]);
     }
-    let one_stalls = capture(Query::Untimed, &every(1), [NEAR, long]);
-    assert_eq!(p99_verdicts(&one_stalls, [200.0, 5e3]), ["passes fails", "passes passes"]);
 }
 
 #[test]
 fn a_stall_that_never_ends_is_a_loss_of_unknown_length() {
     for query in [Query::Timed, Query::Untimed, Query::OnlyLags] {
         let capture = capture(query, &every(1), [NEAR, DEAD]);
-        assert_eq!(p99_verdicts(&capture, [500.0, 100e3]), ["passes fails", "passes open"]);
+        let expected = if query == Query::Timed { ["passes fails", "passes open"] } else { ["open open"; 2] };
+        assert_eq!(p99_verdicts(&capture, [500.0, 100e3]), expected);
         let follower = &with_median(&capture, 500.0).followers[1];
         assert!(2 * follower.lost.unwrap() > follower.samples.unwrap(), "{follower:?}");
     }

@@ -2,14 +2,12 @@
 //!
 //! The view repeats the last lag of a stalled standby, so the lags alone hide stalls. Each snapshot therefore counts as
 //! one write: the WAL that the primary had flushed by then. That write is done in the first snapshot in which the standby
-//! has reached it, and the times of the snapshots bound its latency.
+//! has reached it, and the times of the snapshots bound its latency. Snapshots without a time may be any interval
+//! apart, so they give no upper bound.
 
 use super::clients::{Client, Sample};
 use crate::latency::quantile;
 use crate::replica::Probe;
-
-/// The interval that is assumed for snapshots without a time.
-const UNTIMED_INTERVAL_MS: f64 = 200.0;
 
 /// Without positions, a standby is behind once its lag has not changed for this many snapshots while another's has.
 const MIN_FROZEN_SNAPSHOTS: u64 = 10;
@@ -36,7 +34,7 @@ impl Timeline {
         let samples = || clients.iter().flat_map(|client| &client.samples);
         let is_timed = samples().all(|sample| sample.primary.is_some());
         let length = samples().map(|sample| sample.snapshot + 1).max().unwrap_or(0);
-        let mut times_ms: Vec<f64> = (0..length).map(|snapshot| snapshot as f64 * UNTIMED_INTERVAL_MS).collect();
+        let mut times_ms = vec![0.0_f64; length];
         let mut written = vec![0; length];
         for client in clients {
             let is_standby = client.exclusion().is_none();
@@ -73,8 +71,8 @@ impl Timeline {
         for round in 0..self.snapshots() {
             done = standby.first(done.max(round), |index| standby.has_reached(index, round));
             let probe = if !self.is_timed {
-                moved = standby.first(moved.max(done).max(round + 1), |index| standby.has_moved[index]);
-                standby.untimed_probe(round, done, moved)
+                moved = standby.first(moved.max(round + 1), |index| standby.has_moved[index]);
+                Some(standby.untimed_probe(round, done, moved))
             } else if done == round && !self.has_new_write(round) {
                 last_write.and_then(|write| standby.idle_probe(round, write))
             } else {
@@ -144,7 +142,7 @@ impl<'a> Standby<'a> {
 
     fn timed_probe(&self, write: usize, done: usize) -> Option<Probe> {
         if done == self.rows.len() {
-            return self.unfinished_probe(write, true);
+            return self.unfinished_probe(write);
         }
         let upper_ms = match self.fresh_lag_ms(done) {
             Some(lag_ms) => lag_ms.max(self.timeline.elapsed_ms(write, done)),
@@ -154,15 +152,15 @@ impl<'a> Standby<'a> {
         Some(Probe { is_repeat, ..self.probe_until(write, done, upper_ms) })
     }
 
-    /// The primary may have written at any time, so only the standby's next progress shows that it was not stalled.
-    fn untimed_probe(&self, write: usize, done: usize, moved: usize) -> Option<Probe> {
-        if moved == self.rows.len() {
-            return self.unfinished_probe(write, done == self.rows.len());
+    /// A stall of any length fits between two snapshots, so a lag is only a lower bound. A write is lost if the standby
+    /// neither reaches it nor makes any other progress.
+    fn untimed_probe(&self, write: usize, done: usize, moved: usize) -> Probe {
+        let never = self.rows.len();
+        if done == never && moved == never && write + 2 < never {
+            return Probe::unanswered(self.typical_lag_ms);
         }
-        let lags_ms = [done, moved].map(|index| self.fresh_lag_ms(index));
-        let upper_ms = lags_ms.into_iter().flatten().fold(self.timeline.elapsed_ms(write, moved), f64::max);
-        let probe = self.probe_until(write, done, upper_ms);
-        Some(Probe { is_repeat: self.fresh_lag_ms(write).is_none(), ..probe })
+        let lag_ms = self.fresh_lag_ms(write);
+        Probe { is_repeat: lag_ms.is_none(), ..Probe::unknown(lag_ms) }
     }
 
     fn probe_until(&self, write: usize, done: usize, upper_ms: f64) -> Probe {
@@ -185,18 +183,13 @@ impl<'a> Standby<'a> {
     }
 
     /// A write that is not known to be done when the capture ends.
-    fn unfinished_probe(&self, write: usize, is_behind: bool) -> Option<Probe> {
+    fn unfinished_probe(&self, write: usize) -> Option<Probe> {
         let last = self.rows.len() - 1;
         let waited_ms = self.timeline.elapsed_ms(write, last);
         if write + 1 >= last || waited_ms <= 2.0 * self.typical_lag_ms {
             // The last writes are in flight on any standby, so nothing contradicts the reported lag.
             return self.fresh_lag_ms(write).map(|lag_ms| Probe::new(Some(lag_ms)));
         }
-        Some(if is_behind {
-            Probe { lower_ms: waited_ms, ..Probe::new(None) }
-        } else {
-            let lag_ms = self.fresh_lag_ms(write);
-            Probe { is_repeat: lag_ms.is_none(), ..Probe::unknown(lag_ms) }
-        })
+        Some(Probe::unanswered(waited_ms))
     }
 }

@@ -51,7 +51,7 @@ pub(super) const FORMS: [Form; 13] = [
     Form {
         uses_tcp: true,
         is_long: true,
-        resolution_ms: INTERVAL_MS,
+        resolution_ms: f64::INFINITY,
         ..form("PostgreSQL, untimed", |links, _| snapshots(links, false))
     },
 ];
