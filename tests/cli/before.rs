@@ -53,6 +53,14 @@ fn other_settings_are_named_and_nothing_is_attributed_to_the_code() {
     lab.ok(&["report", "--before", "data/aside.1"]);
     let text = section(&lab).unwrap();
     assert!(text.contains("seed 1 instead of 2") && text.contains("cannot be attributed to the code"), "{text}");
+
+    lab.ok(&["run", "all", "--backend", "sim", "--seed", "2", "--writes", "17", "--keys", "7", "--concurrency", "7"]);
+    lab.ok(&["report", "--before", "data/aside.1"]);
+    let text = section(&lab).unwrap();
+    assert!(
+        text.contains("had:\n\n- seed 1 instead of 2\n- workload.") && text.contains("\n- workload.writes"),
+        "{text}"
+    );
 }
 
 #[test]

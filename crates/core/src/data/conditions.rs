@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use labctl_text::list;
+use labctl_text::{count, list};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -106,14 +106,29 @@ impl Conditions {
         self != other && self.are_of_one_experiment(other)
     }
 
-    /// Describes the differences, e.g. `seed 42 instead of 8, workload.writes = 10 instead of 100`.
+    /// Describes the differences in one line, e.g. `seed 42 instead of 8, workload.writes = 10 instead of 100`.
     pub fn difference(&self, other: &Self) -> String {
+        let mut settings = self.setting_differences(other);
+        let omitted = settings.split_off(settings.len().min(MAX_NAMED_SETTINGS));
+        let mut differences = self.with_other_differences(other, settings);
+        if !omitted.is_empty() {
+            differences.push(format!("and a difference in {}", count(omitted.len() as u64, "more setting")));
+        }
+        differences.join(", ")
+    }
+
+    /// Describes every difference separately.
+    pub fn differences(&self, other: &Self) -> Vec<String> {
+        self.with_other_differences(other, self.setting_differences(other))
+    }
+
+    fn with_other_differences(&self, other: &Self, settings: Vec<String>) -> Vec<String> {
         let mut differences = Vec::new();
         if self.seed != other.seed {
             differences.push(format!("seed {} instead of {}", self.seed, other.seed));
         }
         if self.config != other.config {
-            differences.push(self.config_difference(other));
+            differences.extend(settings);
         } else if self.variables.get(MASKED_VALUES) != other.variables.get(MASKED_VALUES) {
             differences.push("another masked value in a variable, header or command".to_owned());
         } else {
@@ -125,7 +140,7 @@ impl Conditions {
         } else if self.node_sha256 != other.node_sha256 {
             differences.push("another node binary".to_owned());
         }
-        differences.join(", ")
+        differences
     }
 
     fn variable_differences(&self, other: &Self) -> Vec<String> {
@@ -140,7 +155,7 @@ impl Conditions {
         differences
     }
 
-    fn config_difference(&self, other: &Self) -> String {
+    fn setting_differences(&self, other: &Self) -> Vec<String> {
         let mut sides: [Value; 2] = [self, other].map(|side| serde_json::from_str(&side.config).unwrap_or_default());
         if sides.iter().any(|side| side["network"]["delay"].is_object()) {
             sides.iter_mut().for_each(replace_delay_bounds);
@@ -148,11 +163,7 @@ impl Conditions {
         let [ours, theirs] = sides;
         let mut settings = Vec::new();
         differing_settings("", &ours, &theirs, &mut settings);
-        if settings.len() > MAX_NAMED_SETTINGS {
-            settings.truncate(MAX_NAMED_SETTINGS);
-            settings.push("and other settings".to_owned());
-        }
-        settings.join(", ")
+        settings
     }
 
     /// The conditions that round 1 had, if these are the conditions of `round`. `expected` resolves a wrapped seed.
@@ -201,6 +212,20 @@ fn short_value(value: &Value) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_settings_that_one_line_omits_are_counted_last() {
+        let mut changed = Experiment::default();
+        changed.workload.writes = 7.try_into().unwrap();
+        changed.workload.keys = 7.try_into().unwrap();
+        changed.workload.concurrency = 7.try_into().unwrap();
+        changed.network.delay = "uniform(1,7)".parse().unwrap();
+        let ours = Conditions::new(&changed, "sim", None);
+        let theirs = Conditions::new(&Experiment::default(), "process", None);
+        let line = ours.difference(&theirs);
+        assert!(line.ends_with(", backend sim instead of process, and a difference in 2 more settings"), "{line}");
+        assert_eq!(ours.differences(&theirs).len(), 6);
+    }
 
     #[test]
     fn a_difference_in_the_delay_names_both_values() {

@@ -9,6 +9,8 @@ use super::user_text::code_in_paragraph;
 /// The section names this many changed files, and counts the rest.
 const MAX_NAMED_FILES: usize = 12;
 
+const MAX_CONDITIONS_IN_SENTENCE: usize = 3;
+
 #[derive(Serialize)]
 pub(super) struct Before {
     /// Whether both labs recorded their code.
@@ -17,6 +19,8 @@ pub(super) struct Before {
     has_other_binary: bool,
     /// The conditions that only the earlier lab had, each with the present one.
     other_conditions: String,
+    /// The same conditions separately, if they are too many for a sentence.
+    condition_list: Vec<String>,
     /// `None` if no W has a count in both labs.
     divergence: Option<Divergence>,
     /// The quorums, by the change in their mean latency.
@@ -43,11 +47,13 @@ impl Before {
         if let Some(more @ 1..) = files.count().checked_sub(MAX_NAMED_FILES) {
             names.push(count(more as u64, "other file"));
         }
+        let conditions: Vec<String> = changes.other_conditions.iter().map(|text| without_markup(text)).collect();
         Self {
             has_code: changes.changed_files.is_some(),
             has_other_binary: changes.has_other_binary,
             changed_files: listed(names),
-            other_conditions: changes.other_conditions.as_deref().map(conditions).unwrap_or_default(),
+            other_conditions: listed(&conditions),
+            condition_list: if conditions.len() > MAX_CONDITIONS_IN_SENTENCE { conditions } else { Vec::new() },
             divergence: changes.divergence.map(|divergence| Divergence {
                 before: share(divergence.before),
                 after: share(divergence.after),
@@ -68,7 +74,7 @@ fn one_line(text: &str) -> String {
 }
 
 /// The description may quote the user's settings, which must not contain markup.
-fn conditions(description: &str) -> String {
+fn without_markup(description: &str) -> String {
     description.replace(char::is_control, " ").replace('`', "'")
 }
 

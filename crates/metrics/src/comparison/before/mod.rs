@@ -28,7 +28,7 @@ pub struct BeforeAfter {
     /// Whether the labs ran different builds of labnode.
     pub has_other_binary: bool,
     /// How the earlier lab's conditions differ. If they do, no change can be attributed to the code.
-    pub other_conditions: Option<String>,
+    pub other_conditions: Vec<String>,
     /// The quorums of both labs, in ascending order.
     pub quorums: Vec<QuorumChange>,
     /// The change in divergence, at the quorums for which both labs have a count. `None` if there is none.
@@ -231,7 +231,7 @@ fn has_other_binary(earlier: &Manifest, present: &Manifest) -> bool {
     present.system_name() == SystemName::LABNODE && are_recorded && earlier.node_sha256 != present.node_sha256
 }
 
-fn other_conditions(mut earlier: Manifest, present: &Manifest) -> Option<String> {
+fn other_conditions(mut earlier: Manifest, present: &Manifest) -> Vec<String> {
     // Another binary is a change of the code, or irrelevant.
     earlier.node_sha256.clone_from(&present.node_sha256);
     // These settings only describe the code of a user's node, which does not receive them.
@@ -241,10 +241,9 @@ fn other_conditions(mut earlier: Manifest, present: &Manifest) -> Option<String>
             earlier.config.network.link = present.config.network.link;
         }
     }
-    let mut differences = vec![Conditions::of(&earlier).difference(&Conditions::of(present))];
+    let mut differences = Conditions::of(&earlier).differences(&Conditions::of(present));
     if earlier.host != present.host {
         differences.push("another machine".to_owned());
     }
-    differences.retain(|difference| !difference.is_empty());
-    if differences.is_empty() { None } else { Some(differences.join(", ")) }
+    differences
 }

@@ -88,9 +88,9 @@ fn a_declared_order_is_no_other_condition_for_a_users_node() {
         runs
     };
     let (before, after) = (runs(1, |_| {}), runs(1, |config| config.network.order = ReplicationOrder::Version));
-    assert!(changes(&before, &after).other_conditions.unwrap().contains("network.order"));
+    assert!(changes(&before, &after).other_conditions[0].contains("network.order"));
     let found = changes(&with_code(before, "1"), &with_code(after, "2"));
-    assert_eq!((found.changed_files, found.other_conditions), (Some(["node.py".to_owned()].into()), None));
+    assert_eq!((found.changed_files, found.other_conditions), (Some(["node.py".to_owned()].into()), vec![]));
 }
 
 #[test]
@@ -101,5 +101,5 @@ fn another_binary_is_a_change_of_the_code() {
         runs
     });
     let found = changes(&before, &after);
-    assert_eq!((found.has_other_binary, found.other_conditions), (true, None));
+    assert_eq!((found.has_other_binary, found.other_conditions), (true, vec![]));
 }
