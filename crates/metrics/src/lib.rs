@@ -31,6 +31,7 @@ mod evidence;
 mod faults;
 mod figures;
 mod findings;
+mod forgetful;
 mod latency;
 mod limits;
 mod loss;

@@ -47,6 +47,7 @@ use self::traced_follower::{TracedEvents, TracedFollower};
 use self::visibility_delay::VisibilityDelay;
 pub(crate) use self::write::{Arrival, WriteCopies, WrittenValues};
 use crate::early::EarlyFollower;
+use crate::forgetful::forgetful_followers;
 use labctl_core::data::{ArrivalRow, RunData, WriteRow};
 use labctl_core::model::{Key, Micros, NodeId, Packed, ReplicationOrder, RowIndex, Version, WriteId};
 
@@ -145,10 +146,10 @@ impl<'a> Copies<'a> {
     pub(crate) fn by_reads(run: &'a RunData) -> Self {
         let index: HashMap<WriteId, usize> =
             run.writes.iter().enumerate().map(|(index, row)| (row.write, index)).collect();
-        let early = EarlyFollower::all(run);
-        let is_trusted = |node: NodeId| early.iter().all(|early| early.follower != node);
+        let mut untrusted = forgetful_followers(run);
+        untrusted.extend(EarlyFollower::all(run).iter().map(|early| early.follower));
         let mut followers: Vec<PolledFollower> = NodeId::followers(run.manifest.config.followers)
-            .map(|node| PolledFollower::new(run, node, is_trusted(node), &index))
+            .map(|node| PolledFollower::new(run, node, !untrusted.contains(&node), &index))
             .collect();
         // A poll may reveal the version of a write whose client got no response.
         let mut writes = writes_of(run, run.reads.iter().filter_map(|row| row.write.zip(row.version)));

@@ -24,7 +24,7 @@ pub(super) struct PolledFollower {
 }
 
 impl PolledFollower {
-    /// `index` maps write IDs to write indices. Polls of a follower that returned writes implausibly early are ignored.
+    /// `index` maps write IDs to write indices. The polls of an untrusted follower are ignored.
     pub(super) fn new(run: &RunData, node: NodeId, is_trusted: bool, index: &HashMap<WriteId, usize>) -> Self {
         let uptime = Uptime::new(run, node);
         let mut seen = Self {

@@ -126,6 +126,13 @@ fn run_warnings(run: &RunAnalysis) -> Vec<String> {
             early.follower
         ));
     }
+    if let Some(polling) = run.polling.as_ref().filter(|polling| !polling.forgetful.is_empty()) {
+        warnings.push(format!(
+            "data that {} had returned was missing there later, although no fault was injected. Reads from a follower \
+             that loses data cannot show when a write arrived, so they are excluded from the results.",
+            listed(&polling.forgetful)
+        ));
+    }
     if manifest.trace_dropped > 0 {
         warnings.push(format!(
             "the nodes dropped {} because their trace buffers were full.",

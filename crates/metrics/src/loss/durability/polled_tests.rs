@@ -9,7 +9,9 @@ use labctl_run::sim::simulate;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
+use crate::PollingResults;
 use crate::fixture::without_trace;
+use crate::forgetful::forgetful_followers;
 
 /// A simulated run that has both a trace and polls.
 fn polled_run(quorum: i64, keys: i64, change: impl FnOnce(&mut Experiment)) -> RunData {
@@ -107,4 +109,47 @@ fn a_message_that_is_missing_without_a_gap_is_certainly_at_risk() {
     let log = Durability::of(&as_log(&run, true));
     assert!(log.loss.random.mean_writes.lower > 0.1, "{:?}", log.loss);
     assert_contains(&log, &Durability::of(&run), "sequential writes");
+}
+
+/// Makes the polls miss every second write, which otherwise stays readable until the end.
+fn missing_every_second_write(mut run: RunData) -> RunData {
+    for poll in run.reads.iter_mut().filter(|poll| poll.write.is_some_and(|write| write.get() % 2 == 1)) {
+        poll.write = None;
+        poll.outcome = ReadOutcome::Absent;
+    }
+    run
+}
+
+#[test]
+fn followers_that_forget_do_not_show_an_early_leader() {
+    let sound = without_trace(polled_run(5, 100, |_| {}));
+    assert_eq!(Durability::of(&sound).breach, None);
+    assert_eq!(PollingResults::of(&sound).unwrap().forgetful, []);
+
+    let mut run = missing_every_second_write(sound);
+    assert!(Durability::of(&run).breach.is_some());
+
+    for follower in NodeId::followers(run.manifest.config.followers) {
+        run.settled.get_mut(&follower).unwrap().store.clear();
+    }
+    let durability = Durability::of(&run);
+    assert_eq!((durability.breach, durability.checked), (None, 0));
+    assert_eq!(PollingResults::of(&run).unwrap().forgetful.len(), 5);
+}
+
+#[test]
+fn a_key_or_a_message_that_disappears_marks_only_its_follower() {
+    let traced = polled_run(5, 100, |_| {});
+    let follower = NodeId::Follower(2);
+
+    let mut keyed = without_trace(traced.clone());
+    let found = keyed.reads.iter().find(|poll| poll.node == follower && poll.write.is_some()).unwrap().clone();
+    let absent = ReadRow { write: None, outcome: ReadOutcome::Absent, ..found };
+    keyed.reads = keyed.reads.iter().cloned().chain([absent]).collect();
+    assert_eq!(forgetful_followers(&keyed), [follower]);
+
+    let mut log = as_log(&traced, false);
+    assert_eq!(forgetful_followers(&log), []);
+    log.settled.get_mut(&follower).unwrap().store.pop_first();
+    assert_eq!(forgetful_followers(&log), [follower]);
 }

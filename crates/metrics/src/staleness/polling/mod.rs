@@ -6,10 +6,11 @@ use serde::Serialize;
 use crate::arrivals::ArrivalFigures;
 use crate::copies::{Copies, PollingCoverage};
 use crate::early::EarlyFollower;
+use crate::forgetful::forgetful_followers;
 use crate::statistics::bounds::{Bounds, CensoredSample, NEVER_US};
 use crate::statistics::descriptive::{Interval, Sample};
 use labctl_core::data::{ReadOutcome, ReadPurpose, RunData};
-use labctl_core::model::{Micros, TimeSpan, WriteId};
+use labctl_core::model::{Micros, NodeId, TimeSpan, WriteId};
 
 #[cfg(test)]
 mod tests;
@@ -60,6 +61,9 @@ pub struct PollingResults {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schemars(default))]
     pub early: Vec<EarlyFollower>,
+    /// Followers that lost data without a fault. Their reads do not bound any arrival time.
+    #[serde(skip)]
+    pub forgetful: Vec<NodeId>,
     /// Lag, staleness and durability derived from polling. Absent for a system without a trace, because the run's own
     /// fields of the same names then contain these results.
     #[serde(flatten)]
@@ -122,6 +126,7 @@ impl PollingResults {
             lag_estimates: QUANTILES.into_iter().filter_map(|p| LagEstimate::new(&lags, p)).collect(),
             lag_curve: lag_curve(run, &lags),
             early: EarlyFollower::all(run),
+            forgetful: forgetful_followers(run),
             figures: Some(ArrivalFigures::from_copies(&copies)),
         })
     }
