@@ -76,7 +76,24 @@ fn a_match_of_writes_that_are_far_apart_shows_no_mechanism() {
     let mut experiment = edge::with_quorums(&[3, 5]);
     experiment.workload.concurrency = 2.try_into().unwrap();
     let text = render(&own_node_with(experiment, ReplicationOrder::Version), None);
-    assert_states(&text, &["because the last writes to each key were far apart"], &["usual reasons"]);
+    let expected =
+        "matched, as expected even without version checks or locks: the last writes to each key were far apart";
+    assert_states(&text, &[expected], &["usual reasons", "matched because"]);
+}
+
+#[test]
+fn a_race_at_another_quorum_does_not_prove_that_a_match_was_chance() {
+    let mut runs = own_node(ReplicationOrder::Arrival);
+    assert_eq!(claim_at_n(&runs), "refuted");
+    repair(&mut runs[2]);
+    assert_eq!(claim_at_n(&runs), "not_testable");
+    let expected = "At W = 5, the followers matched, which chance can explain: ";
+    assert_states(&render(&runs, None), &[expected], &["by chance"]);
+}
+
+fn claim_at_n(runs: &[RunData]) -> serde_json::Value {
+    let summary: serde_json::Value = serde_json::from_str(&crate::altered::with_one_key(runs, None).json).unwrap();
+    summary["claims"][4]["finding"].clone()
 }
 
 #[test]
@@ -237,8 +254,12 @@ fn repair(run: &mut RunData) {
 
 #[test]
 fn a_match_against_many_predicted_values_is_not_attributed_to_chance() {
-    let explanations =
-        ["matched by chance", "a larger W slows the client", "which is why divergence fell", "The longer this gap"];
+    let explanations = [
+        "which chance can explain",
+        "a larger W slows the client",
+        "which is why divergence fell",
+        "The longer this gap",
+    ];
     let mut runs = own_node_with(edge::with_quorums(&[1, 2, 3, 5]), ReplicationOrder::Arrival);
     // The race predicts 0.9 divergent values at W = 5, and 6.1 at W = 3.
     repair(&mut runs[3]);

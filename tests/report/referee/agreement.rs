@@ -100,7 +100,11 @@ fn check_guarantees(results: &Results, pages: &Pages, json: &Value, at_n: &Row<'
     let is_guaranteed_at_n = guaranteed.contains(&(results.case.followers as usize));
     let finding = &json["claims"][4]["finding"];
     let verdict_at_n = at_n.cell("Verdict");
-    let can_diverge = verdict_at_n == "refuted" || is_only_possible(at_n.cell("Evidence"));
+    let can_diverge = if results.case.is_users_node {
+        results.quorums(Level::has_diverged).contains(&(results.case.followers as usize)) && verdict_at_n == "refuted"
+    } else {
+        verdict_at_n == "refuted" || is_only_possible(at_n.cell("Evidence"))
+    };
     assert_eq!([finding == "confirmed", finding == "refuted"], [is_guaranteed_at_n, can_diverge]);
     assert!(!is_guaranteed_at_n || verdict_at_n == "not supported", "{verdict_at_n}");
     assert!(!is_guaranteed_at_n || !pages.details.contains("A loss is possible even at W = N"));

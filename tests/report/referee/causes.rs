@@ -18,6 +18,10 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
         "{sentence}"
     );
     let overtaken: usize = levels.iter().map(|level| level.overtaken()).sum();
+    // Only a trace shows that no mechanism was at work.
+    let by_timing =
+        if case.is_users_node { ", as expected even without version checks or locks: " } else { " because " };
+    let timing = cause.strip_prefix(by_timing).unwrap_or_default();
     let is_supported = match cause {
         " because they ignore a write that is older than the stored one" => {
             case.order == "version" && levels.iter().all(|level| has_ignored_a_message(level))
@@ -28,10 +32,10 @@ pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
             overtaken == 0 && integers(quorums) == [case.followers as usize]
         }
         IN_ORDER => overtaken == 0,
-        " because the delay does not vary, so the messages to a follower stay in order" => {
+        _ if timing == "the delay does not vary, so the messages to a follower stay in order" => {
             overtaken == 0 && (case.has_graded_delays || case.delay.contains("constant"))
         }
-        " because the last writes to each key were far apart, compared with the variation of the delays" => {
+        _ if timing == "the last writes to each key were far apart, compared with the variation of the delays" => {
             let is_negligible = |level: &&Level| simulated_divergence(results, &[level]) < 0.15;
             if case.is_users_node { levels.iter().all(is_negligible) } else { overtaken == 0 }
         }
@@ -62,7 +66,8 @@ fn check_prediction(results: &Results, levels: &[&Level], cause: &str) -> bool {
     let printed: f64 = printed.trim_start_matches("only ").parse().unwrap();
     let is_supported = match start {
         ", although " => results.case.order == "version",
-        " by chance: " => results.case.order == "arrival" && printed >= 0.1,
+        " by chance: " => !results.case.is_users_node && results.case.order == "arrival" && printed >= 0.1,
+        ", which chance can explain: " => results.case.order == "arrival" && printed >= 0.1,
         _ => start == ", but " && printed <= 5.0,
     };
     if !results.case.is_users_node {

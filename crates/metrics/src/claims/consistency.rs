@@ -111,7 +111,12 @@ pub(super) fn inconsistent_below_n(below_n: &[&Convergence]) -> Claim {
 }
 
 pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Convergence>, followers: u32) -> Claim {
-    let finding = verdict.is_guaranteed().map_or(NotTestable, |holds| if holds { Confirmed } else { Refuted });
+    let finding = match verdict.is_guaranteed() {
+        Some(true) => Confirmed,
+        // A race at another W is no counterexample, because a leader that locks each key prevents the race only at W = N.
+        Some(false) if at_n.is_some_and(Convergence::can_diverge) => Refuted,
+        _ => NotTestable,
+    };
     let sentence = at_n.map_or_else(|| format!("There are no results at W = {followers}."), |at_n| describe(&[at_n]));
     let statement = "Followers are consistent at W = N: they are guaranteed to converge";
     Claim {
