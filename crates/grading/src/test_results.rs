@@ -21,7 +21,7 @@ pub(crate) fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdic
         CheckVerdict::NotJudged { why } | CheckVerdict::DoesNotApply { why } => (Some(why), None),
     };
     // Further lines quote a node's log, which does not belong in a report.
-    let detail = detail.and_then(|detail| detail.lines().next().map(|line| secrets.redact(line)));
+    let detail = detail.and_then(|detail| detail.lines().next().map(|line| secrets.redact_output(line)));
     TestResult { test, quorum, outcome, detail, likely_cause }
 }
 

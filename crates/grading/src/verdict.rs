@@ -60,7 +60,7 @@ impl CheckVerdict {
     /// Removes credentials from the text that quotes a node's responses or log.
     pub(crate) fn redact(&mut self, secrets: &Secrets) {
         if let Self::Fails(BrokenRule { got: text, .. }) | Self::NotJudged { why: text } = self {
-            *text = secrets.redact(text);
+            *text = secrets.redact_output(text);
         }
     }
 

@@ -142,16 +142,19 @@ impl RunData {
         if secrets.is_empty() {
             return;
         }
-        let mut texts: Vec<&mut Option<String>> = self.writes.iter_mut().map(|row| &mut row.error).collect();
-        texts.extend(self.reads.iter_mut().map(|row| &mut row.error));
-        texts.extend(self.history.rows.iter_mut().flat_map(|row| [&mut row.value, &mut row.error]));
+        let mut errors: Vec<&mut Option<String>> = self.writes.iter_mut().map(|row| &mut row.error).collect();
+        errors.extend(self.reads.iter_mut().map(|row| &mut row.error));
+        for row in &mut self.history.rows {
+            errors.push(&mut row.error);
+            row.value = row.value.as_deref().map(|value| secrets.redact(value));
+        }
         let mut dumps: Vec<&mut StoreDump> = self.at_last_ack.values_mut().chain(self.settled.values_mut()).collect();
         if let Some(failover) = &mut self.failover {
-            texts.push(&mut failover.error);
+            errors.push(&mut failover.error);
             dumps.extend(&mut failover.held);
         }
-        for text in texts.into_iter().flatten() {
-            *text = secrets.redact(text);
+        for error in errors.into_iter().flatten() {
+            *error = secrets.redact_output(error);
         }
         for StoreDump { store, versions, .. } in dumps {
             *store = store
@@ -160,8 +163,10 @@ impl RunData {
                 .collect_btree();
             *versions = versions.iter().map(|(key, version)| (secrets.redact(key).into(), *version)).collect_btree();
         }
-        for log in self.logs.values_mut() {
-            *log = secrets.redact_bytes(log);
+        for (name, log) in &mut self.logs {
+            // The other logs are labctl's own records, in which a word such as `postgres` is not the password.
+            let is_output = name.parse::<NodeId>().is_ok() || name == "adapter" || name == EXAMPLE_WRITE_LOG;
+            *log = if is_output { secrets.redact_log(log) } else { secrets.redact_bytes(log) };
         }
     }
 

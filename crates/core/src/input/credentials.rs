@@ -55,7 +55,7 @@ pub fn without_passwords(line: &str) -> String {
     masked
 }
 
-pub(super) fn is_switch(value: &str) -> bool {
+pub(crate) fn is_switch(value: &str) -> bool {
     SWITCHES.iter().any(|word| word.eq_ignore_ascii_case(value))
 }
 

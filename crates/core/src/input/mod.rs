@@ -20,7 +20,7 @@ mod table;
 mod tests;
 
 pub(crate) use command::hidden_arguments;
-pub(crate) use credentials::{Credential, MASK, credentials};
+pub(crate) use credentials::{Credential, MASK, credentials, is_switch};
 pub use credentials::{is_secret_name, without_passwords};
 pub(crate) use decoder::Decoder;
 pub use decoder::{NotText, decode, decode_lossy, read_text, text_of, with_line_feeds};

@@ -1,12 +1,15 @@
 //! Removes known values from free text, such as logs and error messages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::spellings::Spellings;
-use crate::input::{MASK, credentials, is_path, is_prose, is_secret_name, may_name_credential};
+use crate::input::{MASK, credentials, is_path, is_prose, is_secret_name, is_switch, may_name_credential};
 
 /// The shortest value that is replaced wherever it occurs.
 const MIN_DISTINCTIVE_BYTES: usize = 6;
+
+/// A shorter value is replaced only after its name. It would match names such as `f1`, and is too weak to protect.
+const MIN_WORD_BYTES: usize = 3;
 
 /// Words of this length are more likely a passphrase than a setting such as `semi-synchronous`.
 const MIN_PASSPHRASE_BYTES: usize = 17;
@@ -21,6 +24,8 @@ pub struct Secrets {
     anywhere: BTreeMap<Spellings, bool>,
     /// Names with values that also occur as ordinary text. Such a value is replaced after its name, and as a URL's password.
     named: BTreeMap<(String, String), bool>,
+    /// The credentials among the `named` values. Text from a node has them replaced wherever they are a whole word.
+    words: BTreeSet<Spellings>,
 }
 
 impl std::fmt::Debug for Secrets {
@@ -31,12 +36,15 @@ impl std::fmt::Debug for Secrets {
 
 impl Secrets {
     pub const fn new() -> Self {
-        Self { anywhere: BTreeMap::new(), named: BTreeMap::new() }
+        Self { anywhere: BTreeMap::new(), named: BTreeMap::new(), words: BTreeSet::new() }
     }
 
     /// Adds a credential of the variable, header or option `name`.
     pub fn add_credential(&mut self, name: &str, value: &str) {
         self.add(name, value, is_distinctive(value), true);
+        if !is_distinctive(value) && value.trim().len() >= MIN_WORD_BYTES && !is_switch(value.trim()) {
+            self.words.insert(Spellings::of(value.trim()));
+        }
         // A log may have a prefix before each line of a private key.
         for line in value.lines().filter(|line| !is_prose(line) && is_distinctive(line)) {
             self.add(name, line, true, true);
@@ -77,6 +85,7 @@ impl Secrets {
     }
 
     pub fn merge(&mut self, other: Self) {
+        self.words.extend(other.words);
         for (value, is_credential) in other.anywhere {
             *self.anywhere.entry(value).or_default() |= is_credential;
         }
@@ -95,7 +104,7 @@ impl Secrets {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.anywhere.is_empty() && self.named.is_empty()
+        self.anywhere.is_empty() && self.named.is_empty() && self.words.is_empty()
     }
 
     /// Replaces each value in `text` by `***`, even if it is escaped or truncated.
@@ -103,14 +112,28 @@ impl Secrets {
         String::from_utf8_lossy(&self.redact_bytes(text.as_bytes())).into_owned()
     }
 
+    /// Like [`Self::redact`], for a node's log or response, where a short credential can appear without its name.
+    pub fn redact_output(&self, text: &str) -> String {
+        String::from_utf8_lossy(&self.redact_log(text.as_bytes())).into_owned()
+    }
+
     /// Like [`Self::redact`], but keeps bytes that are not UTF-8.
     pub(crate) fn redact_bytes(&self, bytes: &[u8]) -> Vec<u8> {
+        self.replace(bytes, &BTreeSet::new())
+    }
+
+    /// Like [`Self::redact_output`], but keeps bytes that are not UTF-8.
+    pub(crate) fn redact_log(&self, bytes: &[u8]) -> Vec<u8> {
+        self.replace(bytes, &self.words)
+    }
+
+    fn replace(&self, bytes: &[u8], words: &BTreeSet<Spellings>) -> Vec<u8> {
         let can_start = self.first_bytes();
         let mut redacted = Vec::with_capacity(bytes.len());
         // Values may overlap, so the search continues inside a match.
         let mut masked_until = 0;
         for (position, byte) in bytes.iter().enumerate() {
-            let length = if can_start[usize::from(*byte)] { self.length_at(bytes, position) } else { None };
+            let length = if can_start[usize::from(*byte)] { self.length_at(bytes, position, words) } else { None };
             if position >= masked_until {
                 redacted.extend_from_slice(if length.is_some() { MASK.as_bytes() } else { std::slice::from_ref(byte) });
             }
@@ -123,18 +146,28 @@ impl Secrets {
     fn first_bytes(&self) -> [bool; 256] {
         let mut can_start = [false; 256];
         let named = self.named.keys().filter_map(|(_, value)| value.bytes().next());
-        for byte in self.anywhere.keys().flat_map(Spellings::first_bytes).chain(named) {
+        for byte in self.anywhere.keys().chain(&self.words).flat_map(Spellings::first_bytes).chain(named) {
             can_start[usize::from(byte)] = true;
         }
         can_start
     }
 
-    fn length_at(&self, bytes: &[u8], position: usize) -> Option<usize> {
+    fn length_at(&self, bytes: &[u8], position: usize, words: &BTreeSet<Spellings>) -> Option<usize> {
         let (before, text) = bytes.split_at(position);
         let named = self.named.keys().filter(|(name, value)| is_value_of(name, value, before, text));
         let anywhere = self.anywhere.keys().filter_map(|value| value.length_at(text));
-        anywhere.chain(named.map(|(_, value)| value.len())).max()
+        let words = words.iter().filter_map(|word| word_length(word, before, text));
+        anywhere.chain(words).chain(named.map(|(_, value)| value.len())).max()
     }
+}
+
+/// The length of `word` if `text` starts with it, and it is not part of a longer word.
+fn word_length(word: &Spellings, before: &[u8], text: &[u8]) -> Option<usize> {
+    let follows_escape = matches!(before, [.., b'%', _, _] | [.., b'\\', b'n' | b't']);
+    if before.last().is_some_and(u8::is_ascii_alphanumeric) && !follows_escape {
+        return None;
+    }
+    word.length_at(text).filter(|length| !text.get(*length).is_some_and(u8::is_ascii_alphanumeric))
 }
 
 /// Whether `text` starts with `value`, and `before` shows that it belongs to `name`.

@@ -163,6 +163,16 @@ fn only_distinctive_values_are_redacted_from_free_text() {
 }
 
 #[test]
+fn a_short_credential_is_redacted_as_a_word_of_a_nodes_output() {
+    let secrets = secrets(&["x9/Q", "hunter", "4711", "f1", "off"]);
+    let log = "Bearer x9/Q ?a=Bearer%20x9%2FQ login('me', 'hunter') pin 4711.";
+    assert_eq!(secrets.redact_output(log), "Bearer *** ?a=Bearer%20*** login('me', '***') pin ***.");
+    assert_eq!(secrets.redact(log), log);
+    let ordinary = "f1 is off; hunters sent v4711 to port 47110";
+    assert_eq!(secrets.redact_output(ordinary), ordinary);
+}
+
+#[test]
 fn every_spelling_of_a_credential_is_redacted() {
     let secrets = secrets(&[r#"Zx9/k+ é'7"p\L&"#]);
     for spelling in [
