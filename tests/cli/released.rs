@@ -3,8 +3,8 @@
 //! 0.3.0, `d230210e` is 0.4.0, `eaa73efe` is 0.5.0, `fda93041` is 0.5.1, `4815bd4b` is 0.5.2, `d3793ed3` is 0.5.3,
 //! `8d39a5a8` is 0.5.4, `3ca2e2cc` is 0.5.5, `5e4ea658` is 0.5.6, `796527b4` is 0.5.7, `35cb2215` is 0.5.8,
 //! `fb77d306` is 0.5.9, `1a40e94c` is 0.5.10, `8e7dab1a` is 0.5.11, `6533f8b0` is 0.5.12, `a7671dea` is 0.5.13,
-//! `b9f4bca7` is 0.5.14, `bba31373` is 0.5.15, `0271917d` is 0.5.16, `4e3eed62` is 0.5.17, and `dcf6fddd` is
-//! 0.5.18. These files are never regenerated.
+//! `b9f4bca7` is 0.5.14, `bba31373` is 0.5.15, `0271917d` is 0.5.16, `4e3eed62` is 0.5.17, `dcf6fddd` is 0.5.18,
+//! and `b5459a63` is 0.5.19. These files are never regenerated.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -89,6 +89,7 @@ fn data_of_every_release_is_checked_reported_and_compared() {
         ("0271917d/lab/data", "0271917d/lab/experiments.toml", [0, 1]),
         ("4e3eed62/lab/data", "4e3eed62/lab/experiments.toml", [0, 1]),
         ("dcf6fddd/lab/data", "dcf6fddd/lab/experiments.toml", [0, 1]),
+        ("b5459a63/lab/data", "b5459a63/lab/experiments.toml", [0, 1]),
     ] {
         let lab = Lab::new(&fs::read_to_string(released(config)).unwrap());
         copy(&released(schema), &lab.path("data"));
