@@ -18,6 +18,7 @@ use crate::folder::OwnedFolder;
 use crate::host::Host;
 use crate::{ClusterError, Notify};
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::sha256;
 use labctl_core::platform;
 
 const NAME: &str = "labctl-node";
@@ -99,13 +100,13 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
         "FROM scratch\nCOPY --chown=65532:65532 root /\n{search_path}ENV LISTEN_ADDR=0.0.0.0:8000\n\
          USER 65532:65532\nENTRYPOINT [\"/labctl\"]\n"
     );
-    let program_sha256 = executable_sha256(&content);
+    let program_sha256 = executable_sha256(program).map_err(|error| file_error(program, error))?;
     let mut inputs = format!("{recipe}{program_sha256}");
     for library in files.values().filter(|file| *file != program) {
-        let content = fs::read(library).map_err(|error| file_error(library, error))?;
-        inputs += &format!("{}{}", library.display(), executable_sha256(&content));
+        let sum = executable_sha256(library).map_err(|error| file_error(library, error))?;
+        inputs += &format!("{}{sum}", library.display());
     }
-    let label = format!("{INPUTS_LABEL}={}", executable_sha256(inputs.as_bytes()));
+    let label = format!("{INPUTS_LABEL}={}", sha256(inputs.as_bytes()));
     if let Some(id) = existing_image(docker, &label, cancel) {
         return Ok(BuiltImage { id, program_sha256: Some(program_sha256) });
     }

@@ -1,7 +1,6 @@
 //! The local process backend.
 
 use std::env;
-use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
@@ -101,7 +100,7 @@ impl Backend for LocalProcesses {
     }
 
     fn node_sha256(&self) -> Option<String> {
-        self.program_sha256.get_or_init(|| fs::read(&self.program).ok().map(|bytes| executable_sha256(&bytes))).clone()
+        self.program_sha256.get_or_init(|| executable_sha256(&self.program).ok()).clone()
     }
 
     fn shares_limits(&self) -> bool {
