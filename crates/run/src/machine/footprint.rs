@@ -3,7 +3,7 @@
 //! The constants are measured peaks with a margin of about a tenth. `scripts/acceptance/memory` compares them with the
 //! present program.
 
-use labctl_core::config::{Experiment, KeyOrder};
+use labctl_core::config::{BackendChoice, Experiment, KeyOrder};
 use labctl_core::input::MIB;
 use labctl_core::model::Quorum;
 
@@ -17,11 +17,11 @@ const RUN: RecordBytes = RecordBytes { per_write: 390, per_message: 270 };
 const EXPLORATION: RecordBytes = RecordBytes { per_write: 290, per_message: 40 };
 const BYTES_PER_READ: u64 = 260;
 const BYTES_PER_MESSAGE_IN_FLIGHT: u64 = 1_000;
-/// One key on one node, in its store and in two dumps.
-const BYTES_PER_ENTRY: u64 = 1_550;
-/// How often a value is held for its write, and for each node that stores it.
+/// How often a value is held for its write.
 const COPIES_PER_WRITE: f64 = 2.3;
-const COPIES_PER_ENTRY: f64 = 3.3;
+/// A simulated node shares its values with its dumps. A real node sends a copy for each dump.
+const SIMULATED_ENTRY: EntryCost = EntryCost { bytes: 650, copies: 1.15 };
+const REAL_ENTRY: EntryCost = EntryCost { bytes: 1_200, copies: 3.3 };
 /// One latency or lag that an exploration keeps for each seed, and then sorts.
 const BYTES_PER_TIME: u64 = 16;
 
@@ -29,6 +29,14 @@ const BYTES_PER_TIME: u64 = 16;
 struct RecordBytes {
     per_write: u64,
     per_message: u64,
+}
+
+/// The cost of one key on one node, in its store and in two dumps.
+#[derive(Clone, Copy)]
+struct EntryCost {
+    bytes: u64,
+    /// How often its value is held.
+    copies: f64,
 }
 
 /// What a command does with an experiment.
@@ -48,27 +56,29 @@ impl Task<'_> {
                 let held = quorums.len().min(jobs + 1) as u64;
                 let in_flight = quorums.iter().map(|quorum| in_flight_bytes(experiment, *quorum)).max().unwrap_or(0);
                 let program = if has_report { REPORTING_BYTES } else { PROGRAM_BYTES };
-                program + held * record_bytes(experiment, RUN) + quorums.len().min(jobs) as u64 * in_flight
+                let entry = if experiment.backend == BackendChoice::Sim { SIMULATED_ENTRY } else { REAL_ENTRY };
+                program + held * record_bytes(experiment, RUN, entry) + quorums.len().min(jobs) as u64 * in_flight
             }
             Self::Explore { quorum, seeds, threads } => {
                 // A write has a latency, a lag, and an arrival at each follower that it did not wait for.
                 let times = 2 + u64::from(experiment.followers.get().saturating_sub(quorum.get()));
                 let per_seed = u64::from(experiment.workload.writes.get()) * times * BYTES_PER_TIME;
-                let per_run = record_bytes(experiment, EXPLORATION) + in_flight_bytes(experiment, quorum);
+                let per_run =
+                    record_bytes(experiment, EXPLORATION, SIMULATED_ENTRY) + in_flight_bytes(experiment, quorum);
                 (EXPLORING_BYTES + threads as u64 * per_run).saturating_add(seeds.saturating_mul(per_seed))
             }
         }
     }
 }
 
-fn record_bytes(experiment: &Experiment, record: RecordBytes) -> u64 {
+fn record_bytes(experiment: &Experiment, record: RecordBytes, entry: EntryCost) -> u64 {
     let writes = u64::from(experiment.workload.writes.get());
     let followers = u64::from(experiment.followers.get());
     let entries = written_keys(experiment) * (followers + 1);
     let reads = (writes as f64 * experiment.clients.reads_per_write()) as u64;
-    let values = writes as f64 * COPIES_PER_WRITE + entries as f64 * COPIES_PER_ENTRY;
+    let values = writes as f64 * COPIES_PER_WRITE + entries as f64 * entry.copies;
     writes * (record.per_write + record.per_message * followers)
-        + entries * BYTES_PER_ENTRY
+        + entries * entry.bytes
         + reads * BYTES_PER_READ
         + values as u64 * u64::from(experiment.workload.value_bytes.get())
 }
@@ -102,13 +112,14 @@ mod tests {
         for (writes, keys, value_bytes, read_share, followers, peaks_mib) in [
             (100, 10, 0, 0.0, 5, [48, 87]),
             (60_000, 10, 0, 0.0, 5, [130, 88]),
-            (20_000, 20_000, 0, 0.0, 5, [226, 188]),
-            (5_000, 5_000, 0, 0.0, 25, [257, 200]),
-            (1_000, 10, 65_536, 0.0, 1, [177, 172]),
-            (300, 300, 65_536, 0.0, 5, [420, 415]),
+            (12_000, 12_000, 0, 0.0, 5, [87, 90]),
+            (3_000, 3_000, 0, 0.0, 25, [93, 90]),
+            (500, 10, 65_536, 0.0, 1, [117, 111]),
+            (150, 150, 65_536, 0.0, 5, [126, 125]),
             (5_000, 10, 0, 0.99, 5, [165, 160]),
         ] {
             let mut experiment = Experiment { followers: followers.try_into().unwrap(), ..Experiment::default() };
+            experiment.backend = BackendChoice::Sim;
             experiment.workload.writes = writes.try_into().unwrap();
             experiment.workload.keys = keys.try_into().unwrap();
             experiment.workload.value_bytes = value_bytes.try_into().unwrap();
