@@ -3,8 +3,6 @@
 //! Links often stall together, so probes that were sent together stay together: each round counts as one write, whose
 //! latency is the W-th smallest of its round trips. If the rounds are unknown, only the bounds of `bounds.rs` hold.
 
-use std::collections::BTreeMap;
-
 use labctl_metrics::{LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99, quantile_ranks};
 
 use super::bounds::Links;
@@ -20,43 +18,50 @@ const SMALL_SAMPLE: u64 = 30;
 pub(crate) struct Sampled<'a> {
     replicas: Vec<&'a Replica>,
     /// Empty unless the probes are known to have been sent together.
-    rounds: Vec<Round>,
+    rounds: Rounds,
     /// `None` if every round is complete, because the rounds then contain all the evidence.
     links: Option<Links>,
 }
 
-/// The ascending bounds on the round trips of one round.
-struct Round {
+/// The ascending bounds on the round trips of each round, one round after another.
+#[derive(Default)]
+struct Rounds {
     lower_ms: Vec<f64>,
     upper_ms: Vec<f64>,
 }
 
-impl Round {
+impl Rounds {
     /// A follower without a probe in this round may have taken any time.
-    fn new(probes: &[&Probe], followers: usize) -> Self {
-        let mut lower_ms: Vec<f64> = probes.iter().map(|probe| probe.lower_ms).collect();
-        let mut upper_ms: Vec<f64> = probes.iter().map(|probe| probe.upper_ms).collect();
-        lower_ms.resize(followers, 0.0);
-        upper_ms.resize(followers, f64::INFINITY);
-        lower_ms.sort_by(f64::total_cmp);
-        upper_ms.sort_by(f64::total_cmp);
-        Self { lower_ms, upper_ms }
+    fn push(&mut self, probes: &[&Probe], followers: usize) {
+        let start = self.lower_ms.len();
+        self.lower_ms.extend(probes.iter().map(|probe| probe.lower_ms));
+        self.upper_ms.extend(probes.iter().map(|probe| probe.upper_ms));
+        self.lower_ms.resize(start + followers, 0.0);
+        self.upper_ms.resize(start + followers, f64::INFINITY);
+        self.lower_ms[start..].sort_unstable_by(f64::total_cmp);
+        self.upper_ms[start..].sort_unstable_by(f64::total_cmp);
     }
 }
 
 impl<'a> Sampled<'a> {
     pub(crate) fn new(replicas: &[&'a Replica]) -> Self {
-        let rounds = probes_by_round(replicas).unwrap_or_default();
-        let is_complete = !rounds.is_empty() && rounds.values().all(|probes| probes.len() == replicas.len());
-        Self {
-            replicas: replicas.to_vec(),
-            rounds: rounds.values().map(|probes| Round::new(probes, replicas.len())).collect(),
-            links: if is_complete { None } else { Some(Links::new(replicas)) },
+        let probes = probes_by_round(replicas).unwrap_or_default();
+        let mut rounds = Rounds::default();
+        let mut is_complete = !probes.is_empty();
+        for round in probes.chunk_by(|a, b| a.round == b.round) {
+            is_complete &= round.len() == replicas.len();
+            rounds.push(round, replicas.len());
         }
+        Self { replicas: replicas.to_vec(), rounds, links: if is_complete { None } else { Some(Links::new(replicas)) } }
     }
 
     pub(crate) fn has_rounds(&self) -> bool {
-        !self.rounds.is_empty()
+        !self.rounds.lower_ms.is_empty()
+    }
+
+    /// The time of the follower that completes `quorum`, in each round.
+    fn deciding(&self, rounds_ms: &[f64], quorum: usize) -> Vec<f64> {
+        rounds_ms.chunks(self.replicas.len()).map(|round| round[quorum - 1]).collect()
     }
 
     /// The latency of waiting for `quorum` followers, which must be between 1 and the number of followers.
@@ -111,8 +116,8 @@ impl<'a> Sampled<'a> {
             let ms = round_to_nanoseconds(Curve::new(delay).quantile_ms(p).unwrap_or(0.0));
             return (ms, ms);
         }
-        let lower_ms = quantile(self.rounds.iter().map(|round| round.lower_ms[quorum - 1]).collect(), p);
-        let upper_ms = quantile(self.rounds.iter().map(|round| round.upper_ms[quorum - 1]).collect(), p);
+        let lower_ms = quantile(self.deciding(&self.rounds.lower_ms, quorum), p);
+        let upper_ms = quantile(self.deciding(&self.rounds.upper_ms, quorum), p);
         let (mut lower_ms, mut upper_ms) = (lower_ms.unwrap_or(0.0), upper_ms.unwrap_or(f64::INFINITY));
         if let Some(links) = &self.links {
             let (lowest_ms, highest_ms) = links.bounds(quorum, p);
@@ -140,25 +145,24 @@ impl<'a> Sampled<'a> {
     }
 }
 
-/// Returns `None` unless every follower has probes that were sent together with those of the others.
-fn probes_by_round<'a>(replicas: &[&'a Replica]) -> Option<BTreeMap<usize, Vec<&'a Probe>>> {
-    let mut rounds: BTreeMap<usize, Vec<&Probe>> = BTreeMap::new();
+/// All probes, sorted by round. Returns `None` unless every follower has probes that were sent together with those of the others.
+fn probes_by_round<'a>(replicas: &[&'a Replica]) -> Option<Vec<&'a Probe>> {
+    let mut all: Vec<&Probe> = Vec::new();
     for replica in replicas {
         let Delay::Probes(probes) = &replica.delay else { return None };
         if (replica.has_own_run && replicas.len() > 1) || replica.gap.is_some_and(Gap::hides_loss) {
             return None;
         }
-        for probe in probes {
-            rounds.entry(probe.round).or_default().push(probe);
-        }
+        all.extend(probes);
     }
-    Some(rounds)
+    all.sort_by_key(|probe| probe.round);
+    Some(all)
 }
 
 /// The `p` quantile by linear interpolation, or `None` if there are no values. Values may be infinite.
 pub(crate) fn quantile(mut values: Vec<f64>, p: f64) -> Option<f64> {
-    values.sort_by(f64::total_cmp);
     let position = values.len().checked_sub(1)? as f64 * p;
-    let (low, high) = (values[position.floor() as usize], values[position.ceil() as usize]);
+    let (below, &mut high, _) = values.select_nth_unstable_by(position.ceil() as usize, f64::total_cmp);
+    let low = if position.fract() > 0.0 { below.iter().copied().fold(f64::NEG_INFINITY, f64::max) } else { high };
     Some(if high.is_infinite() { high } else { round_to_nanoseconds(low + (high - low) * position.fract()) })
 }
