@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use labctl_core::model::{NodeId, WriteOutcome};
 use labctl_run::systems::PlannedWrite;
 
@@ -9,6 +10,9 @@ use super::leader::{WRITES, keeps_writes};
 use crate::finding::{Checked, Finding};
 use crate::mapping::setting;
 use crate::test_cluster::{TestCluster, abbreviate};
+
+/// The number of times that all keys are read together.
+const CONCURRENT_ROUNDS: usize = 2;
 
 /// The precondition of all checks: some node stores a write, and the leader then accepts a second write.
 ///
@@ -51,8 +55,8 @@ async fn read_back(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked {
         Err(error) if cluster.has_read_request(&write.key).await => Err(Finding::suspected(sent, error.to_string(), rule)),
         Err(_) if cluster.holds(NodeId::Leader, write).await? => Ok(()),
         Ok(None) | Err(_) => Err(Finding::proven(sent, "key not found", rule).hint(
-            "the leader runs as several worker processes, each with its own store; or its read is missing, uses another \
-             key or store than the write, or responds in another format",
+            "the leader runs as several worker processes, each with its own store, or commits after it responds; or its \
+             read is missing, uses another key or store than the write, or responds in another format",
         )),
     }
 }
@@ -80,9 +84,24 @@ pub(crate) async fn read_after_write(cluster: &TestCluster<'_>) -> Checked {
     while writes.len() < WRITES {
         // Other checks report failed writes.
         let Ok(write) = cluster.write_new_key().await else { break };
+        read_back(cluster, &write).await?;
         writes.push(write);
     }
-    keeps_writes(cluster, &writes).await
+    keeps_writes(cluster, &writes).await?;
+    read_back_together(cluster, &writes).await
+}
+
+/// A server with several workers may give every request to the same one, until requests overlap. Only a response without
+/// the value counts, because load can make a read fail.
+async fn read_back_together(cluster: &TestCluster<'_>, writes: &[PlannedWrite]) -> Checked {
+    for _ in 0..CONCURRENT_ROUNDS {
+        for result in join_all(writes.iter().map(|write| read_back(cluster, write))).await {
+            if let Err(finding @ Finding::Proven(_)) = result {
+                return Err(finding.in_state(&format!("as one of {} concurrent reads", writes.len())));
+            }
+        }
+    }
+    Ok(())
 }
 
 pub(crate) async fn unknown_key(cluster: &TestCluster<'_>) -> Checked {

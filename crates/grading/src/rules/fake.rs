@@ -59,6 +59,10 @@ pub(super) struct Design {
     pub(super) breaker_s: u64,
     /// Whether a follower starts only while the leader runs.
     pub(super) needs_leader: bool,
+    /// How long the leader takes to commit a write, whether or not it has responded, by the write's number.
+    pub(super) commit_ms: fn(u64) -> u64,
+    /// Whether a read of the leader goes to a worker with an empty store while another read is in flight.
+    pub(super) has_second_store: bool,
     /// Whether a stored write fails, by its number and by whether a follower is down.
     pub(super) fails: fn(u64, bool) -> bool,
 }
@@ -72,12 +76,15 @@ pub(super) const SOUND: Design = Design {
     read_ms: 0,
     breaker_s: 0,
     needs_leader: false,
+    commit_ms: |_| 0,
+    has_second_store: false,
     fails: |_, _| false,
 };
 
 struct Entry {
     value: String,
     sent_us: u64,
+    committed_us: u64,
     recipients: BTreeSet<NodeId>,
 }
 
@@ -88,6 +95,7 @@ struct State {
     paused: BTreeSet<NodeId>,
     avoided_until_us: BTreeMap<NodeId, u64>,
     has_exited: bool,
+    reads_of_leader: usize,
     /// The number of writes in each turn that has not ended. The first turn is being replicated.
     turns: BTreeMap<u64, usize>,
 }
@@ -133,7 +141,7 @@ impl Nodes {
         let lag_ms = if let NodeId::Follower(index) = node { self.design.lag_ms[index as usize] } else { 0 };
         let has_arrived = self.clock.now_us() >= entry.sent_us + lag_ms * 1_000;
         let is_stored = match self.design.storage {
-            _ if node.is_leader() => true,
+            _ if node.is_leader() => self.clock.now_us() >= entry.committed_us,
             Storage::Own => has_arrived && entry.recipients.contains(&node),
             Storage::Shared => true,
             Storage::SharedByFollowers => has_arrived && !entry.recipients.is_empty(),
@@ -167,7 +175,8 @@ impl Nodes {
         let mut state = self.state();
         let mut recipients: BTreeSet<NodeId> = (0..FOLLOWERS).map(NodeId::Follower).collect();
         recipients.retain(|node| !state.killed.contains(node) && state.avoided_until_us.get(node) <= Some(&sent_us));
-        let entry = Entry { value: write.value.clone(), sent_us, recipients: recipients.clone() };
+        let committed_us = sent_us + (self.design.commit_ms)(write.id.get()) * 1_000;
+        let entry = Entry { value: write.value.clone(), sent_us, committed_us, recipients: recipients.clone() };
         state.entries.insert(write.key.to_string(), entry);
         recipients
     }
@@ -196,6 +205,17 @@ impl Nodes {
                 WriteOutcome::Unknown
             }
         }
+    }
+
+    async fn serve_read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        let is_leader = usize::from(node.is_leader());
+        self.state().reads_of_leader += is_leader;
+        self.clock.sleep(Duration::from_millis(self.design.read_ms)).await;
+        self.state().reads_of_leader -= is_leader;
+        if self.design.has_second_store && node.is_leader() && self.state().reads_of_leader > 0 {
+            return Ok(None);
+        }
+        self.respond(node, self.value_on(node, key).map(|value| Found { value, version: None })).await
     }
 
     async fn write_within(&self, write: &PlannedWrite, limit: Duration) -> WriteOutcome {
@@ -239,8 +259,7 @@ impl Session for Nodes {
     }
 
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> Response<'a, Option<Found>> {
-        let read = move |()| self.respond(node, self.value_on(node, key).map(|value| Found { value, version: None }));
-        self.clock.sleep(Duration::from_millis(self.design.read_ms)).then(read).boxed()
+        self.serve_read(node, key).boxed()
     }
 
     fn dump(&self, node: NodeId) -> Response<'_, StoreDump> {

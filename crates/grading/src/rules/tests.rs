@@ -92,6 +92,14 @@ fn stored_writes_that_fail_only_without_a_follower_fail_spare_follower() {
 }
 
 #[test]
+fn every_write_of_read_after_write_must_be_readable_at_once_and_by_every_worker() {
+    let judge = |design| verdict(CheckName::ReadAfterWrite, 1, Design { read_ms: 1, ..design });
+    assert_eq!(judge(SOUND), "passes");
+    assert_eq!(judge(Design { commit_ms: |number| if number == 9 { 50 } else { 0 }, ..SOUND }), "fails");
+    assert_eq!(judge(Design { has_second_store: true, ..SOUND }), "fails");
+}
+
+#[test]
 fn only_a_shared_store_fails_own_copies() {
     for (storage, lag_ms, expected) in [
         (Storage::Own, [0, 0, 0], "passes"),
