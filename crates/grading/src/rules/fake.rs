@@ -34,6 +34,10 @@ pub(super) enum Miss {
     Rejects,
     Succeeds,
     Exits,
+    /// The leader rejects the write, and restores the key's earlier value.
+    Restores,
+    /// The leader rejects the write, and removes its key.
+    Deletes,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,6 +85,7 @@ pub(super) const SOUND: Design = Design {
     fails: |_, _| false,
 };
 
+#[derive(Clone)]
 struct Entry {
     value: String,
     sent_us: u64,
@@ -183,11 +188,12 @@ impl Nodes {
 
     async fn replicate(&self, write: &PlannedWrite) -> WriteOutcome {
         let deadline_us = self.clock.now_us() + self.design.timeout_s * 1_000_000;
+        let earlier = self.state().entries.get(write.key.as_str()).cloned();
         let mut pending = self.send(write);
         let sent = pending.len();
         while sent - pending.len() < self.quorum {
             if self.clock.now_us() > deadline_us {
-                return self.miss_quorum();
+                return self.miss_quorum(write.key.to_string(), earlier);
             }
             self.clock.sleep(TICK).await;
             pending.retain(|node| !self.is_running(*node) || self.value_on(*node, &write.key).is_none());
@@ -196,15 +202,18 @@ impl Nodes {
         if fails { WriteOutcome::Failed } else { WriteOutcome::Ok }
     }
 
-    fn miss_quorum(&self) -> WriteOutcome {
-        match self.design.miss {
-            Miss::Rejects => WriteOutcome::Failed,
-            Miss::Succeeds => WriteOutcome::Ok,
-            Miss::Exits => {
+    fn miss_quorum(&self, key: String, earlier: Option<Entry>) -> WriteOutcome {
+        match (self.design.miss, earlier) {
+            (Miss::Rejects, _) => {}
+            (Miss::Restores, Some(earlier)) => drop(self.state().entries.insert(key, earlier)),
+            (Miss::Restores | Miss::Deletes, _) => drop(self.state().entries.remove(&key)),
+            (Miss::Succeeds, _) => return WriteOutcome::Ok,
+            (Miss::Exits, _) => {
                 self.state().has_exited = true;
-                WriteOutcome::Unknown
+                return WriteOutcome::Unknown;
             }
         }
+        WriteOutcome::Failed
     }
 
     async fn serve_read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {

@@ -1,4 +1,4 @@
-//! Checks that the leader keeps its own data while it accepts writes to other keys.
+//! Checks that the leader keeps its own data while it accepts writes to other keys, or rejects an overwrite.
 
 use labctl_core::model::NodeId;
 use labctl_run::systems::PlannedWrite;
@@ -26,4 +26,27 @@ pub(crate) async fn keeps_writes(cluster: &TestCluster<'_>, writes: &[PlannedWri
         "the leader does not store its own copy, a write replaces its whole store, or the stored keys or values refer to \
          memory that later requests reuse",
     ))
+}
+
+/// After the write `failed`, the leader must have either its value or the `earlier` value of the same key. A failed read
+/// is no evidence.
+pub(super) async fn survives_overwrite(
+    cluster: &TestCluster<'_>,
+    earlier: &PlannedWrite,
+    failed: &PlannedWrite,
+) -> Checked {
+    let start = cluster.now();
+    let deadline = cluster.arrival_deadline();
+    while cluster.holds(NodeId::Leader, failed).await == Ok(false)
+        && cluster.holds(NodeId::Leader, earlier).await == Ok(false)
+    {
+        if cluster.now() > deadline {
+            let sent = format!("{}, then a write to that key without a quorum", cluster.describe(earlier));
+            let rule = "the leader must keep an acknowledged value if a later write to its key fails";
+            return Err(Finding::suspected(sent, "a leader that has neither value", rule)
+                .hint("the leader undoes a failed write by deleting the key, instead of restoring its earlier value"));
+        }
+        cluster.pause_polling(start).await;
+    }
+    Ok(())
 }

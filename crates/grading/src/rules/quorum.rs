@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
 use labctl_core::model::{NodeAction, NodeId};
+use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
+use super::leader::survives_overwrite;
 use super::refusals::{QUICK_RESPONSE, Reaction, SILENCE_BOUND, rejects_writes, try_write};
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
@@ -184,19 +186,20 @@ async fn keeps_up(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duratio
     stays_available(cluster, paused, cause).await
 }
 
-async fn kill(cluster: &TestCluster<'_>, end: End, count: usize) -> Checked<Vec<NodeId>> {
+/// Returns a write that succeeded beforehand, and the killed followers.
+async fn kill(cluster: &TestCluster<'_>, end: End, count: usize) -> Checked<(PlannedWrite, Vec<NodeId>)> {
     // A later failure can be attributed to the kill only if writes succeeded before the kill.
-    cluster.control_write().await?;
+    let (control, _) = cluster.control_write().await?;
     let killed = cluster.followers_at(end, count);
     cluster.kill(&killed).await?;
-    Ok(killed)
+    Ok((control, killed))
 }
 
 /// Restarts the first follower afterwards, but not the last.
 pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Checked {
     // `not-late` reports a leader that also fails writes while all followers run. Only a decisive attempt must rule that out.
     let is_reliable = !cluster.is_decisive || fails_no_write(cluster).await;
-    let killed = kill(cluster, end, 1).await?;
+    let (_, killed) = kill(cluster, end, 1).await?;
     let cause = "an error from one follower fails the whole write or crashes the leader, or the leader needs this \
                  follower because it does not send to all others";
     let available = if is_reliable {
@@ -233,13 +236,21 @@ async fn fails_at_most_once(cluster: &TestCluster<'_>) -> Checked {
 }
 
 pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
-    let killed = kill(cluster, end, cluster.spare_followers() + 1).await?;
+    let (earlier, killed) = kill(cluster, end, cluster.spare_followers() + 1).await?;
     let cause = "the leader counts itself or a failed request as an acknowledgement, lowers W to the number of running \
                  followers, or does not check the count before it responds";
     // The last part waits, so that a leader that has already failed the check does not.
     let patience = if end == End::Last { SILENCE_BOUND } else { Duration::ZERO };
-    let rejected = rejects_writes(cluster, patience, NO_QUORUM, cause).await;
+    // Other checks report a leader that does not store its writes.
+    let overwrites =
+        end == End::Last && !cluster.is_append_log() && cluster.holds(NodeId::Leader, &earlier).await == Ok(true);
+    let mut write = cluster.new_write();
+    if overwrites {
+        write.key = earlier.key;
+    }
+    let rejected = rejects_writes(cluster, &write, patience, NO_QUORUM, cause).await;
     rejected.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
     cluster.apply(&killed, NodeAction::Start).await?;
-    await_recovery(cluster, &format!("after restarting {}", list(&killed))).await
+    await_recovery(cluster, &format!("after restarting {}", list(&killed))).await?;
+    if overwrites { survives_overwrite(cluster, &earlier, &write).await } else { Ok(()) }
 }

@@ -62,7 +62,10 @@ impl Success {
 
 /// Sends a write that should fail, and waits for its response for at least `patience`.
 pub(super) async fn try_write(cluster: &TestCluster<'_>, patience: Duration) -> Reaction {
-    let write = cluster.new_write();
+    reaction_to(cluster, cluster.new_write(), patience).await
+}
+
+async fn reaction_to(cluster: &TestCluster<'_>, write: PlannedWrite, patience: Duration) -> Reaction {
     let start = cluster.now();
     let mut response = match cluster.session.explain(ProbeStep::PatientWrite(&write, patience)).await {
         None => match cluster.session.write(&write).await.outcome {
@@ -90,11 +93,18 @@ pub(super) async fn try_write(cluster: &TestCluster<'_>, patience: Duration) -> 
     Reaction::Success(Success { write, response, is_late })
 }
 
-/// Sends a few writes in turn, none of which may succeed. `cause` is the hint if the first one does.
-pub(super) async fn rejects_writes(cluster: &TestCluster<'_>, patience: Duration, rule: &str, cause: &str) -> Checked {
+/// Sends `first` and a few further writes in turn, none of which may succeed. `cause` is the hint if `first` does.
+pub(super) async fn rejects_writes(
+    cluster: &TestCluster<'_>,
+    first: &PlannedWrite,
+    patience: Duration,
+    rule: &str,
+    cause: &str,
+) -> Checked {
     let deadline = cluster.now() + REJECTION_PERIOD;
     for number in 1..=REJECTED_WRITES {
-        match try_write(cluster, patience).await {
+        let write = if number == 1 { first.clone() } else { cluster.new_write() };
+        match reaction_to(cluster, write, patience).await {
             Reaction::Success(Success { write, response, .. }) if number > 1 => {
                 let sent = format!("{}, as write {number} of a series", cluster.describe(&write));
                 return Err(Finding::proven(sent, response, rule).hint(
@@ -140,7 +150,8 @@ pub(crate) async fn impossible_quorum(cluster: &TestCluster<'_>) -> Checked {
     if has_refused_to_start(cluster).await {
         return Ok(());
     }
-    let rejected = rejects_writes(cluster, SILENCE_BOUND, IMPOSSIBLE_RULE, IMPOSSIBLE_CAUSE).await;
+    let rejected =
+        rejects_writes(cluster, &cluster.new_write(), SILENCE_BOUND, IMPOSSIBLE_RULE, IMPOSSIBLE_CAUSE).await;
     rejected.map_err(|finding| finding.in_state(&with_followers(cluster)))
 }
 

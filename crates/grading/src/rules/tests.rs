@@ -100,6 +100,13 @@ fn every_write_of_read_after_write_must_be_readable_at_once_and_by_every_worker(
 }
 
 #[test]
+fn a_failed_overwrite_may_be_kept_or_undone_but_must_not_delete_the_key() {
+    for (miss, expected) in [(Miss::Rejects, "passes"), (Miss::Restores, "passes"), (Miss::Deletes, "fails")] {
+        assert_eq!(verdict(CheckName::NoQuorum, 3, Design { miss, ..SOUND }), expected, "{miss:?}");
+    }
+}
+
+#[test]
 fn only_a_shared_store_fails_own_copies() {
     for (storage, lag_ms, expected) in [
         (Storage::Own, [0, 0, 0], "passes"),
