@@ -67,6 +67,8 @@ pub(super) struct Design {
     pub(super) commit_ms: fn(u64) -> u64,
     /// Whether a read of the leader goes to a worker with an empty store while another read is in flight.
     pub(super) has_second_store: bool,
+    /// The number of requests to killed followers after which the leader can send no more.
+    pub(super) permits: usize,
     /// Whether a stored write fails, by its number and by whether a follower is down.
     pub(super) fails: fn(u64, bool) -> bool,
 }
@@ -82,6 +84,7 @@ pub(super) const SOUND: Design = Design {
     needs_leader: false,
     commit_ms: |_| 0,
     has_second_store: false,
+    permits: usize::MAX,
     fails: |_, _| false,
 };
 
@@ -100,6 +103,7 @@ struct State {
     paused: BTreeSet<NodeId>,
     avoided_until_us: BTreeMap<NodeId, u64>,
     has_exited: bool,
+    failed_requests: usize,
     reads_of_leader: usize,
     /// The number of writes in each turn that has not ended. The first turn is being replicated.
     turns: BTreeMap<u64, usize>,
@@ -180,6 +184,10 @@ impl Nodes {
         let mut state = self.state();
         let mut recipients: BTreeSet<NodeId> = (0..FOLLOWERS).map(NodeId::Follower).collect();
         recipients.retain(|node| !state.killed.contains(node) && state.avoided_until_us.get(node) <= Some(&sent_us));
+        if state.failed_requests >= self.design.permits {
+            recipients.clear();
+        }
+        state.failed_requests += state.killed.len();
         let committed_us = sent_us + (self.design.commit_ms)(write.id.get()) * 1_000;
         let entry = Entry { value: write.value.clone(), sent_us, committed_us, recipients: recipients.clone() };
         state.entries.insert(write.key.to_string(), entry);

@@ -9,6 +9,7 @@ use labctl_text::list;
 
 use super::leader::survives_overwrite;
 use super::refusals::{QUICK_RESPONSE, Reaction, SILENCE_BOUND, rejects_writes, try_write};
+use super::stored::WRITERS;
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{DECISIVE_LEAD, End, RECOVERY_BOUND, TestCluster};
@@ -26,6 +27,10 @@ const PATIENT_TRIALS: usize = 10;
 const SPARE_WRITES: usize = 10;
 /// The writes which show that the leader fails none while all followers run.
 const RELIABLE_WRITES: usize = 20;
+/// The further writes without the last follower. Their failed requests use up a pool of 100, the default of common clients.
+const DRAINING_WRITES: usize = 100;
+/// Ends those writes early if the leader is slow.
+const DRAINING_LIMIT: Duration = Duration::from_secs(30);
 /// The wait for recovery in an attempt that does not decide the verdict.
 const USUAL_RECOVERY: Duration = Duration::from_secs(15);
 /// The time for which a check that is not about recovery waits for it. The grader otherwise continues on new nodes.
@@ -116,16 +121,13 @@ async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId], patience
     Err(Finding::proven(cluster.describe(write) + &others, got, NOT_EARLY).hint(success.cause(cause)))
 }
 
+/// Writes until a write succeeds.
 async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
     let limit = if cluster.is_decisive { RECOVERY_BOUND } else { USUAL_RECOVERY };
     let deadline = cluster.now() + limit;
     while let Err(finding) = cluster.write_once(&cluster.new_write()).await {
         if cluster.now() > deadline {
-            let finding = finding.in_state(&format!("{} s {event}", limit.as_secs()));
-            return Err(finding.with_rule("writes must succeed again once the followers are back").hint(
-                "the leader crashes when a request fails, stops using a failed follower, keeps a broken connection \
-                 or a lock, or a restarted follower rejects writes because it missed earlier ones",
-            ));
+            return Err(finding.in_state(&format!("{} s {event}", limit.as_secs())));
         }
         cluster.clock.sleep(RECOVERY_POLL).await;
     }
@@ -198,7 +200,7 @@ async fn kill(cluster: &TestCluster<'_>, end: End, count: usize) -> Checked<(Pla
 /// Restarts the first follower afterwards, but not the last.
 pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Checked {
     // `not-late` reports a leader that also fails writes while all followers run. Only a decisive attempt must rule that out.
-    let is_reliable = !cluster.is_decisive || fails_no_write(cluster).await;
+    let is_reliable = !cluster.is_decisive || fails_no_write(cluster, RELIABLE_WRITES, Duration::MAX).await;
     let (_, killed) = kill(cluster, end, 1).await?;
     let cause = "an error from one follower fails the whole write or crashes the leader, or the leader needs this \
                  follower because it does not send to all others";
@@ -208,16 +210,42 @@ pub(crate) async fn spare_follower(cluster: &TestCluster<'_>, end: End) -> Check
         stays_available(cluster, &killed, cause).await
     };
     available.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
-    if end == End::First && cluster.apply(&killed, NodeAction::Start).await.is_ok() {
+    if end == End::Last {
+        return outlasts_failed_requests(cluster, &killed).await;
+    }
+    if cluster.apply(&killed, NodeAction::Start).await.is_ok() {
         allow_rejoining(cluster, &killed).await;
     }
     Ok(())
 }
 
-async fn fails_no_write(cluster: &TestCluster<'_>) -> bool {
-    for _ in 0..RELIABLE_WRITES {
+/// A leader that leaks a resource with each request to a `killed` follower works until it has none left. Only a leader that
+/// then stops for good fails, because load can make single writes fail.
+async fn outlasts_failed_requests(cluster: &TestCluster<'_>, killed: &[NodeId]) -> Checked {
+    // Concurrent writers are quicker, but other checks report a leader that cannot cope with them.
+    let writers = if cluster.is_decisive { 1 } else { WRITERS };
+    let deadline = cluster.now() + DRAINING_LIMIT;
+    let results = join_all((0..writers).map(|_| fails_no_write(cluster, DRAINING_WRITES / writers, deadline))).await;
+    if !results.contains(&false) {
+        return Ok(());
+    }
+    let event = format!("after writes began to fail with {} killed", list(killed));
+    await_recovery(cluster, &event).await.map_err(|finding| {
+        finding.with_rule(AVAILABLE).hint(
+            "the first writes without the follower succeed, so each failed request keeps a permit, a connection or a \
+             thread, until the leader has none left",
+        )
+    })
+}
+
+/// Sends `count` writes in turn, but none after a failure or after `deadline`.
+async fn fails_no_write(cluster: &TestCluster<'_>, count: usize, deadline: Duration) -> bool {
+    for _ in 0..count {
         if cluster.write_once(&cluster.new_write()).await.is_err() {
             return false;
+        }
+        if cluster.now() > deadline {
+            break;
         }
     }
     true
@@ -251,6 +279,11 @@ pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
     let rejected = rejects_writes(cluster, &write, patience, NO_QUORUM, cause).await;
     rejected.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
     cluster.apply(&killed, NodeAction::Start).await?;
-    await_recovery(cluster, &format!("after restarting {}", list(&killed))).await?;
+    await_recovery(cluster, &format!("after restarting {}", list(&killed))).await.map_err(|finding| {
+        finding.with_rule("writes must succeed again once the followers are back").hint(
+            "the leader crashes when a request fails, stops using a failed follower, keeps a broken connection or a \
+             lock, or a restarted follower rejects writes because it missed earlier ones",
+        )
+    })?;
     if overwrites { survives_overwrite(cluster, &earlier, &write).await } else { Ok(()) }
 }

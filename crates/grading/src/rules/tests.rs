@@ -107,6 +107,16 @@ fn a_failed_overwrite_may_be_kept_or_undone_but_must_not_delete_the_key() {
 }
 
 #[test]
+fn a_leader_that_runs_out_of_permits_fails_spare_follower() {
+    for is_decisive in [false, true] {
+        let judge = |design| attempt(CheckName::SpareFollower, 2, design, is_decisive).0;
+        assert_eq!(judge(Design { permits: 100, ..SOUND }), "fails");
+        assert_eq!(judge(SOUND), "passes");
+        assert_eq!(judge(Design { fails: |number, _| (80..85).contains(&number), ..SOUND }), "passes");
+    }
+}
+
+#[test]
 fn only_a_shared_store_fails_own_copies() {
     for (storage, lag_ms, expected) in [
         (Storage::Own, [0, 0, 0], "passes"),
