@@ -84,7 +84,8 @@ pub(super) async fn delays_follow_the_range(cluster: &TestCluster<'_>) -> Checke
             Err(_) => failures += 1,
         }
         if let Some(verdict) = judge(&samples, bounds) {
-            return describe(verdict, format!("{MAX_WRITES} writes in turn at W = {}, {setting}", cluster.quorum));
+            let sent = format!("{MAX_WRITES} writes in turn at W = {}, {setting}", cluster.quorum);
+            return describe(verdict, sent, cluster.is_saturated());
         }
     }
 }
@@ -143,9 +144,14 @@ async fn observe(
     }
 }
 
-fn describe(verdict: Verdict, sent: String) -> Checked {
+fn describe(verdict: Verdict, sent: String, is_saturated: bool) -> Checked {
     let (got, cause) = match verdict {
-        Verdict::Correct => return Ok(()),
+        Verdict::Coarse if is_saturated => {
+            let why = "reads were too slow to measure the delay while every CPU was busy; repeat the check on an idle machine";
+            return Err(Finding::Overloaded(why.to_owned()));
+        }
+        // If the nodes' own reads are slow, no other attempt can measure the delay more closely.
+        Verdict::Correct | Verdict::Coarse => return Ok(()),
         Verdict::ReadsTooSlow => {
             return Err(Finding::NotJudged("the followers' reads are too slow to measure the delay".into()));
         }
@@ -192,4 +198,16 @@ fn describe(verdict: Verdict, sent: String) -> Checked {
         ),
     };
     Err(Finding::suspected(sent, got, DELAY_RULE).hint(cause))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_coarse_measurement_is_inconclusive_on_a_saturated_machine() {
+        assert!(matches!(describe(Verdict::Coarse, String::new(), true), Err(Finding::Overloaded(_))));
+        assert_eq!(describe(Verdict::Coarse, String::new(), false), Ok(()));
+        assert_eq!(describe(Verdict::Correct, String::new(), true), Ok(()));
+    }
 }

@@ -14,6 +14,8 @@ const MIN_ARRIVALS: usize = 20;
 const DOUBT_WEIGHT: usize = 3;
 /// A correct leader's arrivals look too wide in fewer writes than this.
 const SUSPICIOUS_WRITES: usize = 4;
+/// Rounds that usually take longer than this share of the range's width can hide a wrong range.
+const COARSE_ROUND: f64 = 0.4;
 const JITTER_MS: f64 = 30.0;
 /// The time by which even the quickest arrival may exceed the maximum delay.
 const PROCESSING_MS: f64 = 100.0;
@@ -79,6 +81,8 @@ pub(super) enum Verdict {
     },
     /// The followers store every write in the same order.
     FixedOrder,
+    /// The writes are delayed and show no fault, but the rounds were slow enough to hide one.
+    Coarse,
     ReadsTooSlow,
 }
 
@@ -179,7 +183,8 @@ pub(super) fn judge(samples: &[Sample], bounds: Bounds) -> Option<Verdict> {
         is_together || sample.is_early(bounds) || sample.exceeds_maximum(bounds)
     });
     let needed = MIN_ARRIVALS.div_ceil(followers).max(4) + DOUBT_WEIGHT * doubtful.count();
-    if samples.len() >= needed && orders.reversed * 5 >= orders.total {
+    let is_coarse = are_coarse(samples, bounds);
+    if !is_coarse && samples.len() >= needed && orders.reversed * 5 >= orders.total {
         return Some(Verdict::Correct);
     }
     if samples.len() < MAX_WRITES {
@@ -192,9 +197,15 @@ pub(super) fn judge(samples: &[Sample], bounds: Bounds) -> Option<Verdict> {
     Some(match fault {
         Some(fault) => fault,
         None if orders.is_fixed(followers) => Verdict::FixedOrder,
-        None if is_delayed => Verdict::Correct,
-        None => Verdict::ReadsTooSlow,
+        None if !is_delayed => Verdict::ReadsTooSlow,
+        None if is_coarse => Verdict::Coarse,
+        None => Verdict::Correct,
     })
+}
+
+fn are_coarse(samples: &[Sample], bounds: Bounds) -> bool {
+    let coarse = samples.iter().filter(|sample| sample.round_ms > bounds.width_ms() * COARSE_ROUND);
+    coarse.count() * 2 > samples.len()
 }
 
 fn too_early(samples: &[Sample], bounds: Bounds) -> Option<Verdict> {

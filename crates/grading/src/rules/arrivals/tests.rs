@@ -13,7 +13,9 @@ struct Machine {
 }
 
 const IDLE: Machine = Machine { round_ms: 4.0, jitter_ms: 10.0 };
+const LOADED: Machine = Machine { round_ms: 150.0, jitter_ms: 30.0 };
 const BUSY: Machine = Machine { round_ms: 250.0, jitter_ms: 40.0 };
+const SATURATED: Machine = Machine { round_ms: 500.0, jitter_ms: 200.0 };
 
 /// Random numbers between 0 and 1 for one replication request.
 struct Draws {
@@ -65,7 +67,7 @@ fn misses(leader: Leader, machine: Machine, expected: &[&str]) -> usize {
 }
 
 #[test]
-fn correct_leaders_pass_at_any_load() {
+fn correct_leaders_are_not_accused_at_any_load() {
     let leaders: [(&str, Leader); 4] = [
         ("plain", |draws| delay(draws.own)),
         ("slow", |draws| delay(draws.own) + 300.0),
@@ -73,9 +75,9 @@ fn correct_leaders_pass_at_any_load() {
         ("periodic batches", |draws| delay(draws.own) + 500.0 * draws.per_write),
     ];
     for (name, leader) in leaders {
-        for machine in [IDLE, BUSY, Machine { round_ms: 500.0, jitter_ms: 200.0 }] {
+        for (machine, expected) in [(IDLE, "Correct"), (LOADED, "Correct"), (BUSY, "Coarse"), (SATURATED, "Coarse")] {
             // The grader repeats a failed attempt.
-            let missed = misses(leader, machine, &["Correct"]);
+            let missed = misses(leader, machine, &[expected]);
             assert!(missed <= 2, "{name} failed {missed} attempts on {machine:?}");
         }
     }
@@ -94,9 +96,15 @@ fn faulty_leaders_are_recognized_and_mostly_also_on_a_busy_machine() {
         ("one delay per follower", |draws| delay(draws.per_follower), &["FixedOrder", "Simultaneous"]),
     ];
     let missed = leaders.map(|(name, leader, expected)| {
-        (name, misses(leader, IDLE, expected), 100 - misses(leader, BUSY, &["Correct"]))
+        (name, misses(leader, IDLE, expected), 100 - misses(leader, BUSY, &["Correct", "Coarse"]))
     });
     assert!(missed.iter().all(|(_, idle, busy)| *idle <= 1 && *busy <= 25), "{missed:?}");
+    for (name, leader, _) in leaders {
+        for machine in [LOADED, BUSY, SATURATED] {
+            let passed = 100 - misses(leader, machine, &["Correct"]);
+            assert!(passed <= 5, "{name} passed {passed} attempts on {machine:?}");
+        }
+    }
     let default_maximum = misses(|draws| 450.0 + 550.0 * draws.own, IDLE, &["Wide"]);
     assert!(default_maximum <= 2, "{default_maximum}");
 }
