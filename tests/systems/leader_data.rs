@@ -162,7 +162,7 @@ fn hang_up_fails_only_for_the_effects_of_a_disconnect() {
 
 #[test]
 #[ignore = "needs python"]
-fn replication_runs_first_and_its_nodes_serve_no_other_check() {
+fn replication_runs_first_and_passes_on_no_damaged_nodes() {
     let lab = Lab::new(&format!("{CONFIG}{READ}"));
     submit(&lab, "", "jams");
     let ended = conformance(&lab, "--only read-after-write,replication");

@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
 
+use labctl_core::config::CheckName;
 use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
 use labctl_run::nodes::are_independent;
 use labctl_run::systems::system_of;
@@ -75,7 +76,7 @@ impl GradingRun<'_> {
         for check in checks {
             for quorum in supported.of(check) {
                 self.known().sheet.add(check.name, quorum);
-                steps.push(Step::new(check, quorum, check.delays_at(quorum, &self.candidate.experiment)));
+                steps.push(Step::new(check, quorum, self.delays_of(check, quorum)));
             }
         }
         // The step at W = 0 follows that of the same check at W = 1.
@@ -83,6 +84,17 @@ impl GradingRun<'_> {
             (step.delays == Delays::Measured, step.quorum.get().max(1), step.delays, step.check.impact)
         });
         steps
+    }
+
+    /// If the assignment has no longer range than the short one, one cluster can serve all checks at W = 1. `replication`
+    /// still runs first and alone.
+    fn delays_of(&self, check: &Check, quorum: Quorum) -> Delays {
+        match check.delays_at(quorum, &self.candidate.experiment) {
+            Delays::Long if self.candidate.long_delay.is_none() && check.name != CheckName::Replication => {
+                Delays::Short
+            }
+            delays => delays,
+        }
     }
 
     fn allows_overlap(&self, jobs: Option<NonZeroU32>) -> bool {

@@ -19,7 +19,7 @@ const RESPONSE_LIMIT: Duration = Duration::from_secs(30);
 
 /// No follower loses an acknowledged write. Other checks report the writes that fail or get no response.
 ///
-/// Sets `is_spent`, because messages may still be queued afterwards.
+/// Sets `is_spent` unless every write has succeeded and reached every follower, because messages may then still be queued.
 pub(super) async fn concurrent_writes(cluster: &TestCluster<'_>, is_spent: &mut bool) -> Checked {
     if !can_replace_nodes(cluster.experiment) {
         return Ok(());
@@ -41,6 +41,7 @@ pub(super) async fn concurrent_writes(cluster: &TestCluster<'_>, is_spent: &mut 
     if !shortfall.unreadable.is_empty() {
         return Err(Finding::NotJudged(format!("{} could not be read after {sent}", list(&shortfall.unreadable))));
     }
+    *is_spent = !failed.is_empty() || !shortfall.gaining.is_empty();
     Ok(())
 }
 

@@ -177,6 +177,28 @@ fn only_a_successful_read_shows_a_loss() {
 }
 
 #[test]
+fn the_nodes_serve_further_checks_only_after_a_complete_batch() {
+    let is_spent = |script| {
+        let check = async |clock| {
+            let nodes = Nodes { script, clock, received: Mutex::default() };
+            let experiment = Experiment { followers: Followers::constant(2), ..Experiment::default() };
+            let cluster = TestCluster::new(&nodes, &experiment, Quorum::constant(1), &nodes, clock);
+            let mut is_spent = false;
+            sequential_writes(&cluster).await.unwrap();
+            concurrent_writes(&cluster, &mut is_spent).await.unwrap();
+            is_spent
+        };
+        Clock::simulate(check).unwrap()
+    };
+    assert!(!is_spent(SOUND));
+    assert!(is_spent(Script { lag: |position| Duration::from_secs((1 << position) - 1), ..SOUND }));
+    assert!(is_spent(Script {
+        write: |position| if position == 3 { Request::Hangs } else { Request::Succeeds },
+        ..SOUND
+    }));
+}
+
+#[test]
 fn a_very_slow_leader_receives_the_batch_too() {
     assert_eq!(run(Script { sequential_latency: Duration::from_secs(2), ..LOSSY }), (lost_on_f2(2), 22, 69));
 }
