@@ -78,6 +78,17 @@ impl<'a> Lane<'a> {
         Self { overlap, cluster: self.cluster.take(), retired: self.retired.take(), ..Self::new(self.run) }
     }
 
+    /// Continues with the nodes of a branch. This lane must have none.
+    pub(super) fn take_over(&mut self, branch: Self) {
+        *self = Self { overlap: Overlap::default(), is_blocked: false, ..branch };
+    }
+
+    /// Starts the nodes for the first attempt at `step`. That attempt reports or repeats a start that fails.
+    pub(super) async fn prepare(&mut self, step: &Step) -> anyhow::Result<()> {
+        let setup = Setup { quorum: step.quorum, delays: step.delays, seed: self.run.seed, is_decisive: false };
+        self.ensure_cluster(setup).await.map(drop)
+    }
+
     /// Continues with the backend and the nodes of discovery. Intact nodes serve the first checks at W = 1.
     pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) {
         let backend = self.run.backend.get_or_init(|| backend);

@@ -1,8 +1,8 @@
 //! Plans the checks of one candidate: which W each runs at, and which clusters run at the same time.
 //!
 //! The required checks that need long delays run first and alone, because load can hide cancelled replication. Then
-//! each W has a [`Lane`] of its own. The checks that these lanes could not decide, and those that measure the leader's
-//! timing, run at the end, alone.
+//! each W and delay range has a [`Lane`] of its own. The checks that these lanes could not decide, and those that measure
+//! the leader's timing, run at the end, alone. The nodes for that measurement start while the last lanes finish.
 
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
@@ -19,6 +19,28 @@ use crate::checks::{Check, CheckedQuorum, Coverage, Delays, PRECONDITION};
 use crate::schedule::{Demand, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
+
+/// The work of a lane that may overlap with others.
+enum Task {
+    Check(Vec<Step>),
+    /// Starts the nodes for a step that will run alone.
+    Prepare(Step),
+}
+
+enum Outcome<'a> {
+    /// The steps that must be repeated alone.
+    Undecided(Vec<Step>),
+    Prepared(Box<Lane<'a>>),
+}
+
+impl Task {
+    async fn run(self, mut lane: Lane<'_>) -> anyhow::Result<Outcome<'_>> {
+        match self {
+            Self::Check(steps) => lane.finish(steps).await.map(Outcome::Undecided),
+            Self::Prepare(step) => lane.prepare(&step).await.map(|()| Outcome::Prepared(Box::new(lane))),
+        }
+    }
+}
 
 impl GradingRun<'_> {
     /// No node is running when this returns.
@@ -58,7 +80,7 @@ impl GradingRun<'_> {
             let alone = steps.iter().take_while(|step| step.delays == Delays::Long && step.check.is_required).count();
             let others = steps.split_off(alone);
             lane.run(steps).await?;
-            steps = self.run_concurrently(others, lane, jobs).await?;
+            steps = self.run_concurrently(others, measured.first(), lane, jobs).await?;
             if !steps.is_empty() && !self.stop.is_cancelled() {
                 self.notify("repeating, one cluster at a time, the checks that load may have affected");
             }
@@ -105,27 +127,33 @@ impl GradingRun<'_> {
         }
     }
 
-    /// The first lane takes over the nodes of `previous`. Returns the steps that must be repeated alone.
+    /// The first lane takes over the nodes of `main`, which gets new ones for the step `next`. Returns the steps that must
+    /// be repeated alone.
     async fn run_concurrently(
         &self,
         steps: Vec<Step>,
-        previous: &mut Lane<'_>,
+        next: Option<&Step>,
+        main: &mut Lane<'_>,
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<Step>> {
-        let mut lanes: Vec<Vec<Step>> = steps.chunk_by(|a, b| a.quorum == b.quorum).map(<[Step]>::to_vec).collect();
-        // A long lane that started last would run on alone.
-        lanes.sort_by_key(|steps| Reverse(steps.len()));
-        let mut scheduler = Scheduler::new(lanes, jobs, Demand::CLUSTER);
+        let mut lanes: Vec<&[Step]> = steps.chunk_by(|a, b| (a.quorum, a.delays) == (b.quorum, b.delays)).collect();
+        // The nodes of `main` have long delays if any step needs them. A lane with many steps that started last would run
+        // on alone.
+        lanes.sort_by_key(|steps| (steps[0].delays, Reverse(steps.len())));
+        let mut tasks: Vec<Task> = lanes.into_iter().map(|steps| Task::Check(steps.to_vec())).collect();
+        tasks.extend(next.cloned().map(Task::Prepare));
+        let mut scheduler = Scheduler::new(tasks, jobs, Demand::CLUSTER);
         let mut undecided = Vec::new();
         loop {
-            scheduler.start_due(|steps, overlap| previous.branch(overlap).finish(steps));
+            scheduler.start_due(|task, overlap| task.run(main.branch(overlap)));
             if scheduler.is_idle() {
                 undecided.sort_by_key(|step: &Step| step.quorum);
                 return Ok(undecided);
             }
             match scheduler.next().await {
                 None => {}
-                Some(Ok(steps)) => undecided.extend(steps),
+                Some(Ok(Outcome::Undecided(steps))) => undecided.extend(steps),
+                Some(Ok(Outcome::Prepared(lane))) => main.take_over(*lane),
                 Some(Err(error)) => {
                     self.stop.cancel();
                     scheduler.drain().await;
