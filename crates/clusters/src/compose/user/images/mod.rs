@@ -63,7 +63,8 @@ pub(in crate::compose) fn user_file_images(
     let plan = Plan::new(&config, active.keys().map(String::as_str).collect_btree());
     let mut sources = BTreeMap::new();
     for (name, _) in file.services() {
-        sources.insert(name, plan.source_of(name, config["services"][name]["image"].as_str()));
+        let source = plan.source_of(name, config["services"][name]["image"].as_str());
+        sources.insert(name, source.map(|source| plan.first_equal(source)));
     }
     let rounds = plan.rounds(sources.values().flatten().copied().collect())?;
     build_all(docker, file, &plan, &rounds, notify, cancel)?;

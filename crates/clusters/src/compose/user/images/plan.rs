@@ -35,6 +35,18 @@ impl<'a> Plan<'a> {
         }
     }
 
+    /// The first active service whose build equals that of `service`. The nodes usually share one definition, and each
+    /// build takes time even if it is cached.
+    pub(super) fn first_equal(&self, service: &'a str) -> &'a str {
+        let recipe = &self.recipes[service];
+        let mut active = self.recipes.iter().filter(|(name, _)| self.active.contains(*name));
+        let equal = active.find(|(_, other)| {
+            ["build", "platform"].iter().all(|key| other.service[key] == recipe.service[key])
+                && self.bases(other) == self.bases(recipe)
+        });
+        equal.map_or(service, |(name, _)| name)
+    }
+
     /// The active services that build an image. Compose builds a service after its dependencies, so the last one decides.
     fn builders_of(&self, image: &str) -> Vec<&'a str> {
         let builders =
@@ -166,6 +178,19 @@ mod tests {
         assert_eq!(rounds(&services), "other; node");
         services["node"]["image"] = json!("python");
         assert_eq!(rounds(&services), "node");
+    }
+
+    #[test]
+    fn equal_builds_are_made_once() {
+        let node = built(None, "FROM python");
+        let mut services = json!({ "off": node, "p": node, "q": node, "r": node, "s": node, "t": node });
+        services["q"]["image"] = json!("kv");
+        services["r"]["build"]["args"] = json!({ "ROLE": "leader" });
+        services["s"]["platform"] = json!("linux/arm64");
+        services["t"]["depends_on"] = json!({ "u": {} });
+        services["u"] = built(Some("python"), "FROM python\nUSER nobody");
+        let config = json!({ "name": "lab", "services": services });
+        assert_eq!(["p", "q", "r", "s", "t"].map(|name| plan(&config).first_equal(name)), ["p", "p", "r", "s", "t"]);
     }
 
     #[test]
