@@ -142,6 +142,15 @@ fn read_after_write_checks_only_the_acknowledged_values() {
 
 #[test]
 #[ignore = "needs python"]
+fn a_filter_that_labctl_cannot_run_fails_no_node() {
+    let lab = Lab::new(&format!("{CONFIG}{}", READ.replace("'.value'", "'def f: 1 + f; f'")));
+    submit(&lab, "", "sound");
+    let ended = conformance(&lab, "--only read-after-write");
+    assert!(ended.code == Some(4) && ended.stdout.contains("labctl cannot read the responses"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
 fn hang_up_fails_only_for_the_effects_of_a_disconnect() {
     thread::scope(|scope| {
         for (mode, expected) in [

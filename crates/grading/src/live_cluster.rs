@@ -16,7 +16,7 @@ use labctl_run::machine::CpuTicks;
 use labctl_run::nodes::{FaultInjector, SharedCluster, await_exit, check_nodes};
 use labctl_run::probe::{PriorStarts, Trial};
 use labctl_run::start::formation::Formation;
-use labctl_run::systems::{Clock, system_of};
+use labctl_run::systems::{Clock, SessionError, system_of};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -127,10 +127,20 @@ impl LiveCluster {
             Err(cluster.out_of_time(CHECK_TIMEOUT))
         });
         self.written = cluster.written.into_inner();
+        if let Some(failure) = self.filter_failure() {
+            self.observed.is_spent = true;
+            return Err(Finding::NotJudged(truncate_lines(&format!("labctl cannot read the responses: {failure}"))));
+        }
         match result {
             Ok(()) => Ok(()),
             Err(finding) => Err(self.add_log(finding).await.edit(|broken| broken.got = truncate_lines(&broken.got))),
         }
+    }
+
+    /// An HTTP session ends if labctl cannot run a filter of the mapping, for example at the machine's limit of processes.
+    /// Every later request then fails without being sent, which is no evidence about the nodes.
+    fn filter_failure(&self) -> Option<SessionError> {
+        if self.experiment.system.kind.as_str() == "http" { self.injector.session.failure() } else { None }
     }
 
     /// Adds the log of a node that has crashed or failed to serve a request, unless labctl killed it. A check that was
