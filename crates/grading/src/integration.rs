@@ -166,7 +166,7 @@ impl<'a> IntegrationRun<'a> {
     }
 
     /// If the machine has room, attempts the tests with one cluster per W at the same time, and returns the positions of
-    /// those that passed. Load may have caused any other result, so it does not count. The cluster at W = 1 keeps running.
+    /// those that passed. Load may have caused any other result, so it does not count.
     async fn pass_concurrently(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<usize>> {
         let groups: Vec<_> = tests.chunk_by(|(_, a), (_, b)| a.at == b.at).collect();
         let [first, others @ ..] = &groups[..] else { return Ok(Vec::new()) };
@@ -179,7 +179,7 @@ impl<'a> IntegrationRun<'a> {
                 .iter()
                 .map(|group| Self { cluster: None, formation: self.formation.clone(), ..*self }.pass_and_stop(group)),
         );
-        let (first, others) = join(self.pass(first), others).await;
+        let (first, others) = join(self.pass_and_keep_if_needed(first), others).await;
         let mut passed = first?;
         for group in others {
             passed.extend(group?);
@@ -204,6 +204,15 @@ impl<'a> IntegrationRun<'a> {
                 break;
             }
             passed.push(*position);
+        }
+        Ok(passed)
+    }
+
+    /// A user's node still gets the `one-key` check, and a test that did not pass is repeated.
+    async fn pass_and_keep_if_needed(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<usize>> {
+        let passed = self.pass(tests).await?;
+        if is_labnode(self.experiment) && passed.len() == tests.len() {
+            self.stop_cluster().await?;
         }
         Ok(passed)
     }
