@@ -118,6 +118,7 @@ fn a_source_file_that_changes_during_the_runs_is_named_once() {
     assert_eq!(changed.matches(WARNING).count(), 1, "{changed}");
     let kept = output(&lab, "labctl run 1,2 --resume --no-report", 0);
     assert!(kept.matches("(kept)").count() == 2 && !kept.contains(WARNING), "{kept}");
+    assert!(output(&lab, "labctl run 2 --resume --no-report", 0).contains("(kept)"));
 }
 
 #[test]

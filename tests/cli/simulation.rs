@@ -69,3 +69,10 @@ fn an_asynchronous_leader_that_is_killed_at_a_write_loses_every_acknowledged_wri
     assert!((41..=50).contains(&acknowledged), "{acknowledged} writes succeeded before write 50");
     assert!(run.failover.unwrap().held.unwrap().store.is_empty());
 }
+
+#[test]
+fn an_experiment_with_limits_can_be_resumed() {
+    let lab = Lab::new("default = 'a'\n[experiment.a]\nbackend = 'sim'\nexpect = { p99_ms = 1500, survive = 1 }\n");
+    lab.ok(&["run", "1", "--no-report"]);
+    assert_eq!(lab.ok(&["run", "1,2", "--resume", "--no-report"]).matches("(kept)").count(), 1);
+}

@@ -9,11 +9,13 @@ use std::thread;
 
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::{Backend, ClusterError};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::data::{Conditions, DataFolder, Manifest, OutdatedRuns, RunData, seed_of_round};
 use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, ignore_poison};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::Prediction;
+use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::plan::Plan;
@@ -233,12 +235,15 @@ impl Round {
 
     fn check_resumable_code(&self) -> anyhow::Result<()> {
         let Some(data) = &self.data else { return Ok(()) };
-        let runs = self.resumable_runs().into_iter().map(|(_, path)| Manifest::load(&path));
-        let runs = runs.collect::<Result<Vec<_>, _>>()?;
-        let fingerprints: Vec<&Fingerprint> = runs.iter().filter_map(Manifest::fingerprint).collect();
+        let quorums: BTreeSet<Quorum> =
+            self.plan.quorums.iter().chain(&self.plan.experiment.quorums).copied().collect_btree();
+        let saved: Vec<Manifest> =
+            quorums.into_iter().filter_map(|quorum| Manifest::load(&data.run(quorum)).ok()).collect();
+        let fingerprints: Vec<&Fingerprint> = saved.iter().filter_map(Manifest::fingerprint).collect();
         let mut outdated = OutdatedRuns::default();
-        for run in &runs {
-            let mut files = self.changes_since(run, MissingFiles::Count);
+        for (_, path) in self.resumable_runs() {
+            let run = Manifest::load(&path)?;
+            let mut files = self.changes_since(&run, MissingFiles::Count);
             files.extend(run.fingerprint().into_iter().flat_map(|own| own.possible_edits(&fingerprints)));
             outdated.add(run.quorum, files);
         }
@@ -266,10 +271,10 @@ impl Round {
 
     fn check_resumable(&self, path: &Path, earlier: &Manifest, conditions: &Conditions) -> anyhow::Result<()> {
         let mut difference = Conditions::of(earlier).difference(conditions);
-        let (saved, planned) = (&earlier.config, self.experiment.at(earlier.quorum));
-        let is_alike =
-            saved.quorums == planned.quorums && saved.expect == planned.expect && saved.reads == planned.reads;
-        if difference.is_empty() && !is_alike {
+        let planned = self.experiment.at(earlier.quorum);
+        // Comparing the saved form leaves out the limits, which a manifest does not record.
+        let [saved, planned] = [&earlier.config, &planned].map(|side| json!([side.quorums, side.expect, side.reads]));
+        if difference.is_empty() && saved != planned {
             "another value of `quorums`, `expect` or `reads`".clone_into(&mut difference);
         }
         let keep = if self.number == 1 && Conditions::of(earlier).differ_only_in_seed(conditions) {
