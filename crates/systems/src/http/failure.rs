@@ -6,8 +6,8 @@ const SUCCESS_FLAGS: [&str; 2] = ["success", "ok"];
 const STATUS_FIELDS: [&str; 2] = ["status", "result"];
 const FAILURE_WORDS: [&str; 5] = ["error", "fail", "failed", "failure", "timeout"];
 
-/// A success flag decides if there is one, and otherwise a status. An `error` alone counts only without both, because it
-/// may describe a follower that the quorum did not need.
+/// A success flag decides if there is one, and otherwise a status. An `error` counts only as the sole field, because
+/// it may otherwise describe a follower that the quorum did not need.
 pub(super) fn reports_failure(body: &[u8]) -> bool {
     let Ok(Value::Object(fields)) = serde_json::from_slice(body) else { return false };
     if let Some(is_success) = SUCCESS_FLAGS.iter().find_map(|name| fields.get(*name)?.as_bool()) {
@@ -16,7 +16,7 @@ pub(super) fn reports_failure(body: &[u8]) -> bool {
     if let Some(status) = STATUS_FIELDS.iter().find_map(|name| fields.get(*name)?.as_str()) {
         return FAILURE_WORDS.iter().any(|word| status.eq_ignore_ascii_case(word));
     }
-    fields.get("error").and_then(Value::as_str).is_some_and(|error| !error.is_empty())
+    fields.len() == 1 && fields.get("error").and_then(Value::as_str).is_some_and(|error| !error.is_empty())
 }
 
 #[cfg(test)]
@@ -32,9 +32,10 @@ mod tests {
             (r#"{"error":"quorum not reached"}"#, true),
             (r#"{"success":true,"error":"f3 is down"}"#, false),
             (r#"{"status":"ok","error":"f3 is down"}"#, false),
+            (r#"{"acks":2,"error":"f3 is down"}"#, false),
             (r#"{"status":"no error"}"#, false),
             (r#"{"error":null,"followers":[{"ok":false}]}"#, false),
-            (r#"{"error":"","value":"error"}"#, false),
+            (r#"{"error":""}"#, false),
             ("error", false),
             ("", false),
         ] {

@@ -54,7 +54,10 @@ impl WriteRules {
             });
         }
         if self.ok.is_none() && rejected.is_none() && reports_failure(&response.body) {
-            rejected = Some((WriteOutcome::Failed, with_response("the body reports a failure", response)));
+            rejected = Some((
+                WriteOutcome::Failed,
+                with_response("there is no `ok` rule, and the body reports a failure", response),
+            ));
         }
         let mut number = None;
         if let Some(filter) = &self.version

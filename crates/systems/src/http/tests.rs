@@ -197,7 +197,7 @@ fn status_and_filter_determine_the_write_outcome() {
     Unknown None status 200: ok = `.success`: it returned "no", neither true nor false; the response was: {"success":"no"}
     Unknown None status 200: ok = `empty`: it returned nothing; the response was: {}
     Ok None
-    Failed None status 200: the body reports a failure: {"success":false}
+    Failed None status 200: there is no `ok` rule, and the body reports a failure: {"success":false}
     Ok None
     "#);
 }
