@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::{join_all, try_join_all};
 
-use super::plan::Plan;
+use super::plan::{Plan, is_tagged_value};
 use super::unmeasured::is_unmeasured;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{Snapshot, StoreDump, add_dump};
@@ -98,7 +98,7 @@ impl<'a> Leftovers<'a> {
     pub(super) fn has_grown(&self, dumps: &Snapshot) -> bool {
         let existing: BTreeSet<&SmolStr> = self.existing.values().flat_map(BTreeMap::values).flatten().collect_btree();
         let mut values = dumps.values().flat_map(|dump| dump.store.values());
-        values.any(|value| self.plan.is_from_another_run(value) && !existing.contains(value))
+        values.any(|value| self.plan.is_from_another_run(value) && is_tagged_value(value) && !existing.contains(value))
     }
 
     pub(super) fn removed_from_all(&self, dumps: Snapshot) -> Snapshot {
@@ -188,7 +188,7 @@ mod tests {
     async fn only_a_new_value_of_another_run_shows_a_shared_store() {
         let plan = plan(Some("kqzmbd"));
         let leftovers = leftovers_with(&plan, &[("k1", "v1bcdfgh")], false).await;
-        for (value, expected) in [("v1bcdfgh", false), ("v1kqzmbd", false), ("garbled", false), ("v11bcdfgh", true)] {
+        for (value, expected) in [("v1bcdfgh", false), ("v1kqzmbd", false), ("v57", false), ("v11bcdfgh", true)] {
             let store = [("k1".into(), value.into())].into();
             let dump = StoreDump { node: "f1".to_owned(), role: Role::Follower, store, versions: BTreeMap::new() };
             assert_eq!(leftovers.has_grown(&[(NodeId::Follower(0), dump)].into()), expected, "{value}");
