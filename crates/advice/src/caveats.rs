@@ -7,7 +7,7 @@ use labctl_metrics::in_three_digits;
 use labctl_text::{count, listed};
 
 use crate::evaluate::{QuorumRow, median};
-use crate::gap::Scope;
+use crate::gap::{Gap, Scope};
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
 use crate::workload::{self, RATE_PER_S};
@@ -59,10 +59,19 @@ fn degraded_latency(question: &Question, row: &QuorumRow, nearest: &str) -> Opti
     };
     let limits =
         [("p99", &latency.p99, question.limits.p99_ms), ("median", &latency.median, question.limits.median_ms)];
-    let (name, estimate, _) =
-        limits.into_iter().find(|(_, estimate, limit)| limit.is_some_and(|limit| estimate.lower_ms > limit.get()))?;
-    let value = estimate.finite_ms().map(|ms| format!(" ({})", in_three_digits(ms))).unwrap_or_default();
-    Some(format!("While {nearest} is down, the {name}{value} exceeds your limit."))
+    let has_doubtful_loss = question.replicas.iter().any(|replica| replica.gap.is_some_and(Gap::may_overstate_loss));
+    let mut possible = None;
+    for (name, estimate, limit) in limits {
+        let Some(limit) = limit else { continue };
+        if estimate.lower_ms > limit.get() {
+            let value = estimate.finite_ms().map(|ms| format!(" ({})", in_three_digits(ms))).unwrap_or_default();
+            return Some(format!("While {nearest} is down, the {name}{value} exceeds your limit."));
+        }
+        if has_doubtful_loss && estimate.upper_ms > limit.get() {
+            possible.get_or_insert_with(|| format!("While {nearest} is down, the {name} may exceed your limit."));
+        }
+    }
+    possible
 }
 
 /// How the table was computed.

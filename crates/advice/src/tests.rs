@@ -116,6 +116,18 @@ fn stalls_and_losses_reach_the_p99_only_if_they_coincide() {
 }
 
 #[test]
+fn unanswered_probes_of_the_spare_follower_are_reported_as_a_risk() {
+    use crate::replica::Probe;
+    let probes = (0..300).map(|round| if round % 5 == 0 { Probe::unanswered(2.0) } else { Probe::new(Some(2.0)) });
+    let mut question = cluster("", [2.0, 1.0].map(steady));
+    question.replicas[0].delay =
+        Delay::Probes(probes.zip(0..).map(|(probe, round)| Probe { round, ..probe }).collect());
+    question.replicas[0].gap = Some(crate::gap::Gap::LateReplies);
+    let conditions = with_p99(question, 20.0).conditions;
+    assert!(conditions.contains(&"While db3 is down, the p99 may exceed your limit.".to_owned()), "{conditions:?}");
+}
+
+#[test]
 fn the_cost_of_losing_the_nearest_follower_is_reported() {
     let advice = with_p99(cluster("", [100.0, 1.0].map(steady)), 20.0);
     assert_eq!(advice.conditions, ["While db3 is down, the p99 (100 ms) exceeds your limit."]);
