@@ -119,6 +119,8 @@ fn a_source_file_that_changes_during_the_runs_is_named_once() {
     let kept = output(&lab, "labctl run 1,2 --resume --no-report", 0);
     assert!(kept.matches("(kept)").count() == 2 && !kept.contains(WARNING), "{kept}");
     assert!(output(&lab, "labctl run 2 --resume --no-report", 0).contains("(kept)"));
+    let partial = output(&lab, "rm -r data/W2 && labctl run 1 --rounds 2 --resume --no-report", 0);
+    assert_eq!(partial.matches("(kept)").count(), 2, "{partial}");
 }
 
 #[test]

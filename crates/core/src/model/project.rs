@@ -90,13 +90,13 @@ impl Fingerprint {
         &self.modified
     }
 
-    /// The modified files that the user may have edited, given all `runs` of the experiment. Only a file that is different
-    /// after each of several runs is taken for the nodes' output.
+    /// The modified files that the user may have edited, given all `runs` of the experiment. Only a file that each of
+    /// several runs changed again is taken for the nodes' output.
     pub fn possible_edits(&self, runs: &[&Self]) -> BTreeSet<String> {
         let mut files = self.modified.clone();
         files.retain(|name| {
             let versions: BTreeSet<_> = runs.iter().map(|run| run.files.get(name)).collect_btree();
-            versions.len() < runs.len().max(2)
+            versions.len() < runs.len().max(2) || runs.iter().any(|run| !run.written.contains(name))
         });
         files
     }
@@ -189,6 +189,8 @@ mod tests {
         for (runs, expected) in [
             (&["a=1 b=1 c=1 > a=2 b=1 gen=1"][..], "`a`, `c`"),
             (&["a=1 db=1 > a=2 db=2", "a=1 db=1 > a=2 db=3"], "`a`"),
+            (&["a=1 > a=2", "a=1"], "`a`"),
+            (&["a=1 db=1 > a=1 db=2", "a=1 > a=1 db=1"], ""),
             (&["a=1 > a=1 gen=1", "a=1 > a=1 gen=1"], ""),
         ] {
             let runs: Vec<Fingerprint> = runs.iter().map(|text| run(text)).collect();

@@ -235,10 +235,11 @@ impl Round {
 
     fn check_resumable_code(&self) -> anyhow::Result<()> {
         let Some(data) = &self.data else { return Ok(()) };
-        let quorums: BTreeSet<Quorum> =
-            self.plan.quorums.iter().chain(&self.plan.experiment.quorums).copied().collect_btree();
-        let saved: Vec<Manifest> =
-            quorums.into_iter().filter_map(|quorum| Manifest::load(&data.run(quorum)).ok()).collect();
+        let mut saved = self.saved_manifests(self.number);
+        // One run cannot show that the nodes rewrite a file.
+        if saved.len() == 1 {
+            saved = (1..=self.plan.rounds).flat_map(|number| self.saved_manifests(number)).collect();
+        }
         let fingerprints: Vec<&Fingerprint> = saved.iter().filter_map(Manifest::fingerprint).collect();
         let mut outdated = OutdatedRuns::default();
         for (_, path) in self.resumable_runs() {
@@ -257,6 +258,14 @@ impl Round {
             outdated.files()
         );
         Ok(())
+    }
+
+    /// The readable manifests of round `number`, including those of quorums that the plan omits.
+    fn saved_manifests(&self, number: u32) -> Vec<Manifest> {
+        let Some(data) = self.plan.data.as_ref().map(|data| data.round(number)) else { return Vec::new() };
+        let quorums: BTreeSet<Quorum> =
+            self.plan.quorums.iter().chain(&self.plan.experiment.quorums).copied().collect_btree();
+        quorums.into_iter().filter_map(|quorum| Manifest::load(&data.run(quorum)).ok()).collect()
     }
 
     fn resumable_runs(&self) -> Vec<(Quorum, PathBuf)> {
