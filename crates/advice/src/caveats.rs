@@ -6,7 +6,7 @@ use labctl_core::model::store::Rules;
 use labctl_metrics::in_three_digits;
 use labctl_text::{count, listed};
 
-use crate::evaluate::{QuorumRow, median};
+use crate::evaluate::{QuorumRow, nearest};
 use crate::gap::{Gap, Scope};
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
@@ -15,14 +15,13 @@ use crate::{guarantee, leader_move};
 
 /// The conditions under which `row`, a quorum of the `voters`, meets the limits.
 pub fn conditions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Vec<String> {
-    let nearest = voters.iter().min_by(|a, b| median(a).lower_ms.total_cmp(&median(b).lower_ms));
     let selection = (question.voters().len() < question.replicas.len()).then(|| {
         format!(
             "Count only the followers outside the leader's zone: {}. Choose them again after a failover.",
             listed(voters.iter().map(|voter| &voter.label))
         )
     });
-    let degraded = nearest.and_then(|nearest| degraded_latency(question, row, &nearest.label));
+    let degraded = nearest(voters).and_then(|index| degraded_latency(question, row, &voters[index].label));
     let slow_leader = leader_move::condition(question, voters, row);
     let zone_outage = remote_zone_outage(question, voters, row);
     [slow_leader, selection, failover(question, row), zone_outage, degraded].into_iter().flatten().collect()
@@ -59,7 +58,8 @@ fn degraded_latency(question: &Question, row: &QuorumRow, nearest: &str) -> Opti
     };
     let limits =
         [("p99", &latency.p99, question.limits.p99_ms), ("median", &latency.median, question.limits.median_ms)];
-    let has_doubtful_loss = question.replicas.iter().any(|replica| replica.gap.is_some_and(Gap::may_overstate_loss));
+    let mut gaps = question.replicas.iter().filter_map(|replica| replica.gap);
+    let has_doubtful_loss = gaps.any(|gap| gap.may_overstate_loss() || gap == Gap::InFlight);
     let mut possible = None;
     for (name, estimate, limit) in limits {
         let Some(limit) = limit else { continue };

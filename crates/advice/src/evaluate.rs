@@ -44,6 +44,17 @@ pub(crate) fn median(replica: &Replica) -> Estimate {
     Sampled::new(&[replica]).of_sample(1, 0.5)
 }
 
+/// The index of the responsive follower that has the lowest median. A follower that lost most of its probes comes last,
+/// because the lower bound of its median is low if those probes may only have been late.
+pub(crate) fn nearest(voters: &[&Replica]) -> Option<usize> {
+    let ranks = voters.iter().map(|voter| (is_unresponsive(voter), median(voter).lower_ms));
+    ranks.enumerate().min_by(|(_, a), (_, b)| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1))).map(|(index, _)| index)
+}
+
+fn is_unresponsive(replica: &Replica) -> bool {
+    replica.delay.loss_rate() >= 0.5
+}
+
 /// Shares the preparation of the samples between all W.
 pub(crate) struct Evaluator<'a> {
     question: &'a Question,
@@ -61,11 +72,10 @@ struct Group<'a> {
 impl<'a> Evaluator<'a> {
     pub(crate) fn new(question: &'a Question, voters: &[&'a Replica]) -> Self {
         let group = |replicas: Vec<&'a Replica>| Group { samples: Sampled::new(&replicas), replicas };
-        let medians: Vec<f64> = voters.iter().map(|voter| median(voter).lower_ms).collect();
-        let unresponsive = voters.iter().copied().filter(|voter| voter.delay.loss_rate() >= 0.5).collect();
+        let unresponsive = voters.iter().copied().filter(|voter| is_unresponsive(voter)).collect();
         let mut others = voters.to_vec();
-        if let Some((nearest, _)) = medians.into_iter().enumerate().min_by(|a, b| a.1.total_cmp(&b.1)) {
-            others.remove(nearest);
+        if let Some(index) = nearest(voters) {
+            others.remove(index);
         }
         Self { question, all: group(voters.to_vec()), without_nearest: group(others), unresponsive }
     }

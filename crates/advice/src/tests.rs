@@ -117,14 +117,21 @@ fn stalls_and_losses_reach_the_p99_only_if_they_coincide() {
 
 #[test]
 fn unanswered_probes_of_the_spare_follower_are_reported_as_a_risk() {
+    use crate::gap::Gap;
     use crate::replica::Probe;
-    let probes = (0..300).map(|round| if round % 5 == 0 { Probe::unanswered(2.0) } else { Probe::new(Some(2.0)) });
-    let mut question = cluster("", [2.0, 1.0].map(steady));
-    question.replicas[0].delay =
-        Delay::Probes(probes.zip(0..).map(|(probe, round)| Probe { round, ..probe }).collect());
-    question.replicas[0].gap = Some(crate::gap::Gap::LateReplies);
-    let conditions = with_p99(question, 20.0).conditions;
-    assert!(conditions.contains(&"While db3 is down, the p99 may exceed your limit.".to_owned()), "{conditions:?}");
+    // With most probes unanswered, db2 is not the nearest follower, although its replies are the fastest.
+    for (gap, unanswered_of_five, ms) in
+        [(Gap::LateReplies, 1, 3.0), (Gap::LateReplies, 3, 1.0), (Gap::InFlight, 1, 3.0)]
+    {
+        let probes = (0..300).map(|round| {
+            let probe = if round % 5 < unanswered_of_five { Probe::unanswered(ms) } else { Probe::new(Some(ms)) };
+            Probe { round, ..probe }
+        });
+        let mut question = cluster("", [Delay::Probes(probes.collect()), steady(2.0)]);
+        question.replicas[0].gap = Some(gap);
+        let conditions = with_p99(question, 20.0).conditions;
+        assert!(conditions.contains(&"While db3 is down, the p99 may exceed your limit.".to_owned()), "{conditions:?}");
+    }
 }
 
 #[test]
