@@ -90,15 +90,10 @@ impl Fingerprint {
         &self.modified
     }
 
-    /// The modified files that the user may have edited, given all `runs` of the experiment. Only a file that each of
-    /// several runs changed again is taken for the nodes' output.
+    /// The modified files that the user may have edited, given all `runs` of the experiment. A file counts as the
+    /// nodes' output only if every run rewrote it.
     pub fn possible_edits(&self, runs: &[&Self]) -> BTreeSet<String> {
-        let mut files = self.modified.clone();
-        files.retain(|name| {
-            let versions: BTreeSet<_> = runs.iter().map(|run| run.files.get(name)).collect_btree();
-            versions.len() < runs.len().max(2) || runs.iter().any(|run| !run.written.contains(name))
-        });
-        files
+        self.modified.iter().filter(|name| !is_rewritten_by_each(name, runs)).cloned().collect_btree()
     }
 
     /// The files that differ between two saved fingerprints, except for the nodes' own output.
@@ -129,6 +124,12 @@ impl Fingerprint {
             _ => true,
         })
     }
+}
+
+/// Whether there are at least two runs, and each wrote a different version of `file`.
+fn is_rewritten_by_each(file: &str, runs: &[&Fingerprint]) -> bool {
+    let versions: BTreeSet<_> = runs.iter().map(|run| run.files.get(file)).collect_btree();
+    runs.len() >= 2 && versions.len() == runs.len() && runs.iter().all(|run| run.written.contains(file))
 }
 
 fn is_within(file: &str, folder: &str) -> bool {
