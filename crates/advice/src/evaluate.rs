@@ -16,7 +16,7 @@ pub struct QuorumRow {
     /// The number of followers that count towards the quorum.
     pub followers: u32,
     pub latency: WriteLatency,
-    /// The latency without the follower that has the lowest median. `None` if writes then stop.
+    /// The latency without the nearest follower. `None` if writes then stop.
     pub nearest_down: Option<WriteLatency>,
     /// The number of nodes, including the leader, that can fail without data loss. `None` if there is no guarantee.
     pub failures_without_loss: Option<u32>,
@@ -44,8 +44,8 @@ pub(crate) fn median(replica: &Replica) -> Estimate {
     Sampled::new(&[replica]).of_sample(1, 0.5)
 }
 
-/// The index of the responsive follower that has the lowest median. A follower that lost most of its probes comes last,
-/// because the lower bound of its median is low if those probes may only have been late.
+/// The index of the follower with the lowest median. Unresponsive followers rank last, because probes that may have been
+/// late give their medians a low lower bound.
 pub(crate) fn nearest(voters: &[&Replica]) -> Option<usize> {
     let ranks = voters.iter().map(|voter| (is_unresponsive(voter), median(voter).lower_ms));
     ranks.enumerate().min_by(|(_, a), (_, b)| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1))).map(|(index, _)| index)
