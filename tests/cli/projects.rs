@@ -81,6 +81,26 @@ fn runs_of_different_code_are_never_combined_silently() {
 
 #[test]
 #[ignore = "slow"]
+fn a_run_during_which_the_node_was_edited_is_archived() {
+    let lab = project();
+    // The node stands in for a user who saves a file while it runs.
+    lab.edit("lab4/node.sh", |script| format!("[ ! -e pending ] || cp pending helper.py\n{script}"));
+    output(&lab, "touch helper.py state.js && labctl run 1 --no-report", 0);
+    output(&lab, "echo 1 >pending && labctl run 2 --no-report && rm pending", 0);
+    assert!(!lab.path("lab4/data/aside.1").exists());
+
+    let earlier = [files(&lab.path("lab4/data/W1")), files(&lab.path("lab4/data/W2"))];
+    let terminal = output(&lab, "labctl run all --no-report", 0);
+    assert!(terminal.contains("(another version of `helper.py`) were archived in data/aside.1"), "{terminal}");
+    assert!([files(&lab.path("lab4/data/aside.1/W1")), files(&lab.path("lab4/data/aside.1/W2"))] == earlier);
+
+    // A generator changes the file for all runs of a command, so no run is evidence of an edit.
+    let repeated = output(&lab, "echo 2 >pending && labctl run 1,2 --no-report && labctl run 1 --no-report", 0);
+    assert!(lab.path("lab4/data/W2").exists() && !lab.path("lab4/data/aside.2").exists(), "{repeated}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn rounds_of_different_code_cause_one_warning() {
     let lab = project();
     for (script, warnings) in [

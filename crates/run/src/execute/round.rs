@@ -103,6 +103,20 @@ impl Round {
         self.sources.as_ref().map(|sources| sources.changes_since(run, missing)).unwrap_or_default()
     }
 
+    /// Like [`Self::changes_since`], but includes the files that were edited while `run` was in progress. Its own
+    /// fingerprint takes them for the nodes' output, so the evidence comes from the other `saved` runs.
+    pub(super) fn changes_since_start(&self, run: &Manifest, saved: &[Manifest]) -> BTreeSet<String> {
+        let mut files = self.changes_since(run, MissingFiles::Count);
+        if let Some(modified) = run.fingerprint().map(Fingerprint::modified_files)
+            && !modified.is_empty()
+        {
+            for other in saved {
+                files.extend(self.changes_since(other, MissingFiles::Count).intersection(modified).cloned());
+            }
+        }
+        files
+    }
+
     /// Fails if this machine cannot hold the largest cluster of the round.
     pub(super) fn check_resources(&self, backend: &dyn Backend) -> anyhow::Result<()> {
         let Some(&quorum) = self.plan.quorums.iter().max() else { return Ok(()) };

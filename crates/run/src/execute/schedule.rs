@@ -229,10 +229,11 @@ impl<O: Observer> Attempt<'_, O> {
         let Round { plan, experiment, data: Some(data), .. } = self.round.as_ref() else { return Ok(None) };
         ExperimentTests::adopt_from_runs(data)?;
         let conditions = self.round.conditions(self.backend.as_ref());
+        let saved = data.manifests();
         let new = NewRuns {
             name: &plan.name,
             conditions: &conditions,
-            changes_since: &|run| self.round.changes_since(run, MissingFiles::Count),
+            changes_since: &|run| self.round.changes_since_start(run, &saved),
         };
         let mut placement = Placement::survey(data, &plan.quorums, new, plan.resume)?;
         // A plan without tests is a list of W, which keeps the other runs.
