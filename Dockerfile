@@ -1,7 +1,7 @@
 # labctl with a Docker client, for computers without Rust. docs/platforms.md describes its use.
 
 # Rust with a C compiler and glibc.
-ARG RUST=rust:1.95-slim
+ARG RUST=rust:1.100-slim
 # The Docker client with its Compose and buildx plugins, and Git.
 ARG BASE=docker:28-cli
 

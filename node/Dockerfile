@@ -1,7 +1,7 @@
 # Compiles labnode into an image that contains a single static binary, with no shell or libc.
 # On Linux, labctl does not need this file, because it builds the image from its own executable.
 
-FROM rust:1.95-slim AS build
+FROM rust:1.100-slim AS build
 WORKDIR /labctl
 # Cargo reads every manifest of the workspace and checks that its targets exist, but compiles only labnode.
 COPY . .

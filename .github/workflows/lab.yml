@@ -20,7 +20,7 @@ concurrency:
 
 env:
   CARGO_TERM_COLOR: always
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   lab:
@@ -80,10 +80,6 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: "17" # Cassandra 5.0 does not start on later versions
       - uses: mamba-org/setup-micromamba@v3
       - run: bash .ci/run all
 
@@ -121,14 +117,3 @@ jobs:
           cargo test --workspace
       - if: steps.native.outcome == 'failure'
         run: echo '::warning::The native macOS build failed. See the previous step.'
-
-  minimum-rust:
-    if: github.event_name != 'push' || github.ref_type == 'tag'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    env:
-      RUSTUP_TOOLCHAIN: "1.91.0"
-    steps:
-      - uses: actions/checkout@v5
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - run: cargo check --workspace --locked

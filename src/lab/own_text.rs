@@ -31,7 +31,7 @@ pub(crate) fn hint(paths: &Paths) -> Option<String> {
     if file(paths).exists() {
         return None;
     }
-    let place = if project(paths) == "" { Path::new("the current directory") } else { project(paths) }.display();
+    let place = if project(paths).is_empty() { Path::new("the current directory") } else { project(paths) }.display();
     Some(match similar_file(&Path::new(".").join(project(paths)), Notes::FILE) {
         Some(similar) => format!("To include {similar} in the report, rename it to {}.", Notes::FILE),
         None => format!("To add your own text, listings and images, write {} in {place}.", Notes::FILE),

@@ -1,7 +1,6 @@
 //! Checks the dependency rules inside each crate. Cargo enforces those between crates.
 //!
 //! The sources are parsed with `syn`. Test code and paths inside macro calls are not checked.
-#![expect(clippy::expect_used, clippy::panic, reason = "a test may panic")]
 
 mod cycles;
 mod enumerations;

@@ -1,5 +1,4 @@
 //! End-to-end tests of the command line, on local processes and in virtual time.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advised_experiment;
 mod advised_histogram;

@@ -40,7 +40,7 @@ fn experiment() -> Experiment {
 
 /// Prints where the tests run, unless that has been printed before. CI reads these lines.
 fn announce(backend: &str, once: &Once) {
-    #[expect(clippy::explicit_write, reason = "the test harness would capture `eprintln!`")]
+    // The test harness would capture `eprintln!`.
     once.call_once(|| writeln!(io::stderr(), "lab tests run on {backend}").unwrap());
 }
 

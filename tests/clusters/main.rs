@@ -1,5 +1,4 @@
 //! Tests of the backends that run nodes, and the five integration tests of the lab assignment.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod docker;
 mod lab;

@@ -1,7 +1,6 @@
 //! Faulty leaders are detected both by the conformance checks and by the report's diagnosis.
 //!
 //! All of them run in virtual time. One also runs on real processes.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod designs;
 #[path = "../../node/examples/known-bad-node/mistakes.rs"]

@@ -1,5 +1,4 @@
 //! Tests of configuration and saved data that need several crates, and the generated reference pages.
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 
 mod config_faults;
 mod config_file;

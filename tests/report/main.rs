@@ -1,5 +1,4 @@
 //! End-to-end tests of report rendering.
-#![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test may panic")]
 
 mod altered;
 mod assumptions;

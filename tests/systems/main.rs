@@ -1,6 +1,5 @@
 //! End-to-end tests of databases, HTTP nodes and adapters as systems under test. Most are in the second tier of
 //! docs/testing.md, which runs only with `--ignored`.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod adapter;
 mod adapter_nodes;

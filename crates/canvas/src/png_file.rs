@@ -28,9 +28,9 @@ pub(crate) fn encode(pixels: &[u8], width: usize, height: usize) -> Result<Vec<u
     let mut file = Vec::new();
     let mut encoder = png::Encoder::new(&mut file, width as u32, height as u32);
     encoder.set_color(png::ColorType::Rgb);
-    // The default setting is faster, but produces files twenty times as large.
-    encoder.set_compression(png::Compression::Default);
-    encoder.set_filter(png::FilterType::NoFilter);
+    // `Fast` produces files twenty times as large.
+    encoder.set_compression(png::Compression::Balanced);
+    encoder.set_filter(png::Filter::NoFilter);
     encoder.write_header().and_then(|mut image| image.write_image_data(pixels))?;
     Ok(file)
 }

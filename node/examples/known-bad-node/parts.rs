@@ -1,6 +1,6 @@
 //! The parts from which altered leaders are built.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::HashMap;
 use std::hash::Hash;

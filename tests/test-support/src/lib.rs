@@ -4,7 +4,6 @@
 //! files of a run. Tests that need an external tool call [`require`] first. `docs/testing.md` describes the two tiers.
 //!
 //! Every helper panics on failure, which fails the calling test.
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a panic fails the calling test")]
 
 pub mod broken;
 pub mod docker;

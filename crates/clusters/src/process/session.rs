@@ -32,7 +32,6 @@ const UNSTARTABLE: u8 = 127;
 const SIGNALLED: i32 = 128;
 
 /// Runs a program until it and its descendants have exited, and returns the program's exit code.
-#[must_use]
 pub fn supervise_session(program: &OsString, arguments: &[OsString]) -> ExitCode {
     match start(|| spawn(program, arguments)) {
         Ok((child, sender, events)) => {

@@ -118,7 +118,6 @@ pub(super) fn end_all(child: Pid, events: &Receiver<SupervisorEvent>) -> Result<
 }
 
 /// Supervises a program until it and its descendants have exited.
-#[must_use]
 pub fn supervise(supervision: Supervision, program: &OsString, arguments: &[OsString]) -> ExitCode {
     let ((child, drain), sender, events) = match start(|| spawn(supervision.user, program, arguments)) {
         Ok(started) => started,

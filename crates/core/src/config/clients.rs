@@ -81,7 +81,10 @@ impl fmt::Display for Clients {
 
 ranged_number!(
     /// The fraction of operations that are reads.
-    ReadShare, "the read share", "a fraction", 0.0..=0.99
+    ReadShare,
+    "the read share",
+    "a fraction",
+    0.0..=0.99
 );
 
 /// The nodes that serve the workload's reads.

@@ -54,7 +54,9 @@ impl CheckName {
 ranged_integer!(
     /// The points awarded for passing a check.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    Points(u32), "points", 0..=1_000
+    Points(u32),
+    "points",
+    0..=1_000
 );
 
 settings! {

@@ -92,7 +92,10 @@ impl Probing {
 
 ranged_number!(
     /// The polling interval in milliseconds, from 1 ms to one minute.
-    ProbeInterval, "a time", "a number of milliseconds", 1.0..=60_000.0
+    ProbeInterval,
+    "a time",
+    "a number of milliseconds",
+    1.0..=60_000.0
 );
 
 impl ProbeInterval {

@@ -8,17 +8,23 @@ ranged_integer!(
     /// W: the number of followers that must acknowledge a write before the client gets a response. 0 means asynchronous
     /// replication.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    Quorum(u32), "a write quorum", 0..=99
+    Quorum(u32),
+    "a write quorum",
+    0..=99
 );
 ranged_integer!(
     /// N: the number of followers.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    Followers(u32), "the number of followers", 1..=99
+    Followers(u32),
+    "the number of followers",
+    1..=99
 );
 ranged_integer!(
     /// R: the number of followers that a read queries.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    ReadQuorum(u32), "a read quorum", 1..=99
+    ReadQuorum(u32),
+    "a read quorum",
+    1..=99
 );
 
 impl Quorum {

@@ -230,8 +230,7 @@ proptest! {
         let run = writes.iter().cloned().fold(RunBuilder::new(quorum), RunBuilder::write).build();
         let result = RunConsistency::of(&run);
         for (consistency, until_us) in [(&result.at_last_ack, run.manifest.load_us.get()), (&result.settled, u64::MAX)] {
-            for follower in 0..5 {
-                let cell = &consistency.cells[follower];
+            for (follower, cell) in consistency.cells[..5].iter().enumerate() {
                 prop_assert_eq!((cell.state, cell.cause.map(kind)), model(&writes, follower, until_us), "f{}", follower + 1);
             }
         }

@@ -243,9 +243,9 @@ impl AdapterResponse {
         has_versions: bool,
     ) -> Result<Option<Version>, String> {
         match self.version(fields, name)? {
-            Some(version) => Ok(Some(version).filter(|_| has_versions)),
-            None if has_versions => Err(self.field_error(name, "an integer, since the system has versions = true")),
-            None => Ok(None),
+            _ if !has_versions => Ok(None),
+            Some(version) => Ok(Some(version)),
+            None => Err(self.field_error(name, "an integer, since the system has versions = true")),
         }
     }
 

@@ -160,7 +160,6 @@ struct FilterJob {
 }
 
 /// Runs filters until standard input ends.
-#[must_use]
 pub fn run_worker() -> ExitCode {
     let memory = MEMORY_MIB << 20;
     let mut limit = getrlimit(Resource::As);

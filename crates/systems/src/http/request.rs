@@ -27,7 +27,9 @@ pub(super) const REQUEST: &str = "a method and a path in quotes, such as \"PUT /
 
 ranged_integer!(
     /// An HTTP response status.
-    Status(u16), "a status", 200..=599
+    Status(u16),
+    "a status",
+    200..=599
 );
 
 /// The values of the placeholders in one request.

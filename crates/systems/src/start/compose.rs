@@ -15,7 +15,9 @@ use labctl_core::model::{Accepted, Followers, NodeId, ProjectSpec, ranged_intege
 
 ranged_integer!(
     /// A port on which a node listens in its container.
-    ContainerPort(u16), "a port", 1..=65_535
+    ContainerPort(u16),
+    "a port",
+    1..=65_535
 );
 
 /// Which services of a Compose file are the nodes.

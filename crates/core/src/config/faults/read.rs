@@ -19,7 +19,9 @@ use crate::model::{Accepted, NodeId, one_of, ranged_integer};
 ranged_integer!(
     /// The delay added by a `slow` fault, in milliseconds.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    AddedMillis(u32), "an added delay in milliseconds", 1..=3_600_000
+    AddedMillis(u32),
+    "an added delay in milliseconds",
+    1..=3_600_000
 );
 
 /// The faults in file order. Invalid faults are reported and skipped.

@@ -58,11 +58,17 @@ settings! {
 
 ranged_number!(
     /// A timeout in seconds, from a millisecond to an hour.
-    Timeout, "a timeout", "a number of seconds", 0.001..=3_600.0
+    Timeout,
+    "a timeout",
+    "a number of seconds",
+    0.001..=3_600.0
 );
 ranged_number!(
     /// How long an ordered link keeps one delay, in milliseconds, from a microsecond to an hour.
-    Coherence, "a time", "a number of milliseconds", 0.001..=3_600_000.0
+    Coherence,
+    "a time",
+    "a number of milliseconds",
+    0.001..=3_600_000.0
 );
 
 impl Timeout {

@@ -43,33 +43,46 @@ settings! {
 ranged_integer!(
     /// Number of writes per run.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    WriteCount(u32), "the number of writes", 1..=10_000_000
+    WriteCount(u32),
+    "the number of writes",
+    1..=10_000_000
 );
 ranged_integer!(
     /// Maximum number of writes in flight.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    Concurrency(u32), "the concurrency", 1..=10_000
+    Concurrency(u32),
+    "the concurrency",
+    1..=10_000
 );
 ranged_integer!(
     /// Number of keys.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    KeyCount(u32), "the number of keys", 1..=1_000_000
+    KeyCount(u32),
+    "the number of keys",
+    1..=1_000_000
 );
 ranged_integer!(
     /// Length of each value in bytes, or 0 for no padding.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Default)]
-    ValueBytes(u32), "the length of a value in bytes", 0..=65_536
+    ValueBytes(u32),
+    "the length of a value in bytes",
+    0..=65_536
 );
 
 ranged_integer!(
     /// Writes started per second.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    Rate(u32), "the rate", 1..=1_000_000
+    Rate(u32),
+    "the rate",
+    1..=1_000_000
 );
 ranged_number!(
     /// The exponent of Zipf's law. At 0.99, with 1,000 keys, one write in eight sets k0.
-    ZipfExponent, "an exponent", "a number", 0.01..=10.0
+    ZipfExponent,
+    "an exponent",
+    "a number",
+    0.01..=10.0
 );
 
 impl Default for ZipfExponent {

@@ -129,8 +129,8 @@ fn compare_holders(traced: &Copies<'_>, seen: &Copies<'_>, label: &str) {
 
 /// Whether two arrival intervals overlap.
 fn intersect(a: Arrival, b: Arrival) -> bool {
-    let begins = |arrival: Arrival| arrival.earliest_us.map_or(Micros::MAX, |us| us);
-    let ends = |arrival: Arrival| arrival.latest_us.map_or(Micros::MAX, |us| us);
+    let begins = |arrival: Arrival| arrival.earliest_us.unwrap_or(Micros::MAX);
+    let ends = |arrival: Arrival| arrival.latest_us.unwrap_or(Micros::MAX);
     begins(a) <= ends(b) && begins(b) <= ends(a)
 }
 
