@@ -210,7 +210,7 @@ impl Node {
     /// The node's peak memory use.
     fn peak_mb(&self) -> Result<f64, Failure> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id()))?;
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
+        let peak = status.lines().find_map(|line| line.strip_circumfix("VmHWM:", "kB"));
         Ok(peak.ok_or("no VmHWM")?.trim().parse::<f64>()? / 1024.0)
     }
 }

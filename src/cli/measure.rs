@@ -1,6 +1,5 @@
 //! The arguments of `labctl measure`.
 
-use std::convert::Infallible;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -82,9 +81,9 @@ pub(crate) struct Measure {
 pub(crate) struct DatabaseUrl(pub String);
 
 impl FromStr for DatabaseUrl {
-    type Err = Infallible;
+    type Err = !;
 
-    fn from_str(text: &str) -> Result<Self, Infallible> {
+    fn from_str(text: &str) -> Result<Self, !> {
         Ok(Self(text.to_owned()))
     }
 }

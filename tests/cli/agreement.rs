@@ -1,5 +1,6 @@
 //! The report, `advise` and `compare` give the same verdicts and losses for the same runs.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use labctl_core::model::named_stream;
@@ -27,7 +28,7 @@ fn printed_json(lab: &Lab, args: &[&str]) -> Value {
 /// Runs an experiment that has one limit, and returns the rows of `advise` after comparing their verdicts with the report's.
 fn agreed_rows(lab: &Lab, rounds: u32) -> Vec<Value> {
     let run = lab.run(&["run", "all", "--rounds", &rounds.to_string()]);
-    assert!(matches!(run.code, Some(0 | 1 | 4)), "{run:?}");
+    assert_matches!(run.code, Some(0 | 1 | 4), "{run:?}");
     let rows = printed_json(lab, &["advise", "data"])["quorums"].as_array().unwrap().clone();
     let verdicts: Vec<&str> = rows.iter().map(verdict).collect();
     assert_eq!(column(&lab.read("report/answer.csv"), "limits"), verdicts, "{}", lab.read("experiments.toml"));

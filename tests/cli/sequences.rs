@@ -1,5 +1,6 @@
 //! Seeded sequences of commands, edits and deletions. After each step, the advice must lead to a complete lab.
 
+use std::assert_matches;
 use std::{env, fs};
 
 use labctl_core::data::{DataFolder, RunData};
@@ -168,7 +169,7 @@ fn run_sequence(seed: u64) {
             let is_note_on_flags = has_flags && ended.stderr.contains("data differs from experiments.toml");
             assert!(advice(&ended).is_none() || is_note_on_flags, "{history}");
         }
-        assert!(matches!(ended.code, Some(0 | 1)), "{history}");
+        assert_matches!(ended.code, Some(0 | 1), "{history}");
         assert_complete(&lab, &settings, advice(&ended).is_none(), &history);
         assert_eq!(advice(&lab.run(&["check-consistency"])), advice(&ended), "{history}");
     }

@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::fs;
 
 use labctl_core::config::{Pacing, *};
@@ -143,7 +144,7 @@ fn lookalike_characters_are_named_and_located() {
         ("```toml", 1, "this line is a Markdown code fence; remove it"),
     ] {
         let found = problems(&format!("default = \"a\"\n[experiment.a]\n{line}\n"));
-        assert!(matches!(&found[..], [(3, at, message)] if *at == column && message.ends_with(cause)), "{found:?}");
+        assert_matches!(&found[..], [(3, at, message)] if *at == column && message.ends_with(cause));
     }
     // The same characters are accepted where they are harmless.
     parse_alone("default = \"a\" # \u{201c}mine\u{201d}\n[experiment.a]\n").unwrap();

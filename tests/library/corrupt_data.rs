@@ -1,6 +1,7 @@
 //! Damaged run directories must either be rejected with a file name and line, or be analyzed without a panic.
 //! `tests/corpus/data` contains regression cases, with one directory per data file.
 
+use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -70,7 +71,7 @@ fn analyse(run: &RunData) {
 fn check_refusal(error: &DataError, file: &str) {
     let text = error.to_string();
     assert!(text.contains(file) && !text.contains('\n'), "{file}: {text}");
-    assert!(matches!(error, DataError::Invalid { line, .. } if *line > 0), "{file}: {error:?}");
+    assert_matches!(error, DataError::Invalid { line, .. } if *line > 0, "{file}: {error:?}");
 }
 
 #[test]

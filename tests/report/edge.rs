@@ -1,5 +1,7 @@
 //! Reports on unusual, incomplete and faulty runs.
 
+use std::assert_matches;
+
 use labctl::report;
 use labctl_core::config::{Experiment, Network, Workload};
 use labctl_core::data::{FaultEvent, FaultRow, ReplicationOutcome, RunData, WriteOutcome};
@@ -97,7 +99,7 @@ fn renders_the_default_lab() {
 
 #[test]
 fn without_runs_there_is_no_report() {
-    assert!(matches!(crate::altered::render(&[], &[]), Err(report::ReportError::NoRuns)));
+    assert_matches!(crate::altered::render(&[], &[]), Err(report::ReportError::NoRuns));
 }
 
 #[test]

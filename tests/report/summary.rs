@@ -1,5 +1,7 @@
 //! The headline and the summary table.
 
+use std::assert_matches;
+
 use labctl_core::config::{Experiment, Network};
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::{LinkOrder, TimeSpan};
@@ -63,8 +65,8 @@ fn the_summary_pools_the_writes_of_all_rounds() {
 fn ordered_links_lose_writes_only_with_a_random_successor() {
     let summary = rendered("lab-ordered").summary;
     assert!(summary.iter().all(|row| matches!(row.lost_writes, Sourced::Documented(lost) if lost.writes.upper == 0.0)));
-    assert!(matches!(summary[0].lost_with_random_successor, Sourced::Estimated(lost) if lost.writes.lower > 1.0));
-    assert!(matches!(summary[4].lost_with_random_successor, Sourced::Documented(_)));
+    assert_matches!(summary[0].lost_with_random_successor, Sourced::Estimated(lost) if lost.writes.lower > 1.0);
+    assert_matches!(summary[4].lost_with_random_successor, Sourced::Documented(_));
 }
 
 #[test]
@@ -72,7 +74,7 @@ fn a_trace_that_contradicts_the_guarantee_overrides_it() {
     // The sample runs deliver messages out of order, whatever the configuration says.
     let network = Network { link: Some(LinkOrder::Ordered), ..Network::default() };
     let rendered = edge::render(&sample::runs("quorum", &Experiment { network, ..edge::with_quorums(&[1]) }));
-    assert!(matches!(rendered.summary[0].lost_writes, Sourced::Estimated(lost) if lost.writes.lower > 1.0));
+    assert_matches!(rendered.summary[0].lost_writes, Sourced::Estimated(lost) if lost.writes.lower > 1.0);
     assert_eq!(rendered.summary[0].convergence, None);
 }
 

@@ -20,7 +20,7 @@ pub fn part_file(shard: Shard, extension: &str) -> String {
 
 /// Parses the name of a shard's metadata file.
 fn part_of_file(name: &str) -> Option<Shard> {
-    name.strip_prefix("points-")?.strip_suffix(".json")?.replacen("-of-", "/", 1).parse().ok()
+    name.strip_circumfix("points-", ".json")?.replacen("-of-", "/", 1).parse().ok()
 }
 
 /// Identifies the exploration to which a shard belongs. Shards can be merged only if this metadata is equal.

@@ -167,7 +167,7 @@ impl ResultsFile {
         };
         fs::create_dir_all(folder).map_err(io("create its directory"))?;
         let text = match fs::read(&path) {
-            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Ok(bytes) => String::from_utf8_lossy_owned(bytes),
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
             Err(error) => return Err(io("read")(error)),
         };

@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::fs;
 
 use tokio_util::sync::CancellationToken;
@@ -185,13 +186,13 @@ fn cancellation_or_a_failure_stops_the_exploration() {
     let (points, cancel) = (grid.points(), CancellationToken::new());
     let stop = cancel.clone();
     let work = Work { points: &points, threads: 3, cancel: &cancel, run_done: &|_| stop.cancel() };
-    assert!(matches!(explore(&work, |_, _| Ok(())), Err(SimError::Interrupted)));
+    assert_matches!(explore(&work, |_, _| Ok(())), Err(SimError::Interrupted));
 
     grid.seeds = 1;
     let (points, cancel) = (grid.points(), CancellationToken::new());
     let work = Work { points: &points, threads: 3, cancel: &cancel, run_done: &|_| {} };
     let failed = explore(&work, |_, _| Err(SimError::UnknownNode(NodeId::Leader)));
-    assert!(matches!(failed, Err(SimError::UnknownNode(_))));
+    assert_matches!(failed, Err(SimError::UnknownNode(_)));
 }
 
 #[test]
@@ -222,5 +223,5 @@ fn reopening_keeps_complete_rows_and_drops_a_truncated_row() {
     assert_eq!(fs::read(results.path()).unwrap(), whole);
 
     fs::write(results.path(), "a,b\n1,2\n").unwrap();
-    assert!(matches!(ResultsFile::open(folder.path(), NAME), Err(DataError::Invalid { line: 1, .. })));
+    assert_matches!(ResultsFile::open(folder.path(), NAME), Err(DataError::Invalid { line: 1, .. }));
 }

@@ -121,6 +121,8 @@ fn is_dependency(module: &str, folders: &[&Path]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -173,7 +175,7 @@ mod tests {
         let stderr = "listen tcp4 127.0.0.1:32768: bind: address already in use".to_owned();
         let failed = ClusterError::Failed { command: "docker compose up".into(), status: "1".into(), stderr };
         let finding = diagnose(&failed.into(), &Experiment::default());
-        assert!(matches!(&finding, Finding::NotJudged(why) if why.starts_with("listen tcp4")), "{finding:?}");
+        assert_matches!(&finding, Finding::NotJudged(why) if why.starts_with("listen tcp4"));
     }
 
     #[test]
@@ -183,6 +185,6 @@ mod tests {
         let mut experiment = Experiment::default();
         experiment.system.settings.set_folder(folder.path().to_owned());
         let finding = diagnose(&ClusterError::of_node("f1", "exited", b"can't open file").into(), &experiment);
-        assert!(matches!(&finding, Finding::NotJudged(why) if why.contains("lab4.zip")), "{finding:?}");
+        assert_matches!(&finding, Finding::NotJudged(why) if why.contains("lab4.zip"));
     }
 }

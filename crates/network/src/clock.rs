@@ -1,6 +1,5 @@
 //! The node's time source, which is either real or virtual.
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::io;
 use std::pin::Pin;
@@ -120,7 +119,7 @@ impl Clock {
     }
 
     /// Fails when `limit` has passed. The error is Tokio's, which only a Tokio timeout can create.
-    fn expiry(&self, limit: Duration) -> impl Future<Output = Result<Infallible, Elapsed>> + use<> {
+    fn expiry(&self, limit: Duration) -> impl Future<Output = Result<!, Elapsed>> + use<> {
         if !matches!(self.timer, TimerKind::Virtual) {
             return Either::Left(tokio::time::timeout(limit.saturating_mul(self.stretch()), pending()));
         }
@@ -149,7 +148,7 @@ pin_project! {
     }
 }
 
-impl<F: Future, E: Future<Output = Result<Infallible, Elapsed>>> Future for Timeout<F, E> {
+impl<F: Future, E: Future<Output = Result<!, Elapsed>>> Future for Timeout<F, E> {
     type Output = Result<F::Output, Elapsed>;
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -173,6 +172,8 @@ async fn sleep_exactly(delay: Duration) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[tokio::test(start_paused = true)]
@@ -241,7 +242,7 @@ mod tests {
                     futures_util::future::join_all(sleeps).await.len()
                 })
             });
-            assert!(matches!(slept, Ok(20)), "{slept:?}");
+            assert_matches!(slept, Ok(20));
         }
     }
 }

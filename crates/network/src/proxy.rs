@@ -18,7 +18,6 @@ pub mod mesh;
 #[cfg(test)]
 mod tests;
 
-use std::convert::Infallible;
 use std::future::Future;
 use std::sync::Arc;
 
@@ -53,7 +52,7 @@ struct Proxy {
     state: watch::Sender<LinkState>,
     /// Each connection holds a clone of the sender, so the channel can be used to wait until all connections have
     /// ended.
-    open: (mpsc::Sender<Infallible>, mpsc::Receiver<Infallible>),
+    open: (mpsc::Sender<!>, mpsc::Receiver<!>),
 }
 
 impl Proxy {

@@ -125,7 +125,7 @@ fn read_in_background(child: &mut Child) -> Receiver<String> {
             // After a read error, use the partial output.
             let _ = stdout.take(MAX_READ_BYTES).read_to_end(&mut bytes);
             // The receiver is gone after a timeout.
-            let _ = sender.send(String::from_utf8_lossy(&bytes).into_owned());
+            let _ = sender.send(String::from_utf8_lossy_owned(bytes));
         });
     }
     output

@@ -1,5 +1,7 @@
 //! Tests of generic system configuration, using the fake kinds.
 
+use std::assert_matches;
+
 use super::Presence;
 use super::fake::{ChainSettings, FAKES};
 use labctl_core::config::{Config, SystemConfig, SystemKinds as _, default_settings, parse};
@@ -166,7 +168,7 @@ fn each_kind_reports_whether_it_is_installed() {
         let settings = default_settings(name, &FAKES).unwrap();
         FAKES.iter().find(|kind| kind.name() == name).unwrap().presence(&settings)
     };
-    assert!(matches!(presence("labnode"), Presence::Found(_)));
-    assert!(matches!(presence("chain"), Presence::Missing { what, .. } if what == "there is no chain-server"));
+    assert_matches!(presence("labnode"), Presence::Found(_));
+    assert_matches!(presence("chain"), Presence::Missing { what, .. } if what == "there is no chain-server");
     assert_eq!((&FAKES).names(), ["labnode", "chain", "remote"]);
 }

@@ -3,7 +3,6 @@
 //! Dumps are streamed in chunks, because a trace of 100,000 records is 20 MB of JSON, which is more memory than the
 //! rest of the node uses.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -112,7 +111,7 @@ fn json<T: Serialize + ?Sized>(value: &T) -> String {
 }
 
 fn streamed(chunks: impl Iterator<Item = String> + Send + 'static) -> Response {
-    let chunks = chunks.map(|chunk| Ok::<_, Infallible>(Bytes::from(chunk)));
+    let chunks = chunks.map(|chunk| Ok::<_, !>(Bytes::from(chunk)));
     let body = Body::from_stream(stream::iter(chunks));
     ([(header::CONTENT_TYPE, "application/json")], body).into_response()
 }

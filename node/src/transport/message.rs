@@ -120,6 +120,8 @@ pub(crate) fn parse_response<T: DeserializeOwned>(status: u16, body: &[u8]) -> R
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn path(key: &str) -> String {
@@ -144,7 +146,7 @@ mod tests {
         let refused = parse(403, "no").unwrap_err().to_string();
         assert_eq!(refused, "responded with status 403: no");
         let redirect = parse(302, r#"{"applied":true,"version":3}"#);
-        assert!(matches!(redirect, Err(TransportError::Refused { .. })));
-        assert!(matches!(parse(200, "hi"), Err(TransportError::BadAnswer(_))));
+        assert_matches!(redirect, Err(TransportError::Refused { .. }));
+        assert_matches!(parse(200, "hi"), Err(TransportError::BadAnswer(_)));
     }
 }

@@ -66,7 +66,7 @@ impl Node {
         let mut response = Vec::new();
         // A node that rejects the rest of a request may reset the connection after its response.
         let _ = stream.read_to_end(&mut response);
-        String::from_utf8_lossy(&response).into_owned()
+        String::from_utf8_lossy_owned(response)
     }
 
     /// Sends one request on a new connection and returns the status and JSON body.

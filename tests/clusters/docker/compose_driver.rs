@@ -1,5 +1,6 @@
 //! Starting, inspecting and removing Compose clusters.
 
+use std::assert_matches;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::thread;
@@ -102,7 +103,7 @@ fn a_killed_node_is_named() {
     docker(&["kill", &f1]);
     docker(&["wait", &f1]);
     let error = cluster.check(&CancellationToken::new()).unwrap_err();
-    assert!(matches!(&error, ClusterError::Node { node, .. } if node == "f1"), "{error}");
+    assert_matches!(&error, ClusterError::Node { node, .. } if node == "f1");
 }
 
 #[test]
@@ -122,7 +123,7 @@ fn an_interrupted_start_leaves_nothing() {
         cancel.cancel();
         up.join().unwrap()
     });
-    assert!(matches!(result, Err(ClusterError::Interrupted)), "{result:?}");
+    assert_matches!(result, Err(ClusterError::Interrupted));
     cluster.down().unwrap();
     assert_nothing_left(&project_label(&project));
 }

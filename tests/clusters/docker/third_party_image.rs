@@ -1,5 +1,6 @@
 //! Systems that run from a third-party image, for which labctl generates the Compose file.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -129,7 +130,7 @@ fn files_arguments_and_environment_are_passed_verbatim() {
         Ok(())
     });
     let error = error.unwrap_err();
-    assert!(matches!(&error, ClusterError::Node { node, .. } if node == "f1"), "{error}");
+    assert_matches!(&error, ClusterError::Node { node, .. } if node == "f1");
     assert!(error.to_string().contains("cannot open '/no/such/file'"), "{error}");
     let leader = docker(&[
         "ps",

@@ -3,6 +3,7 @@
 mod nodes;
 mod pause;
 
+use std::assert_matches;
 use std::ffi::OsString;
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
@@ -313,7 +314,7 @@ fn other_listener_is_not_mistaken_for_the_node() {
         taken
     });
     let error = cluster(vec![waits], true).up(&no_cancel()).unwrap_err();
-    assert!(matches!(&error, ClusterError::PortTaken { node, .. } if node == "leader"), "{error}");
+    assert_matches!(&error, ClusterError::PortTaken { node, .. } if node == "leader");
     thief.join().unwrap();
 }
 

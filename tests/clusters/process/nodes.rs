@@ -124,7 +124,7 @@ pub(crate) fn cluster(nodes: Vec<NodeSpec>, own_delays: bool) -> ProcessCluster 
 }
 
 fn arguments(process: &Path) -> String {
-    String::from_utf8_lossy(&fs::read(process.join("cmdline")).unwrap_or_default()).into_owned()
+    String::from_utf8_lossy_owned(fs::read(process.join("cmdline")).unwrap_or_default())
 }
 
 fn parent(process: &Path) -> Option<PathBuf> {

@@ -7,6 +7,7 @@ mod platforms;
 mod ports;
 mod removal;
 
+use std::assert_matches;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -137,7 +138,7 @@ fn each_node_is_a_service_with_the_environment_of_the_experiment() {
     let folder = "/a $b ${c}".into();
     let mut cluster = ComposeCluster::new(&Deployment { folder, ..deployment(&fake) }, spec(7));
     // Startup fails because f3 is not listed. Only the request matters here.
-    assert!(matches!(cluster.up(&CancellationToken::new()), Err(ClusterError::Node { .. })));
+    assert_matches!(cluster.up(&CancellationToken::new()), Err(ClusterError::Node { .. }));
     assert!(fake.calls("?")[2].ends_with(" up --detach --no-build leader f1 f2 f3 f4 f5 f6 f7"));
     let services = &compose_file(&fake)["services"];
     assert_eq!(services.as_object().unwrap().len(), 8);
@@ -314,7 +315,7 @@ fn a_hung_start_can_be_cancelled_and_cleaned_up() {
         cancel.cancel();
         up.join().unwrap().unwrap_err()
     });
-    assert!(matches!(error, ClusterError::Interrupted), "{error}");
+    assert_matches!(error, ClusterError::Interrupted);
     assert!(started.elapsed() < Duration::from_secs(60));
     cluster.down().unwrap();
     assert!(fake.calls("?").iter().any(|call| call.contains(" down ")));
@@ -342,13 +343,13 @@ fn the_stand_alone_compose_is_used_where_the_plug_in_is_missing() {
 fn probe_reports_the_missing_component() {
     let missing = Programs { docker: "/nowhere/docker".into(), standalone: "/nowhere/docker-compose".into() };
     let error = Docker::new(missing, &CancellationToken::new()).unwrap_err();
-    assert!(matches!(error, Unavailable::NoClient(_)), "{error}");
+    assert_matches!(error, Unavailable::NoClient(_));
 
     let denied = "echo 'permission denied while trying to connect to the Docker daemon socket' >&2; exit 1";
-    assert!(matches!(Fake::new(&[denied]).probe(), Unavailable::Denied(_)));
+    assert_matches!(Fake::new(&[denied]).probe(), Unavailable::Denied(_));
 
     let old = "echo 'Error response from daemon: client version 1.52 is too new. Maximum supported API version is 1.41' >&2; exit 1";
-    assert!(matches!(Fake::new(&[old]).probe(), Unavailable::Mismatch(_)));
+    assert_matches!(Fake::new(&[old]).probe(), Unavailable::Mismatch(_));
 
     let down = "echo; echo 'Cannot connect to the Docker daemon at tcp://127.0.0.1:1.' >&2; exit 1";
     let error = Fake::new(&[down]).probe();
@@ -364,10 +365,8 @@ fn probe_reports_the_missing_component() {
             *) echo 1.25.0 ;;
         esac"#;
     let error = Fake::new(&[old_standalone]).probe();
-    assert!(
-        matches!(&error, Unavailable::NoCompose { detail, .. } if detail == "version 1.25.0 is too old"),
-        "{error}"
-    );
+    assert_matches!(&error, Unavailable::NoCompose { detail, .. } if detail == "version 1.25.0 is too old",
+        "{error}");
     let setup = ClusterError::from(error).to_string();
     assert!(setup.contains("; install the Compose plug-in"), "{setup}");
 }

@@ -1,5 +1,6 @@
 //! The wait for published ports that the engine lists late.
 
+use std::assert_matches;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -114,7 +115,7 @@ fn cancellation_ends_the_wait() {
         }
         cancel.cancel();
         let error = up.join().unwrap().unwrap_err();
-        assert!(matches!(error, ClusterError::Interrupted), "{error}");
+        assert_matches!(error, ClusterError::Interrupted);
     });
 }
 

@@ -1,6 +1,8 @@
 //! Checks that the summary gives the lab's three answers, and that the raw files, the conclusions and the table of
 //! hypotheses agree with them.
 
+use std::assert_matches;
+
 use super::Pages;
 use super::causes::simulated_divergence;
 use super::hypotheses::{check_mechanism, median_to_p95};
@@ -95,7 +97,7 @@ pub(super) fn check(results: &Results, pages: &Pages) {
         assert!(!integers(quorums).contains(&(results.case.followers as usize)), "two items on W = N: {summary}");
     }
     let latency: Vec<_> = LATENCY.iter().filter(|(start, _)| summary.contains(&format!("\n- {start}"))).collect();
-    assert!(matches!(latency[..], [(_, rises)] if *rises == (verdicts[0] == "confirmed")), "{verdicts:?}: {summary}");
+    assert_matches!(latency[..], [(_, rises)] if *rises == (verdicts[0] == "confirmed"), "{verdicts:?}: {summary}");
     // `sentences` requires the cause of divergence, and `causes` the cause of each match.
     let is_compared = results.levels.iter().any(|level| level.divergence().is_some());
     assert_eq!(summary.contains("Whether the followers matched is unknown"), !is_compared, "{summary}");

@@ -38,7 +38,7 @@ pub(super) fn sentences(text: &str) -> Vec<&str> {
 pub(super) fn fields<'a, const N: usize>(sentence: &'a str, pattern: &str) -> Option<[&'a str; N]> {
     let literals: Vec<&str> = pattern.split("{}").collect();
     assert_eq!(literals.len(), N + 1, "{pattern}");
-    let mut rest = sentence.strip_prefix(literals[0])?.strip_suffix(literals[N])?;
+    let mut rest = sentence.strip_circumfix(literals[0], literals[N])?;
     let mut found = Vec::new();
     for literal in &literals[1..N] {
         let (field, after) = rest.split_once(literal)?;

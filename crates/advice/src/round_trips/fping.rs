@@ -164,7 +164,7 @@ impl Target {
 
 /// Matches the `[10:00:05]` that `-Q` prints before the summaries of an interval.
 fn is_interval_heading(line: &str) -> bool {
-    let time = line.trim().strip_prefix('[').and_then(|line| line.strip_suffix(']'));
+    let time = line.trim().strip_circumfix('[', ']');
     time.is_some_and(|time| time.split(':').all(|part| part.parse::<u8>().is_ok()))
 }
 

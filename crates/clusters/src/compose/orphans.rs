@@ -149,6 +149,8 @@ fn is_same_place(there: &Path, here: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::Owner;
 
@@ -168,7 +170,7 @@ mod tests {
         assert_eq!(decision(&format!("4194304@1/{place}")), Cleanup::Remove);
         let elsewhere = decision("4194304@1/1/elsewhere/other");
         let is_explained = |why: &str| why.contains("4194304@1/1/elsewhere/other") && why.contains("-p labctl-a down");
-        assert!(matches!(&elsewhere, Cleanup::LeaveAlone(why) if is_explained(why)), "{elsewhere:?}");
+        assert_matches!(&elsewhere, Cleanup::LeaveAlone(why) if is_explained(why));
     }
 
     #[test]
@@ -180,9 +182,9 @@ mod tests {
         let this = Owner::this;
         assert_eq!(decision(this(), first.path(), Keep::Nothing), Cleanup::Remove);
         assert_eq!(decision(this(), first.path(), Keep::UpCluster), Cleanup::Keep);
-        assert!(matches!(decision(this(), other.path(), Keep::Nothing), Cleanup::LeaveAlone(_)));
+        assert_matches!(decision(this(), other.path(), Keep::Nothing), Cleanup::LeaveAlone(_));
         assert_eq!(decision(this(), &other.path().join("gone"), Keep::Nothing), Cleanup::Remove);
-        assert!(matches!(decision(Owner::from("1@1/1/2/3"), first.path(), Keep::Nothing), Cleanup::LeaveAlone(_)));
+        assert_matches!(decision(Owner::from("1@1/1/2/3"), first.path(), Keep::Nothing), Cleanup::LeaveAlone(_));
     }
 
     #[test]
@@ -191,7 +193,7 @@ mod tests {
         let decision = |name, owner, folder| decide(&project(name, owner, folder), &here, Keep::Nothing);
         let other_container = || Owner::from("1@1/1/2/3");
         assert_eq!(decision(UP_PROJECT, other_container(), here.label()), Cleanup::Remove);
-        assert!(matches!(decision(UP_PROJECT, Owner::this(), Path::new("/host/other")), Cleanup::LeaveAlone(_)));
-        assert!(matches!(decision("labctl-run", other_container(), here.label()), Cleanup::LeaveAlone(_)));
+        assert_matches!(decision(UP_PROJECT, Owner::this(), Path::new("/host/other")), Cleanup::LeaveAlone(_));
+        assert_matches!(decision("labctl-run", other_container(), here.label()), Cleanup::LeaveAlone(_));
     }
 }

@@ -289,6 +289,8 @@ fn is_progress(line: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn sh(script: &str, limit: Duration) -> Call {
@@ -319,7 +321,7 @@ mod tests {
         let error = sh("echo busy >&2; sleep 60 & wait", Duration::from_millis(200))
             .read(&CancellationToken::new())
             .unwrap_err();
-        assert!(matches!(&error, ClusterError::Deadline { stderr, .. } if stderr == "busy"), "{error}");
+        assert_matches!(&error, ClusterError::Deadline { stderr, .. } if stderr == "busy");
         assert!(started.elapsed() < Duration::from_secs(30));
     }
 
@@ -329,7 +331,7 @@ mod tests {
         let error = sh("trap '' TERM; while :; do sleep 60; done", Duration::from_millis(200))
             .read(&CancellationToken::new())
             .unwrap_err();
-        assert!(matches!(error, ClusterError::Deadline { .. }), "{error}");
+        assert_matches!(error, ClusterError::Deadline { .. });
         assert!(started.elapsed() < Duration::from_secs(30));
     }
 

@@ -73,7 +73,7 @@ fn host_of(text: &str) -> Option<IpAddr> {
 fn open_sockets(pid: Pid) -> io::Result<BTreeSet<u64>> {
     let descriptors = fs::read_dir(platform::proc_dir()?.join(format!("{}/fd", pid.as_raw_nonzero())))?;
     let targets = descriptors.flatten().filter_map(|descriptor| fs::read_link(descriptor.path()).ok());
-    let inode = |target: String| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();
+    let inode = |target: String| target.strip_circumfix("socket:[", ']')?.parse().ok();
     Ok(targets.filter_map(|target| inode(target.to_str()?.to_owned())).collect_btree())
 }
 

@@ -117,7 +117,7 @@ pub fn csv_text(rows: impl IntoIterator<Item = impl IntoIterator<Item = impl AsR
         // A flexible writer to memory cannot fail.
         let _ = csv.write_record(row);
     }
-    String::from_utf8_lossy(&csv.into_inner().unwrap_or_default()).into_owned()
+    String::from_utf8_lossy_owned(csv.into_inner().unwrap_or_default())
 }
 
 /// Whether `path` is `-`, or another name of the file to which standard output is connected.

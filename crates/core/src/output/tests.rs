@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::os::unix::fs::{FileTypeExt as _, PermissionsExt as _, symlink};
 use std::process::Command;
 use std::thread;
@@ -49,10 +50,10 @@ fn an_input_is_refused_under_any_name() {
     symlink(&input, &link).unwrap();
     fs::hard_link(&input, &hard).unwrap();
     for path in [&input, &link, &hard] {
-        assert!(matches!(check(path, [&other, &input]), Err(OutputError::Input { .. })), "{}", path.display());
+        assert_matches!(check(path, [&other, &input]), Err(OutputError::Input { .. }), "{}", path.display());
     }
     let run = folder.path().join("W1");
-    assert!(matches!(check(&link, [&run]), Err(OutputError::Input { .. })));
+    assert_matches!(check(&link, [&run]), Err(OutputError::Input { .. }));
     check(&run.join("new.png"), [&run]).unwrap();
     check(&other, [&run, &input]).unwrap();
     assert!(check(&run, [&input]).unwrap_err().to_string().contains("this is a directory"));
@@ -84,7 +85,7 @@ fn a_file_that_cannot_be_created_is_refused() {
     write(&file, b"").unwrap();
     check(&new, [&file]).unwrap();
     for path in [file.join("a.json"), long] {
-        assert!(matches!(check(&path, [&new]), Err(OutputError::Io { .. })), "{}", path.display());
+        assert_matches!(check(&path, [&new]), Err(OutputError::Io { .. }), "{}", path.display());
     }
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
 }

@@ -20,7 +20,7 @@ pub fn proc_dir() -> io::Result<&'static Path> {
 
 pub fn shared_memory_table() -> io::Result<String> {
     let output = Command::new("ipcs").args(["-m", "-o", "-p"]).output()?;
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(output.stdout))
 }
 
 pub fn memory_dir() -> io::Result<&'static Path> {

@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::fs;
 
 use super::repository::without_credentials;
@@ -73,7 +74,7 @@ fn doubtful_rows_cause_a_warning() {
     ] {
         fs::write(&file, list).unwrap();
         let warnings = Roster::read(file.path()).unwrap().warnings;
-        assert!(matches!(&warnings[..], [warning] if warning.contains(expected)), "{warnings:?}");
+        assert_matches!(&warnings[..], [warning] if warning.contains(expected));
     }
 }
 

@@ -202,11 +202,13 @@ fn describe(verdict: Verdict, sent: String, is_saturated: bool) -> Checked {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn a_coarse_measurement_is_inconclusive_on_a_saturated_machine() {
-        assert!(matches!(describe(Verdict::Coarse, String::new(), true), Err(Finding::Overloaded(_))));
+        assert_matches!(describe(Verdict::Coarse, String::new(), true), Err(Finding::Overloaded(_)));
         assert_eq!(describe(Verdict::Coarse, String::new(), false), Ok(()));
         assert_eq!(describe(Verdict::Correct, String::new(), true), Ok(()));
     }

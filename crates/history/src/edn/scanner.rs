@@ -65,7 +65,7 @@ impl<'a> Form<'a> {
 
     /// The contents of a string, with its escape sequences.
     pub(crate) fn as_string(self) -> Option<&'a str> {
-        self.text.strip_prefix('"')?.strip_suffix('"')
+        self.text.strip_circumfix('"', '"')
     }
 
     /// A keyword without its colon, or a string, which is how JSON spells a keyword.

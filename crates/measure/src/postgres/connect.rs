@@ -2,7 +2,6 @@
 //!
 //! tokio-postgres knows only three of the six `sslmode` values, so this module negotiates TLS and hands over the stream.
 
-use std::convert::Infallible;
 use std::error::Error as _;
 use std::future::{Ready, ready};
 use std::io;
@@ -105,8 +104,8 @@ struct PassThrough;
 
 impl TlsConnect<Negotiated> for PassThrough {
     type Stream = Negotiated;
-    type Error = Infallible;
-    type Future = Ready<Result<Negotiated, Infallible>>;
+    type Error = !;
+    type Future = Ready<Result<Negotiated, !>>;
 
     fn connect(self, stream: Negotiated) -> Self::Future {
         ready(Ok(stream))

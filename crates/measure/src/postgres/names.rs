@@ -45,9 +45,7 @@ fn split_names(list: &str) -> Vec<String> {
         is_quoted ^= c == '"';
         !is_quoted && (c.is_whitespace() || matches!(c, ',' | ')'))
     });
-    let unquote = |word: &str| {
-        word.strip_prefix('"').and_then(|word| word.strip_suffix('"')).unwrap_or(word).replace("\"\"", "\"")
-    };
+    let unquote = |word: &str| word.strip_circumfix('"', '"').unwrap_or(word).replace("\"\"", "\"");
     words.filter(|word| !word.is_empty()).map(unquote).collect()
 }
 

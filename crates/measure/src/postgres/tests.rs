@@ -1,5 +1,6 @@
 //! Verdicts and advice for described clusters. `tests/servers` checks the descriptions of real ones.
 
+use std::assert_matches;
 use std::fs;
 
 use labctl_advice::sources::{ProbeFile, from_probe_files};
@@ -335,7 +336,7 @@ fn a_pass_needs_evidence() {
     ] {
         let assessment = assess(&measurement, &p99(20.0));
         let verdict = assessment.current.verdict().unwrap();
-        assert!(matches!(&verdict, LimitVerdict::NotJudged(reason) if reason.contains(expected)), "{verdict:?}");
+        assert_matches!(&verdict, LimitVerdict::NotJudged(reason) if reason.contains(expected));
         assert_eq!(commands(&assessment), ["", ""]);
     }
 }

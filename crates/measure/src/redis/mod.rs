@@ -164,7 +164,7 @@ async fn send(connection: &MultiplexedConnection, commands: &[Command<'_>]) -> R
             value => Some(value),
         };
         if let Some(Value::BulkString(bytes)) = value {
-            text = String::from_utf8_lossy(&bytes).into_owned();
+            text = String::from_utf8_lossy_owned(bytes);
         }
     }
     Ok(Info(text))

@@ -1,5 +1,7 @@
 //! Verdicts and advice for described shards. `tests/servers` checks the descriptions of real ones.
 
+use std::assert_matches;
+
 use labctl_core::config::{Expect, Survive};
 use labctl_metrics::LimitVerdict;
 
@@ -73,7 +75,7 @@ fn a_replica_that_fails_with_its_zone_is_not_counted_twice() {
 fn a_shard_whose_flags_were_not_recorded_is_inconclusive() {
     let measurement = shard(2, None, 1);
     let assessment = Assessment::new(&measurement, &surviving(Survive::Nodes(1), false), &[], &[]).unwrap();
-    assert!(matches!(assessment.current.verdict(), Some(LimitVerdict::NotJudged(_))));
+    assert_matches!(assessment.current.verdict(), Some(LimitVerdict::NotJudged(_)));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Starting a PostgreSQL cluster takes seconds, so each test runs several checks on one cluster.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -110,7 +111,7 @@ fn the_recommendation_passes_once_applied(primary: &Postgres<'_>) {
     primary.set("synchronous_commit", "off");
     let measurement = measure(&primary.url());
     let before = survive_one(&measurement);
-    assert!(matches!(before.current.verdict(), Some(LimitVerdict::Fails(_))));
+    assert_matches!(before.current.verdict(), Some(LimitVerdict::Fails(_)));
     primary.script(commands(&before.advice.instructions.unwrap().apply));
     for name in ["a", "b"] {
         primary.wait_for_sender(&format!("application_name = '{name}' AND sync_state = 'quorum'"));

@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
@@ -135,10 +136,8 @@ fn a_full_server_is_not_mistaken_for_a_wrong_password() {
     primary.cli("CONFIG SET maxclients 1");
     for url in [primary.url(), primary.tls_url()] {
         let error = connect(&url, &[]).err();
-        assert!(
-            matches!(&error, Some(labctl_measure::Error::Unavailable(text)) if text.contains("maxclients")),
-            "{error:?}"
-        );
+        assert_matches!(&error, Some(labctl_measure::Error::Unavailable(text)) if text.contains("maxclients"),
+            "{error:?}");
     }
 }
 

@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
@@ -119,9 +120,7 @@ fn the_version_of_an_unanswered_write_comes_from_the_leaders_trace() {
         dump.versions.clear();
     }
     let result = RunConsistency::of(&run);
-    assert!(
-        matches!(only_difference(&result.settled).cause, Some(Cause::Overtaken { gap_us, .. }) if gap_us == Micros::new(860_000))
-    );
+    assert_matches!(only_difference(&result.settled).cause, Some(Cause::Overtaken { gap_us, .. }) if gap_us == Micros::new(860_000));
 }
 
 #[test]
@@ -303,9 +302,7 @@ fn polling_detects_out_of_order_arrival() {
     assert_eq!(settled_ms, 900);
     assert_eq!(cause_by(&run, &with_older), Some(overtaken(896)));
     // The final dump is enough to show the older write.
-    assert!(
-        matches!(cause_by(&run, &seen), Some(Cause::Overtaken { older_at_us, .. }) if older_at_us == run.manifest.settled_us())
-    );
+    assert_matches!(cause_by(&run, &seen), Some(Cause::Overtaken { older_at_us, .. }) if older_at_us == run.manifest.settled_us());
     // If the newest write was never observed, reordering cannot be distinguished from loss.
     assert_eq!(cause_by(&run, &[(30, None), (890, Some(0))]), Some(Cause::Unknown));
     // The follower's write was sent after the leader's, so it is not the older one.

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use super::*;
 use crate::statistics::descriptive::{Interval, Quantile};
 use labctl_core::config::{Expect, Successor, Survive};
@@ -65,11 +67,9 @@ fn unordered_links_guarantee_nothing() {
     let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
     let verdict =
         |lost| judge_promotion(&expect, &LimitFacts { none_lost_from: None, lost, ..facts(2) })[0].verdict.clone();
-    assert!(
-        matches!(verdict(Some(crate::Bounds::exactly(2.5))), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged"))
-    );
-    assert!(matches!(verdict(Some(crate::Bounds::exactly(0.0))), LimitVerdict::NotJudged(_)));
-    assert!(matches!(verdict(None), LimitVerdict::NotJudged(_)));
+    assert_matches!(verdict(Some(crate::Bounds::exactly(2.5))), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged"));
+    assert_matches!(verdict(Some(crate::Bounds::exactly(0.0))), LimitVerdict::NotJudged(_));
+    assert_matches!(verdict(None), LimitVerdict::NotJudged(_));
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn a_missing_guarantee_removes_every_pass_and_no_failure() {
                 let unguaranteed = LimitFacts { none_lost_from: None, ..facts(quorum) };
                 let verdict = judge(&expect, &unguaranteed, &context).remove(0).verdict;
                 match judge(&expect, &facts(quorum), &context).remove(0).verdict {
-                    LimitVerdict::Passes => assert!(matches!(verdict, LimitVerdict::NotJudged(_)), "{verdict:?}"),
+                    LimitVerdict::Passes => assert_matches!(verdict, LimitVerdict::NotJudged(_)),
                     failure => assert_eq!(verdict, failure),
                 }
             }
@@ -99,17 +99,15 @@ fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
     };
     let p99 = |value_ms, lower, upper| round(0.99, value_ms, (lower, upper), 100);
     assert_eq!(verdict(&[p99(40.0, Some(30.0), Some(59.0))]), LimitVerdict::Passes);
-    assert!(
-        matches!(verdict(&[p99(40.0, Some(30.0), None)]), LimitVerdict::NotJudged(why) if why.contains("--rounds 3"))
-    );
+    assert_matches!(verdict(&[p99(40.0, Some(30.0), None)]), LimitVerdict::NotJudged(why) if why.contains("--rounds 3"));
     let fails = verdict(&[p99(80.0, Some(64.3), None)]);
     assert_eq!(fails, LimitVerdict::Fails("the latency is 80.0 ms, at least 20.0 ms over the limit".to_owned()));
     let plain = |value_ms| p99(value_ms, None, None);
     assert_eq!(verdict(&[plain(40.0), plain(45.0), plain(59.0)]), LimitVerdict::Passes);
-    assert!(matches!(verdict(&[plain(70.0), plain(61.0), plain(90.0)]), LimitVerdict::Fails(_)));
+    assert_matches!(verdict(&[plain(70.0), plain(61.0), plain(90.0)]), LimitVerdict::Fails(_));
     let mixed = verdict(&[plain(23.0), plain(69.0), plain(40.0), plain(30.0)]);
     let reason = "the latency is 23.0 ms to 69.0 ms, and 1 of 4 rounds exceeded";
-    assert!(matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with(reason)));
+    assert_matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with(reason));
 }
 
 #[test]
@@ -138,14 +136,14 @@ fn a_measured_loss_or_failure_overrides_the_guarantee() {
         let reason = format!("{bound}7.0 acknowledged writes are lost per leader failure, on average");
         assert_eq!(verdict(estimated, None), LimitVerdict::Fails(reason));
     }
-    assert!(matches!(verdict(LimitFacts { unanswered: 0.4, ..facts(1) }, None), LimitVerdict::Fails(_)));
+    assert_matches!(verdict(LimitFacts { unanswered: 0.4, ..facts(1) }, None), LimitVerdict::Fails(_));
 }
 
 #[test]
 fn a_latency_limit_fails_if_every_write_failed() {
     let expect = Expect { median_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
     let judged = judge_promotion(&expect, &LimitFacts { unanswered: 1.0, ..LimitFacts::unknown(1, 3) });
-    assert!(matches!(judged[0].verdict, LimitVerdict::Fails(_)));
+    assert_matches!(judged[0].verdict, LimitVerdict::Fails(_));
 }
 
 fn judge_promotion(expect: &Expect, facts: &LimitFacts) -> Vec<JudgedLimit> {

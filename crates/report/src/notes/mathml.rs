@@ -2,7 +2,6 @@
 //!
 //! The library escapes `\text`, but neither the name of an operator nor a single character, so this module does that.
 
-use std::convert::Infallible;
 use std::error::Error as _;
 use std::panic::catch_unwind;
 
@@ -72,7 +71,7 @@ fn render(latex: &str, display_mode: DisplayMode) -> Result<String, FormulaError
         .collect::<Result<Vec<_>, _>>()
         .map_err(|error| FormulaError::Syntax(error.source().map(ToString::to_string).unwrap_or_default()))?;
     let texts: Vec<String> = events.iter().map(corrected_text).collect();
-    let corrected = events.into_iter().zip(&texts).map(|(event, text)| Ok::<_, Infallible>(correct(event, text)));
+    let corrected = events.into_iter().zip(&texts).map(|(event, text)| Ok::<_, !>(correct(event, text)));
     let mut mathml = String::new();
     push_mathml(&mut mathml, corrected, RenderConfig { display_mode, ..RenderConfig::default() })
         .map_err(|_| FormulaError::Structure)?;

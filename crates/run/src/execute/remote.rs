@@ -6,7 +6,6 @@
 //! it cannot outlive the caller.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::sync::{Arc, Mutex, mpsc};
@@ -132,7 +131,7 @@ fn driver_error(problem: &str) -> ClusterError {
 
 /// The driver's main function. It blocks until standard input closes, and then exits the process. `describe` formats an
 /// error for the caller.
-pub fn drive(describe: fn(&anyhow::Error) -> String, warn: fn(&str)) -> anyhow::Result<Infallible> {
+pub fn drive(describe: fn(&anyhow::Error) -> String, warn: fn(&str)) -> anyhow::Result<!> {
     let line = io::stdin()
         .lines()
         .next()

@@ -159,6 +159,8 @@ impl Drop for Turn {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use futures_util::FutureExt as _;
 
     use super::*;
@@ -224,6 +226,6 @@ mod tests {
         let cancel = CancellationToken::new();
         cancel.cancel();
         let waited = turns.turn(1).may_start(&cancel).now_or_never();
-        assert!(matches!(waited, Some(Err(ClusterError::Interrupted))));
+        assert_matches!(waited, Some(Err(ClusterError::Interrupted)));
     }
 }

@@ -1,6 +1,5 @@
 //! Detects conditions that invalidate a measurement: node crashes, CPU saturation, and stalls of labctl itself.
 
-use std::convert::Infallible;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -161,7 +160,7 @@ impl Reading {
 impl Gaps {
     /// Samples the clocks forever. Poll this future from the task that sends the writes, so that the sampling stalls
     /// whenever the writes do.
-    pub(super) async fn watch(&self, clock: &Clock) -> Infallible {
+    pub(super) async fn watch(&self, clock: &Clock) -> ! {
         let mut last = Reading::take(clock);
         loop {
             clock.sleep(TICK).await;

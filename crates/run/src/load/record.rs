@@ -1,7 +1,6 @@
 //! Records one run on a running cluster: warm up, run the workload, wait for replication and collect each node's trace
 //! (its log of replication messages).
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
@@ -79,7 +78,7 @@ pub(crate) async fn record_across_machines<I: Injector>(
     };
     let (mut recorded, start_us) = tokio::select! {
         observed = observe(session, experiment, injector, clock, progress) => observed?,
-        never = join_all(nodes.zip(1..).map(compare)).then(|_| pending::<Infallible>()) => match never {},
+        never = join_all(nodes.zip(1..).map(compare)).then(|_| pending::<!>()) => match never {},
     };
     for node in recorded.settled.keys() {
         session.compare_clock(*node).await?;

@@ -1,7 +1,6 @@
 //! Collects the nodes' traces, which log every replication message. Traces are collected after a run, and also during a
 //! run that would otherwise overflow the trace buffers.
 
-use std::convert::Infallible;
 use std::future::pending;
 
 use tokio::sync::watch;
@@ -28,11 +27,7 @@ fn step(experiment: &Experiment) -> Option<u64> {
 }
 
 /// Collects traces periodically during the workload. Never returns.
-pub(super) async fn take(
-    session: &dyn Session,
-    experiment: &Experiment,
-    mut load: watch::Receiver<LoadState>,
-) -> Infallible {
+pub(super) async fn take(session: &dyn Session, experiment: &Experiment, mut load: watch::Receiver<LoadState>) -> ! {
     let Some(step) = step(experiment) else { pending().await };
     let mut next = step;
     loop {

@@ -44,7 +44,7 @@ impl CpuTicks {
 pub(crate) fn is_busy() -> bool {
     let averages = platform::read_proc("loadavg").or_else(|_| {
         let output = Command::new("/usr/sbin/sysctl").args(["-n", "vm.loadavg"]).env("LC_ALL", "C").output();
-        output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned())
+        output.map(|output| String::from_utf8_lossy_owned(output.stdout))
     });
     is_overloaded(&averages.unwrap_or_default(), available_parallelism().map_or(1, usize::from))
 }

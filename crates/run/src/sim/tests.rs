@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -178,7 +179,7 @@ fn cancellation_interrupts_the_simulation() {
     cancel.cancel();
     let name = "quorum".parse().unwrap();
     let ended = simulate(&name, &Experiment::default(), quorum(1), &cancel);
-    assert!(matches!(ended, Err(SimError::Interrupted)));
+    assert_matches!(ended, Err(SimError::Interrupted));
 }
 
 /// The default experiment as an open loop with 200 writes/s and Zipf-distributed keys.

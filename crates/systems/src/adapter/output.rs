@@ -95,6 +95,8 @@ impl Tail {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[tokio::test]
@@ -103,19 +105,19 @@ mod tests {
         assert_eq!(next_line(&mut stream, || 10).await.unwrap(), b"one");
         assert_eq!(next_line(&mut stream, || 10).await.unwrap(), b"");
         assert_eq!(next_line(&mut stream, || 10).await.unwrap(), b"two\r");
-        assert!(matches!(next_line(&mut stream, || 10).await, Err(LineError::Ended(rest)) if rest == b"rest"));
-        assert!(matches!(next_line(&mut stream, || 10).await, Err(LineError::Ended(rest)) if rest.is_empty()));
+        assert_matches!(next_line(&mut stream, || 10).await, Err(LineError::Ended(rest)) if rest == b"rest");
+        assert_matches!(next_line(&mut stream, || 10).await, Err(LineError::Ended(rest)) if rest.is_empty());
     }
 
     #[tokio::test]
     async fn an_endless_line_is_rejected() {
         let mut stream = tokio::io::BufReader::new(tokio::io::repeat(b'x'));
         let refused = next_line(&mut stream, || 100_000).await;
-        assert!(matches!(refused, Err(LineError::TooLong(beginning)) if beginning == [b'x'; LINE_PREFIX_BYTES]));
+        assert_matches!(refused, Err(LineError::TooLong(beginning)) if beginning == [b'x'; LINE_PREFIX_BYTES]);
         let mut stream = &b"123456\n"[..];
         assert!(next_line(&mut stream, || 6).await.is_ok());
         let mut stream = &b"1234567\n"[..];
-        assert!(matches!(next_line(&mut stream, || 6).await, Err(LineError::TooLong(line)) if line == b"1234567"));
+        assert_matches!(next_line(&mut stream, || 6).await, Err(LineError::TooLong(line)) if line == b"1234567");
     }
 
     fn tail_of(text: &str) -> Tail {

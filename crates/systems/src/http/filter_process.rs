@@ -133,7 +133,7 @@ impl Worker {
             // After a read error, use the partial output.
             let _: io::Result<usize> = errors.take(MAX_STDERR_BYTES).read_to_end(&mut stderr).await;
         }
-        let stderr = String::from_utf8_lossy(&stderr).into_owned();
+        let stderr = String::from_utf8_lossy_owned(stderr);
         if stderr.contains("memory allocation") {
             format!("the filter needed more than {MEMORY_MIB} MiB of memory")
         } else if stderr.contains("overflowed its stack") {

@@ -83,7 +83,7 @@ impl<'a> RequestValues<'a> {
 
 /// The name in a numeric placeholder, such as `quorum` in `{quorum_number}`.
 fn number_named(text: &str) -> Option<&str> {
-    let name = text.strip_prefix('{')?.strip_suffix("_number}")?;
+    let name = text.strip_circumfix('{', "_number}")?;
     ["quorum", "write"].contains(&name).then_some(name)
 }
 

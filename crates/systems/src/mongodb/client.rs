@@ -139,6 +139,8 @@ fn malformed(reason: impl ToString) -> MongoError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use labctl_core::model::WriteOutcome::{Failed, Unknown};
 
@@ -147,7 +149,7 @@ mod tests {
         let message = Command::admin("ok").encode();
         assert_eq!(read_reply(&mut &message[..]).await.unwrap()["ok"], 1);
         for end in 0..message.len() {
-            assert!(matches!(read_reply(&mut &message[..end]).await, Err(MongoError::Disconnected(_))));
+            assert_matches!(read_reply(&mut &message[..end]).await, Err(MongoError::Disconnected(_)));
         }
         for start in [b"HTTP", &[0xff; 4], &[4, 0, 0, 0]] {
             let error = read_reply(&mut &start[..]).await.unwrap_err().for_request(NodeId::Leader, "ping");

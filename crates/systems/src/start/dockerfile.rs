@@ -150,7 +150,7 @@ fn instructions(text: &str) -> Vec<String> {
 }
 
 fn unquoted(text: &str) -> &str {
-    let inner = |quote| text.strip_prefix(quote)?.strip_suffix(quote);
+    let inner = |quote| text.strip_circumfix(quote, quote);
     inner('"').or_else(|| inner('\'')).unwrap_or(text)
 }
 

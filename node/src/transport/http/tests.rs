@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::future::Future;
 use std::time::Duration;
 
@@ -147,7 +148,7 @@ async fn a_broken_connection_fails_its_batch_and_is_replaced() {
     let (a, b) = (send(&outbox, "a", "v"), send(&outbox, "b", "v"));
     drop(with_timeout(listener.accept()).await.unwrap());
     for copy in [a, b] {
-        assert!(matches!(with_timeout(copy).await.unwrap(), Err(TransportError::NoAnswer(_))));
+        assert_matches!(with_timeout(copy).await.unwrap(), Err(TransportError::NoAnswer(_)));
     }
     let c = send(&outbox, "c", "v");
     let _connection = with_timeout(listener.accept()).await.unwrap();

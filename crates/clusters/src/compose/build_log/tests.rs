@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use super::*;
 
 /// The logs of BuildKit and of the classic builder for a step that fails after a successful download.
@@ -128,7 +130,7 @@ fn a_compile_error_in_a_package_is_no_evidence() {
         "File \"/a/node.py\", line 1\nFile \"/tmp/pip-install-1/kv/setup.py\", line 3\nSyntaxError: invalid syntax",
     ] {
         for log in logs("./build.sh", output) {
-            assert!(matches!(diagnose(&log), BuildFault::Unknown(_)), "{log}");
+            assert_matches!(diagnose(&log), BuildFault::Unknown(_), "{log}");
         }
     }
 }
@@ -149,7 +151,7 @@ fn a_crash_of_the_toolchain_is_no_evidence() {
         "Fatal Python error: Segmentation fault\n\n  File \"/a/node.py\", line 1 in <module>",
     ] {
         for log in logs("./build.sh", output) {
-            assert!(matches!(diagnose(&log), BuildFault::Unknown(_)), "{log}");
+            assert_matches!(diagnose(&log), BuildFault::Unknown(_), "{log}");
         }
     }
 }

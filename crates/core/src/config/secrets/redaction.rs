@@ -109,12 +109,12 @@ impl Secrets {
 
     /// Replaces each value in `text` by `***`, even if it is escaped or truncated.
     pub fn redact(&self, text: &str) -> String {
-        String::from_utf8_lossy(&self.redact_bytes(text.as_bytes())).into_owned()
+        String::from_utf8_lossy_owned(self.redact_bytes(text.as_bytes()))
     }
 
     /// Like [`Self::redact`], for a node's log or response, where a short credential can appear without its name.
     pub fn redact_output(&self, text: &str) -> String {
-        String::from_utf8_lossy(&self.redact_log(text.as_bytes())).into_owned()
+        String::from_utf8_lossy_owned(self.redact_log(text.as_bytes()))
     }
 
     /// Like [`Self::redact`], but keeps bytes that are not UTF-8.

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use labctl_text::truncated;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
@@ -88,7 +90,7 @@ fn values_that_are_not_known_to_be_harmless_are_masked_and_restored() {
     let mut recipe = SystemSettings::of(&saved);
     recipe.take_fingerprints();
     assert_eq!(with_stars(&recipe.parse::<Value>().unwrap().to_string()), expected.to_string());
-    assert!(matches!(recipe.resolved(), Err(VariableError::Masked { .. })));
+    assert_matches!(recipe.resolved(), Err(VariableError::Masked { .. }));
     recipe.restore_from(&SystemSettings::of(&settings));
     assert_eq!(recipe.parse::<Value>().unwrap(), settings);
 }

@@ -1,5 +1,7 @@
 //! Tests for saving, replacing, archiving, finding and locking run directories.
 
+use std::assert_matches;
+
 use super::*;
 use crate::data::without_added_files;
 use crate::model::{Fingerprint, Project};
@@ -117,7 +119,7 @@ fn a_folder_of_another_program_is_never_replaced() {
     assert_eq!(names_in(&path), ["logs", "manifest.json"]);
     // The other program's lock file is also preserved.
     fs::write(folder.path().join(".lock"), "mine").unwrap();
-    assert!(matches!(DataFolder::lock(folder.path()), Err(DataError::ForeignLock { .. })));
+    assert_matches!(DataFolder::lock(folder.path()), Err(DataError::ForeignLock { .. }));
     assert_eq!(fs::read_to_string(folder.path().join(".lock")).unwrap(), "mine");
 }
 
@@ -135,7 +137,7 @@ fn files_and_symlinks_are_not_replaced() {
         let new = NewRuns { name: &run().manifest.experiment, conditions: &conditions, changes_since: &|_| [].into() };
         let survey = Placement::survey(&DataFolder::at(folder.path()), &[quorum(3)], new, false);
         for error in [survey.unwrap_err(), run().save(&path).unwrap_err()] {
-            assert!(matches!(error, DataError::Occupied { .. }), "{error}");
+            assert_matches!(error, DataError::Occupied { .. });
         }
         assert_eq!(names_in(folder.path()), ["W3"]);
         fs::remove_file(&path).unwrap();

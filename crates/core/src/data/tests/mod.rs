@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -313,5 +314,5 @@ fn distinguishes_missing_files_from_invalid_utf8() {
     assert!(load_error(&path).ends_with("f1.json:2: the file is not UTF-8 text; save it as UTF-8"));
     fs::remove_file(path.join("f1.json")).unwrap();
     let error = RunData::load(&path).unwrap_err();
-    assert!(matches!(error, DataError::Missing { .. }), "{error}");
+    assert_matches!(error, DataError::Missing { .. });
 }

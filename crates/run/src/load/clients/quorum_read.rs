@@ -111,12 +111,14 @@ fn newest(responses: &[Response]) -> Result<Option<&Found>, SessionError> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn different_values_without_versions_cannot_be_ordered() {
         let response = |value: &str| (NodeId::Follower(0), Some(Found { value: value.into(), version: None }));
         assert!(newest(&[response("v1"), response("v2")]).is_err());
-        assert!(matches!(newest(&[response("v1"), response("v1")]), Ok(Some(_))));
+        assert_matches!(newest(&[response("v1"), response("v1")]), Ok(Some(_)));
     }
 }
