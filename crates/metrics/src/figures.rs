@@ -68,7 +68,7 @@ impl CostPerAck {
             let mean = Paired::between_filtered(from, to, |write| writes.contains(&write)).mean?;
             Some((mean, f64::from(to.quorum - from.quorum)))
         };
-        let steps = runs.windows(2).filter_map(|pair| cost(pair[0], pair[1]));
+        let steps = runs.array_windows().filter_map(|&[lower, higher]| cost(lower, higher));
         let costs: Vec<f64> = steps.map(|(mean, acks)| mean.value_ms / acks).collect();
         let (mean, acks) = cost(first, last)?;
         let predicted_ms = |quorum| Some(at(quorum)?.latency.predicted?.mean_ms);
@@ -136,7 +136,7 @@ impl ExperimentFigures {
 
     /// The paired comparisons of adjacent quorums.
     pub fn steps(&self) -> impl Iterator<Item = &Paired> {
-        self.runs.windows(2).filter_map(|pair| self.pair(pair[0].quorum, pair[1].quorum))
+        self.runs.array_windows().filter_map(|[lower, higher]| self.pair(lower.quorum, higher.quorum))
     }
 
     /// The run at quorum W.

@@ -45,7 +45,7 @@ impl<'a> AllRounds<'a> {
 
     /// The finding on latency. `None` unless at least two quorums can be compared.
     pub(crate) fn latency_trend(&self) -> Option<LatencyTrend> {
-        let steps = self.comparable().windows(2).map(|pair| self.change(pair[0], pair[1])).collect();
+        let steps = self.comparable().array_windows().map(|&[lower, higher]| self.change(lower, higher)).collect();
         Some(LatencyTrend { whole: self.latency_change()?, steps })
     }
 

@@ -154,7 +154,7 @@ impl Target {
 
     /// Adds the intervals of a run that was killed before its total. With `-Q SECS,cumulative`, the last one is the total.
     fn keep_intervals(&mut self) {
-        if self.intervals.windows(2).all(|pair| pair[1].includes(&pair[0])) {
+        if self.intervals.array_windows().all(|[earlier, later]| later.includes(earlier)) {
             self.summaries.extend(self.intervals.pop());
         } else {
             self.summaries.append(&mut self.intervals);

@@ -62,7 +62,7 @@ pub(super) fn condition_groups(points: &[PointRow]) -> Vec<ConditionGroup<'_>> {
 /// Whether each setting in [`setting_labels`] varies between the points.
 fn varied(points: &[PointRow]) -> [bool; 7] {
     let all: Vec<_> = points.iter().map(|point| setting_labels(&point.conditions)).collect();
-    std::array::from_fn(|i| all.windows(2).any(|pair| pair[0][i] != pair[1][i]))
+    std::array::from_fn(|i| all.array_windows().any(|[a, b]| a[i] != b[i]))
 }
 
 /// The columns that distinguish points, N and W last.

@@ -156,5 +156,5 @@ pub(crate) fn recover_sources(record: &mut [Grade]) -> bool {
 }
 
 fn word_after<'a>(words: &'a [String], word: &str) -> Option<&'a str> {
-    words.windows(2).find(|pair| pair[0] == word).map(|pair| pair[1].as_str())
+    words.array_windows().find(|[first, _]| first == word).map(|[_, next]| next.as_str())
 }

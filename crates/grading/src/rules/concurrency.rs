@@ -128,7 +128,8 @@ impl Burst {
     /// the shortest latency. A leader that lacks CPU time may be as slow, but its delays overlap, so the intervals
     /// between its responses are shorter than the first response took.
     fn is_serial(&self) -> bool {
-        let mut intervals: Vec<Duration> = self.successes.windows(2).map(|pair| pair[1] - pair[0]).collect();
+        let mut intervals: Vec<Duration> =
+            self.successes.array_windows().map(|&[earlier, later]| later - earlier).collect();
         intervals.sort();
         let (Some(shortest), Some(&median)) = (self.shortest, intervals.get(intervals.len() / 2)) else { return false };
         let most_of_a_write = shortest * 3 / 4;

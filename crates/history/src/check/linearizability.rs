@@ -39,7 +39,7 @@ pub(super) fn check<'a>(operations: &[Sourced<'a>], zones: &Zones<'a>) -> Tally<
 fn find_conflict<'a>(zones: impl Iterator<Item = Zone<'a>>) -> Option<[Zone<'a>; 2]> {
     let (mut forward, backward): (Vec<Zone<'_>>, Vec<_>) = zones.partition(|zone| zone.min_end() < zone.max_start());
     forward.sort_by_key(Zone::min_end);
-    let neighbours = forward.windows(2).map(|pair| [pair[0], pair[1]]);
+    let neighbours = forward.array_windows().copied();
     let enclosing = backward.into_iter().filter_map(|zone| {
         let earlier = forward.partition_point(|other| other.min_end() < zone.max_start());
         Some([*forward[..earlier].last()?, zone])

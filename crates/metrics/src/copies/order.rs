@@ -65,7 +65,7 @@ pub(super) fn by_any_version<'a>(writes: &[WriteCopies<'a>], terms: &Terms) -> B
     let mut numbers: Vec<(u32, Version)> =
         by_key.values().flatten().map(|(term, version, _)| (*term, *version)).collect();
     numbers.sort_unstable();
-    if numbers.windows(2).any(|pair| pair[0] == pair[1]) {
+    if numbers.array_windows().any(|[a, b]| a == b) {
         for key_writes in by_key.values_mut() {
             key_writes.sort_unstable();
             *key_writes = numbered_by_start(key_writes.iter().map(|(term, _, index)| (*term, *index)), writes);
@@ -162,7 +162,7 @@ fn sorted(overlapping: &[Span], is_before: &impl Fn(usize, usize) -> Option<bool
     let mut placed: Vec<(usize, usize)> =
         overlapping.iter().filter_map(|span| Some((place(span)?, span.write))).collect();
     placed.sort_unstable();
-    let is_clear = placed.windows(2).all(|pair| pair[0].0 < pair[1].0);
+    let is_clear = placed.array_windows().all(|[a, b]| a.0 < b.0);
     if is_clear { placed.into_iter().map(|(_, write)| write).collect() } else { Vec::new() }
 }
 

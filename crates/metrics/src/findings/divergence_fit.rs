@@ -199,7 +199,7 @@ fn values_of_failed_writes(run: &RunData, settled: &Consistency) -> u64 {
 fn identical_followers(run: &RunData) -> u64 {
     let stores: Vec<_> =
         run.settled.iter().filter(|(node, _)| !node.is_leader()).map(|(_, dump)| &dump.store).collect();
-    if stores.windows(2).all(|pair| pair[0] == pair[1]) { stores.len().max(1) as u64 } else { 1 }
+    if stores.array_windows().all(|[a, b]| a == b) { stores.len().max(1) as u64 } else { 1 }
 }
 
 fn predicted_divergence(run: &RunData) -> Option<f64> {

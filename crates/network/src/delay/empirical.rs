@@ -68,7 +68,7 @@ impl Member for Empirical {
     }
 
     fn has_point_masses(&self) -> bool {
-        self.quantiles.windows(2).any(|pair| pair[0] == pair[1])
+        self.quantiles.array_windows().any(|[a, b]| a == b)
     }
 
     fn corners_ms(&self) -> Vec<f64> {

@@ -118,7 +118,7 @@ impl Frame {
     pub(super) fn y_axis(&self, scene: &mut Scene, ticks: &[f64], high: f64, title: &str) -> Scale {
         let (low, last) = (ticks.first().copied().unwrap_or(0.0), ticks.last().copied().unwrap_or(1.0));
         let scale = Scale::new((low, high.max(last)), (self.bottom, self.top));
-        let step = ticks.windows(2).map(|pair| pair[1] - pair[0]).next().unwrap_or(1.0);
+        let step = ticks.array_windows().map(|[a, b]| b - a).next().unwrap_or(1.0);
         for tick in ticks {
             let y = scale.at(*tick);
             let colour = if *tick == 0.0 { Colour::Muted } else { Colour::Grid };

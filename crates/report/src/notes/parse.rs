@@ -117,7 +117,7 @@ pub(super) fn is_formula(source: &str, text: &str, range: &Range<usize>) -> bool
 /// The position of a formula that the parser left in `text`, because its braces are not balanced.
 pub(super) fn unbalanced_formula(text: &str) -> Option<usize> {
     let dollars: Vec<usize> = text.match_indices('$').map(|(at, _)| at).filter(|at| !is_escaped(text, *at)).collect();
-    dollars.windows(2).find(|pair| is_unbalanced_latex(&text[pair[0] + 1..pair[1]])).map(|pair| pair[0])
+    dollars.array_windows().find(|&&[open, close]| is_unbalanced_latex(&text[open + 1..close])).map(|&[open, _]| open)
 }
 
 fn is_unbalanced_latex(text: &str) -> bool {
@@ -141,7 +141,7 @@ fn is_prose(text: &str) -> bool {
     let tokens: Vec<&str> = text.split_whitespace().collect();
     let follows_name =
         matches!(tokens[..], [first, second, ..] if !first.contains(char::is_lowercase) && is_word(second));
-    follows_name || (!text.contains(['=', '≈']) && tokens.windows(2).any(|pair| is_word(pair[0]) && is_word(pair[1])))
+    follows_name || (!text.contains(['=', '≈']) && tokens.array_windows().any(|&[a, b]| is_word(a) && is_word(b)))
 }
 
 fn is_word(token: &str) -> bool {

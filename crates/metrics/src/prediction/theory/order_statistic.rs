@@ -49,7 +49,7 @@ impl OrderStatistic {
         if self.within >= 1.0 && self.delay.as_uniform_ms().is_some() {
             return self.delay.quantile_ms(f64::from(self.rank) / (f64::from(self.count) + 1.0));
         }
-        self.pieces().windows(2).map(|ends| self.integral(ends[0], ends[1])).sum::<f64>() / self.reach
+        self.pieces().array_windows().map(|&[start, end]| self.integral(start, end)).sum::<f64>() / self.reach
     }
 
     /// The points that divide the quantile function into smooth pieces, from 0 to the limit.

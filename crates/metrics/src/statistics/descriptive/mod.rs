@@ -291,11 +291,11 @@ impl Series {
 /// The correlation of each value with the next. `None` if all values are equal.
 fn lag1_autocorrelation(values: &[f64]) -> Option<f64> {
     // For equal values, rounding error in the mean would produce a correlation near 1.
-    if values.windows(2).all(|pair| pair[0] == pair[1]) {
+    if values.array_windows().all(|[a, b]| a == b) {
         return None;
     }
     let mean = values.iter().sum::<f64>() / values.len() as f64;
     let squares: f64 = values.iter().map(|value| (value - mean).powi(2)).sum();
-    let products: f64 = values.windows(2).map(|pair| (pair[0] - mean) * (pair[1] - mean)).sum();
+    let products: f64 = values.array_windows().map(|[a, b]| (a - mean) * (b - mean)).sum();
     (squares > 0.0).then(|| products / squares)
 }
