@@ -10,6 +10,8 @@ export RELEASE_BUILD
 export LABCTL=${LABCTL:-$QUICK_BUILD}
 # The tools that .ci/setup installs outside the PATH.
 export TOOLS=/usr/local/lib/labctl
+# This Python has the packages of examples/python-node.
+export PATH=$TOOLS/python/bin:$PATH
 
 labctl() { "$LABCTL" "$@"; }
 

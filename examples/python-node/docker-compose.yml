@@ -3,7 +3,7 @@ x-node: &node
   build:
     context: .
     # To use a different Python image, set BASE=NAME in a .env file in this directory.
-    args: {BASE: "${BASE:-python:3.12-slim}"}
+    args: {BASE: "${BASE:-python:3.15-slim}"}
 
 x-follower: &follower
   <<: *node

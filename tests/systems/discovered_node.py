@@ -22,7 +22,7 @@ DELAYS = float(SETTINGS.get("MIN_DELAY", "0")), float(SETTINGS.get("MAX_DELAY", 
 store: dict[str, str] = {}
 
 
-def send(url: str, body: bytes, results: "queue.Queue[bool]") -> None:
+def send(url: str, body: bytes, results: queue.Queue[bool]) -> None:
     time.sleep(random.uniform(*DELAYS))
     try:
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url + "/api/set", body, timeout=5).read()

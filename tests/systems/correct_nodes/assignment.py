@@ -23,7 +23,7 @@ OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 store: dict[str, str] = {}
 
 
-def send(url: str, body: bytes, results: "queue.Queue[bool]") -> None:
+def send(url: str, body: bytes, results: queue.Queue[bool]) -> None:
     time.sleep(random.uniform(*DELAY_MS) / 1000)
     try:
         OPENER.open(url, body, TIMEOUT_S).close()
