@@ -24,7 +24,7 @@ LOADED_AT = time.time() + float(env("LOADS_FOR_S", "0"))
 store: dict[str, str] = {}
 
 
-def send(url: str, body: bytes, results: "queue.Queue[bool]") -> None:
+def send(url: str, body: bytes, results: queue.Queue[bool]) -> None:
     time.sleep(random.uniform(*DELAYS_MS) / 1000)
     try:
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, body, timeout=2).read()
