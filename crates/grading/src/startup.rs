@@ -102,7 +102,8 @@ pub(crate) fn truncate_lines(text: &str) -> String {
 
 fn missing_module(output: &str) -> Option<&str> {
     let (_, rest) = IMPORT_ERRORS.iter().find_map(|prefix| output.split_once(prefix))?;
-    Some(rest.split_whitespace().next()?.trim_matches('\''))
+    // Python may add a suggestion directly after the closing quote.
+    rest.split(|c: char| c == '\'' || c.is_whitespace()).find(|word| !word.is_empty())
 }
 
 /// Whether a module is a third-party package, as opposed to a file of the submission.
@@ -133,6 +134,8 @@ mod tests {
         experiment.system.settings.set_folder(folder.path().to_owned());
         for (log, fails) in [
             ("ModuleNotFoundError: No module named 'yaml'", false),
+            ("ModuleNotFoundError: No module named 'httpx'. Did you mean: 'http'?", false),
+            ("ModuleNotFoundError: No module named 'store'. Did you mean: 'stat'?", true),
             ("/usr/bin/python3: No module named uvicorn", false),
             ("Error: Cannot find module 'express'", false),
             ("go: downloading example.org/mux\ndial tcp: lookup failed", false),
