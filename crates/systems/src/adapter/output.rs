@@ -87,7 +87,8 @@ impl Tail {
     /// The last unindented line, which in a stack trace is the error message. `None` if there was no output.
     pub(super) fn last_message(&self) -> Option<String> {
         let text = self.text();
-        let mut lines = text.lines().filter(|line| !line.trim().is_empty());
+        // Node.js ends a stack trace with the error's properties in braces, and with its own version.
+        let mut lines = text.lines().filter(|line| !matches!(line.trim(), "" | "}") && !line.starts_with("Node.js v"));
         let indented = lines.clone().next_back();
         lines.rfind(|line| !line.starts_with([' ', '\t'])).or(indented).map(|line| line.trim().to_owned())
     }
@@ -133,6 +134,8 @@ mod tests {
         let java = "Exception in thread \"main\" java.net.ConnectException: refused\n\tat a.B.main(B.java:7)\n";
         let expected = "Exception in thread \"main\" java.net.ConnectException: refused";
         assert_eq!(tail_of(java).last_message().as_deref(), Some(expected));
+        let node = "Error: refused\n    at f (a.js:7:1) {\n  code: 'ECONNREFUSED'\n}\n\nNode.js v26.15.1\n";
+        assert_eq!(tail_of(node).last_message().as_deref(), Some("Error: refused"));
         assert_eq!(tail_of("  only this\n\n").last_message().as_deref(), Some("only this"));
         assert_eq!(tail_of(" \n").last_message(), None);
     }
