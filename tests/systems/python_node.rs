@@ -3,7 +3,7 @@
 
 use std::ffi::OsString;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::OnceLock;
 
@@ -19,7 +19,7 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 /// An image built from the installed Python.
 pub(crate) const BASE: &str = "labctl-test-python";
 
-/// A temporary copy of the example, with a `PATH` that contains labctl and a suitable Python.
+/// A temporary copy of the example, with a `PATH` that contains labctl.
 pub(crate) struct Student {
     pub(crate) folder: TempDir,
     path: OsString,
@@ -27,14 +27,14 @@ pub(crate) struct Student {
 
 impl Student {
     pub(crate) fn new() -> Self {
-        let python = python();
+        require_packages();
         let folder = tempfile::tempdir().unwrap();
         for file in ["node.py", "requirements.txt", "Dockerfile", "docker-compose.yml"] {
             fs::copy(Path::new(ROOT).join("examples/python-node").join(file), folder.path().join(file)).unwrap();
         }
         let labctl = Path::new(program::labctl()).parent().unwrap().to_owned();
         let search = std::env::var_os("PATH").unwrap_or_default();
-        let folders = [labctl, python].into_iter().chain(std::env::split_paths(&search));
+        let folders = [labctl].into_iter().chain(std::env::split_paths(&search));
         Self { folder, path: std::env::join_paths(folders).unwrap() }
     }
 
@@ -81,17 +81,11 @@ impl Student {
     }
 }
 
-/// The directory of a Python installation that has the node's dependencies.
-fn python() -> PathBuf {
-    let search = std::env::var_os("PATH").unwrap_or_default();
-    let mut folders = std::env::split_paths(&search).chain(["/usr/bin".into()]);
-    let imports = |folder: &PathBuf| {
-        let output = Command::new(folder.join("python3")).args(["-c", "import fastapi, httpx, uvicorn"]).output();
-        output.is_ok_and(|output| output.status.success())
-    };
-    folders
-        .find(imports)
-        .unwrap_or_else(|| require::missing("python3", "no installation has fastapi, httpx and uvicorn"))
+fn require_packages() {
+    let output = Command::new("python3").args(["-c", "import fastapi, httpx, uvicorn"]).output();
+    if !output.is_ok_and(|output| output.status.success()) {
+        require::missing("python3", "the one on the PATH cannot import fastapi, httpx and uvicorn");
+    }
 }
 
 /// Builds [`BASE`] once per test binary.
