@@ -365,8 +365,7 @@ fn probe_reports_the_missing_component() {
             *) echo 1.25.0 ;;
         esac"#;
     let error = Fake::new(&[old_standalone]).probe();
-    assert_matches!(&error, Unavailable::NoCompose { detail, .. } if detail == "version 1.25.0 is too old",
-        "{error}");
+    assert_matches!(&error, Unavailable::NoCompose { detail, .. } if detail == "version 1.25.0 is too old");
     let setup = ClusterError::from(error).to_string();
     assert!(setup.contains("; install the Compose plug-in"), "{setup}");
 }

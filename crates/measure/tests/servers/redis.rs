@@ -136,8 +136,7 @@ fn a_full_server_is_not_mistaken_for_a_wrong_password() {
     primary.cli("CONFIG SET maxclients 1");
     for url in [primary.url(), primary.tls_url()] {
         let error = connect(&url, &[]).err();
-        assert_matches!(&error, Some(labctl_measure::Error::Unavailable(text)) if text.contains("maxclients"),
-            "{error:?}");
+        assert_matches!(&error, Some(labctl_measure::Error::Unavailable(text)) if text.contains("maxclients"));
     }
 }
 

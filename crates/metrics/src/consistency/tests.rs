@@ -120,7 +120,8 @@ fn the_version_of_an_unanswered_write_comes_from_the_leaders_trace() {
         dump.versions.clear();
     }
     let result = RunConsistency::of(&run);
-    assert_matches!(only_difference(&result.settled).cause, Some(Cause::Overtaken { gap_us, .. }) if gap_us == Micros::new(860_000));
+    let cause = only_difference(&result.settled).cause;
+    assert_matches!(cause, Some(Cause::Overtaken { gap_us, .. }) if gap_us == Micros::new(860_000));
 }
 
 #[test]
@@ -302,7 +303,8 @@ fn polling_detects_out_of_order_arrival() {
     assert_eq!(settled_ms, 900);
     assert_eq!(cause_by(&run, &with_older), Some(overtaken(896)));
     // The final dump is enough to show the older write.
-    assert_matches!(cause_by(&run, &seen), Some(Cause::Overtaken { older_at_us, .. }) if older_at_us == run.manifest.settled_us());
+    let cause = cause_by(&run, &seen);
+    assert_matches!(cause, Some(Cause::Overtaken { older_at_us, .. }) if older_at_us == run.manifest.settled_us());
     // If the newest write was never observed, reordering cannot be distinguished from loss.
     assert_eq!(cause_by(&run, &[(30, None), (890, Some(0))]), Some(Cause::Unknown));
     // The follower's write was sent after the leader's, so it is not the older one.

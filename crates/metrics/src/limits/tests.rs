@@ -67,7 +67,8 @@ fn unordered_links_guarantee_nothing() {
     let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
     let verdict =
         |lost| judge_promotion(&expect, &LimitFacts { none_lost_from: None, lost, ..facts(2) })[0].verdict.clone();
-    assert_matches!(verdict(Some(crate::Bounds::exactly(2.5))), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged"));
+    let lossy = verdict(Some(crate::Bounds::exactly(2.5)));
+    assert_matches!(lossy, LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged"));
     assert_matches!(verdict(Some(crate::Bounds::exactly(0.0))), LimitVerdict::NotJudged(_));
     assert_matches!(verdict(None), LimitVerdict::NotJudged(_));
 }
@@ -99,7 +100,8 @@ fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
     };
     let p99 = |value_ms, lower, upper| round(0.99, value_ms, (lower, upper), 100);
     assert_eq!(verdict(&[p99(40.0, Some(30.0), Some(59.0))]), LimitVerdict::Passes);
-    assert_matches!(verdict(&[p99(40.0, Some(30.0), None)]), LimitVerdict::NotJudged(why) if why.contains("--rounds 3"));
+    let unbounded = verdict(&[p99(40.0, Some(30.0), None)]);
+    assert_matches!(unbounded, LimitVerdict::NotJudged(why) if why.contains("--rounds 3"));
     let fails = verdict(&[p99(80.0, Some(64.3), None)]);
     assert_eq!(fails, LimitVerdict::Fails("the latency is 80.0 ms, at least 20.0 ms over the limit".to_owned()));
     let plain = |value_ms| p99(value_ms, None, None);
