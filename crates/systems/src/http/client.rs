@@ -221,7 +221,8 @@ impl HttpClient {
         let mut built = reqwest::Request::new(method, url);
         for (name, value) in &request.headers {
             let name = HeaderName::from_bytes(name.as_bytes()).map_err(|error| error.to_string())?;
-            let value = HeaderValue::from_str(value).map_err(|error| format!("header {name}: {error}"))?;
+            // `from_str` accepts only ASCII.
+            let value = HeaderValue::from_bytes(value.as_bytes()).map_err(|error| format!("header {name}: {error}"))?;
             built.headers_mut().insert(name, value);
         }
         if !keeps_alive {

@@ -129,3 +129,14 @@ async fn a_write_without_a_body_has_a_length_and_a_byte_order_mark_is_skipped() 
         assert_eq!(client.send(NodeId::Leader, &request, SMALL).await.response.unwrap().parsed(), lengths, "{line}");
     }
 }
+
+#[tokio::test]
+async fn a_header_may_contain_any_character_except_a_control_character() {
+    let endpoints = Endpoints { leader: start(Server::KeepsConnections, &Ports::default()), followers: Vec::new() };
+    let client = HttpClient::new(&endpoints, Clock::monotonic()).unwrap();
+    for (value, is_sent) in [("Bearer pâté日", true), ("one\r\nx-other: two", false)] {
+        let mut request = Exchange::constant("GET /", None).fill(&RequestValues::default());
+        request.headers.push(("authorization".to_owned(), value.to_owned()));
+        assert_eq!(client.send(NodeId::Leader, &request, SMALL).await.response.is_ok(), is_sent, "{value:?}");
+    }
+}
