@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::Manifest;
+use super::inputs::{DifferingInput, find_differences};
 use crate::collections::CollectBTree as _;
 use crate::config::{BackendChoice, Experiment, MASKED_VALUES, MAX_SEED};
 use crate::model::Distribution;
@@ -162,8 +163,8 @@ impl Conditions {
         }
         let [ours, theirs] = sides;
         let mut settings = Vec::new();
-        differing_settings("", &ours, &theirs, &mut settings);
-        settings
+        find_differences("", &[&ours, &theirs], are_long_tables, &mut settings);
+        settings.iter().map(describe_setting).collect()
     }
 
     /// The conditions that round 1 had, if these are the conditions of `round`. `expected` resolves a wrapped seed.
@@ -182,21 +183,17 @@ fn replace_delay_bounds(config: &mut Value) {
     }
 }
 
-/// Describes each setting at or below `key` whose values differ.
-fn differing_settings(key: &str, ours: &Value, theirs: &Value, found: &mut Vec<String>) {
-    if ours == theirs {
-        return;
-    }
-    if let (Some(ours), Some(theirs)) = (short_value(ours), short_value(theirs)) {
-        found.push(format!("{key} = {ours} instead of {theirs}"));
-    } else if let (Value::Object(our_table), Value::Object(their_table)) = (ours, theirs) {
-        for name in our_table.keys().chain(their_table.keys()).collect_btree::<BTreeSet<_>>() {
-            // The `system` table of a configuration file has no level for `settings`.
-            let key = if name == "settings" { key.to_owned() } else { format!("{key}.{name}") };
-            differing_settings(key.trim_start_matches('.'), &ours[name], &theirs[name], found);
-        }
-    } else {
-        found.push(format!("another value of {key}"));
+/// A message gives a short distribution as a whole, and names a table that only one side has.
+fn are_long_tables(values: &[&Value]) -> bool {
+    values.iter().all(|value| value.is_object()) && values.iter().any(|value| short_value(value).is_none())
+}
+
+fn describe_setting(DifferingInput { path, values }: &DifferingInput) -> String {
+    // The `system` table of a configuration file has no level for `settings`.
+    let key = path.replacen("system.settings", "system", 1);
+    match (short_value(&values[0]), short_value(&values[1])) {
+        (Some(ours), Some(theirs)) => format!("{key} = {ours} instead of {theirs}"),
+        _ => format!("another value of {key}"),
     }
 }
 
