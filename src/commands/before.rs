@@ -54,12 +54,12 @@ fn has_common_quorum(earlier: &SavedExperiment<'_>, present: &SavedExperiment<'_
         .any(|old| present.first_round.iter().any(|new| new.manifest.quorum == old.manifest.quorum))
 }
 
-/// Suggests the comparison with an `archive`, if its runs measured an earlier version of the code next to it.
+/// Suggests the comparison with an `archive`, if its runs measured another version of the node than the runs next to it.
 pub(super) fn suggestion(paths: &Paths, archive: &Path) -> Option<String> {
     let earlier = saved::in_folder(archive).ok()?;
     let present = saved::in_folder(archive.parent()?).ok()?;
-    let [old, new] = [&earlier, &present].map(|lab| lab.first_round.first()?.manifest.fingerprint());
-    if old?.changed_files(new?).is_empty()
+    let [old, new] = [&earlier, &present].map(|lab| Some(lab.first_round.first()?.manifest.node_version()));
+    if new?.changes_since(old?).is_empty()
         || present.folder.round_number() > 1
         || !has_common_quorum(&earlier, &present)
     {

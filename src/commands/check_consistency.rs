@@ -148,7 +148,7 @@ pub(super) fn missed_expectation(finding: &Convergence, timed_out_messages: u64)
 
 /// Compares every follower with its leader, and checks the results against the experiment's expectations.
 pub(super) fn run(lab: &Lab, args: &CheckConsistency) -> anyhow::Result<Exit> {
-    let mut all = saved::select(&lab.paths, args.experiment.as_ref())?;
+    let mut all = saved::select(lab, args.experiment.as_ref())?;
     let mut checked = Vec::new();
     for saved in &mut all {
         let (mut runs, mut later) = (Vec::new(), Vec::new());

@@ -13,6 +13,7 @@ use labctl_core::model::Hosting;
 use labctl_grading::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
 use labctl_run::discovery::{ComposeValues, NAME};
 use labctl_run::execute::Plan;
+use labctl_run::sources::Sources;
 use labctl_run::systems::{KINDS, system_of};
 use tokio_util::sync::CancellationToken;
 
@@ -66,6 +67,8 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
 pub(super) struct MeasuredNodes<'a> {
     pub(super) config: &'a Config,
     pub(super) plan: &'a Plan,
+    /// The version that was measured.
+    pub(super) sources: &'a Sources,
     /// The Compose file from which `config` was discovered.
     pub(super) compose_file: Option<&'a Path>,
     pub(super) backend: Option<BackendChoice>,
@@ -89,7 +92,7 @@ impl MeasuredNodes<'_> {
             Some(file) => grader.lab(&assignment, file).await?,
             None => assignment.candidate(None, None)?,
         };
-        let grade = grader.grade(&candidate, jobs(parallel)).await?;
+        let grade = grader.grade(&candidate, self.sources, jobs(parallel)).await?;
         if cancel.is_cancelled() {
             return Err(ClusterError::Interrupted.into());
         }
@@ -176,7 +179,8 @@ async fn check_each(
             (Some(_), mapping) => grader.submission(assignment, Some(Path::new(".")), mapping).await?,
             (None, mapping) => grader.submission(assignment, args.folder.as_deref(), mapping).await?,
         };
-        let mut grade = grader.grade(&candidate, jobs(args.jobs)).await?;
+        let sources = checkout.as_ref().map(|checkout| checkout.sources.clone()).unwrap_or_default();
+        let mut grade = grader.grade(&candidate, &sources, jobs(args.jobs)).await?;
         if let Some(checkout) = &checkout {
             grade.set_version(checkout);
         }

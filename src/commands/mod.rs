@@ -31,7 +31,9 @@ use std::process::ExitCode;
 use anyhow::Context;
 use labctl_clusters::{Supervision, supervise, supervise_session};
 use labctl_core::data::DataFolder;
+use labctl_core::suggestion::Suggestion;
 use labctl_run::execute::remote;
+use labctl_run::sources::Edited;
 use labctl_run::systems::{program, run_filters};
 
 use crate::cli::{Cli, Command, Paths};
@@ -49,12 +51,18 @@ pub fn main() -> ExitCode {
 
 /// Runs a command line and prints any error. The first argument is the name of the program.
 pub fn run(args: impl IntoIterator<Item = impl Into<OsString>>) -> ExitCode {
-    let cli = match Cli::read(args.into_iter().map(Into::into)) {
+    let args: Vec<OsString> = args.into_iter().map(Into::into).collect();
+    let cli = match Cli::read(args.iter().cloned()) {
         Ok(cli) => cli,
         Err(error) => return output::usage(&error).into(),
     };
     dispatch(cli).unwrap_or_else(|error| {
-        output::print_error(&exit::message(&error));
+        let mut message = exit::message(&error);
+        if error.is::<Edited>() {
+            let again = Suggestion::from_arguments(args.into_iter().skip(1).filter(|word| word != "--resume"));
+            message += &format!("\nlabctl: to start again with the present version, run `{again}`");
+        }
+        output::print_error(&message);
         exit::code(&error).into()
     })
 }

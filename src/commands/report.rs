@@ -30,7 +30,7 @@ pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
 pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     let paths = &lab.paths;
     let presentation = presentation(lab, &args.presentation)?;
-    let mut all = saved::select(paths, args.experiment.as_ref())?;
+    let mut all = saved::select(lab, args.experiment.as_ref())?;
     let _lock = lock(paths)?;
     super::before::apply(paths, args, &all)?;
     let mut reports = Vec::new();

@@ -7,7 +7,7 @@ use labctl_core::data::{DataError, DataFolder, LeftOut, SavedExperiment};
 use labctl_core::suggestion::Suggestion;
 
 use crate::cli::{ExperimentSelection, Paths};
-use crate::lab::experiments;
+use crate::lab::{Lab, experiments};
 use crate::terminal::output::note;
 
 /// The number of contradictions printed per run. The rest are only counted.
@@ -55,9 +55,10 @@ pub(super) fn first_round_notice(saved: &SavedExperiment<'_>) -> Option<String> 
 
 /// The experiments that `-e` selects, or by default the one that is stored directly in the data directory.
 pub(super) fn select(
-    paths: &Paths,
+    lab: &Lab,
     selection: Option<&ExperimentSelection>,
 ) -> Result<Vec<SavedExperiment<'static>>, DataError> {
+    let paths = &lab.paths;
     let root = &paths.data;
     let found = DataFolder::experiments(root)?;
     let chosen: Vec<_> = match selection {
@@ -79,7 +80,11 @@ pub(super) fn select(
         return Err(no_runs(paths, selection.map(|_| "all"), found.is_empty()));
     }
     chosen.iter().flat_map(|(_, folder)| folder.misnamed()).for_each(|sentence| note!("{sentence}"));
-    chosen.into_iter().map(|(name, folder)| SavedExperiment::load(name, folder)).collect()
+    let mut all = Vec::new();
+    for (name, folder) in chosen {
+        lab.declare(all.push_mut(SavedExperiment::load(name, folder)?));
+    }
+    Ok(all)
 }
 
 /// The error for a data directory without runs of the `selected` experiment. It has none of any other if it `is_empty`.

@@ -48,7 +48,7 @@ impl RunStaleness {
 
 /// Prints the estimated probability of stale reads for each saved run.
 pub(super) fn staleness(lab: &Lab, args: &StalenessArgs) -> anyhow::Result<Exit> {
-    let mut all = saved::select(&lab.paths, args.experiment.as_ref())?;
+    let mut all = saved::select(lab, args.experiment.as_ref())?;
     let figures = all.iter_mut().map(|saved| saved.read_first_round(|run| figures(run, args))?.into_iter().collect());
     let figures = figures.collect::<anyhow::Result<Vec<Vec<_>>>>()?;
     let (mut printed, mut has_table) = (Vec::new(), false);

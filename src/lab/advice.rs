@@ -6,6 +6,7 @@ use std::path::Path;
 use labctl_core::data::{DataError, DataFolder, SavedExperiment};
 use labctl_core::model::Quorum;
 use labctl_run::execute::Plan;
+use labctl_run::sources::Edited;
 
 use super::closing;
 use super::{Invocation, Lab, Planned, Results, State, remember_flags};
@@ -51,6 +52,8 @@ pub(crate) fn end_run(
     let remembered = if has_saved { remember_flags(&folder, &planned) } else { Ok(()) };
     let is_interrupted = result.as_ref().is_err_and(|error| exit::code(error) == Exit::Interrupted);
     let state = match state_after_damage(lab, &result) {
+        // That error names the command to repeat.
+        _ if result.as_ref().is_err_and(anyhow::Error::is::<Edited>) => None,
         None if has_saved => state(lab, &folder, Invocation::of_run(plan, earlier)),
         None if is_interrupted && earlier.is_some() => state(lab, &folder, Invocation::Read),
         None if is_interrupted => Some(State::without_runs(&definition, planned, plan.rounds)),

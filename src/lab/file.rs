@@ -4,10 +4,12 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use labctl_core::config::{Config, Experiment, ExperimentName, Network};
-use labctl_core::data::DataFolder;
+use labctl_core::data::{DataFolder, SavedExperiment};
 use labctl_core::model::{LinkOrder, ignore_poison};
 use labctl_run::catalog;
 use labctl_run::discovery::ComposeValues;
+use labctl_run::sources::Sources;
+use labctl_run::systems::system_of;
 
 use crate::cli::Paths;
 use crate::exit::NextSteps;
@@ -49,6 +51,21 @@ impl Lab {
     /// The file's definition of an experiment or, if it has none, the catalog's.
     pub(crate) fn experiment(&self, name: &ExperimentName) -> Option<Experiment> {
         experiments::lookup(self.file.as_ref()?, name).ok()?
+    }
+
+    /// Applies the file's `order` and `link` to saved runs of the node's present version, where they only describe it.
+    pub(crate) fn declare(&self, saved: &mut SavedExperiment<'_>) {
+        let Some(experiment) = self.experiment(&saved.name) else { return };
+        let declaration = experiment.system.settings.declaration;
+        // Reading the sources may need Compose, so it is skipped if nothing would change.
+        if saved.runs().any(|run| run.manifest.config.clone().declare(declaration))
+            && let Ok(system) = system_of(&experiment)
+        {
+            let present = Sources::of_experiment(system.as_ref(), &experiment, true).version();
+            if saved.runs().all(|run| present.edits_since(run.manifest.node_version()).is_empty()) {
+                saved.declare(declaration);
+            }
+        }
     }
 
     /// The experiment that `labctl run` would save in `folder`, where it has saved a `run` of that name.

@@ -16,6 +16,10 @@ pub(crate) struct Planned {
 impl Planned {
     /// `run` has the settings of the run at `quorum`. There are no flags if they would conflict with `defined`.
     pub(crate) fn new(name: &ExperimentName, defined: &Experiment, run: &Experiment, quorum: Quorum) -> Self {
+        // The file's description of a user's node applies to its saved runs, and needs no flag.
+        let mut run = run.clone();
+        run.declare(defined.system.settings.declaration);
+        let run = &run;
         let (from, to) = (&defined.network, &run.network);
         let mut flags = Flags(Vec::new());
         flags.add("--backend", defined.backend, run.backend);

@@ -12,7 +12,6 @@ use labctl_core::model::{Quorum, VIRTUAL_TIME};
 use labctl_core::output;
 use labctl_core::paths::resolve;
 use labctl_run::execute::{Plan, Schedule};
-use labctl_run::sources::MissingFiles;
 
 use super::flags::Planned;
 
@@ -65,7 +64,7 @@ impl Results {
             (defined, planned)
         });
         let schedule = rerun.as_ref().and_then(|(_, planned)| resumption(&first, planned, folder, rounds));
-        let can_resume = schedule.as_ref().is_some_and(|schedule| can_resume(&first, schedule));
+        let can_resume = schedule.as_ref().is_some_and(|schedule| can_resume(&runs[0], schedule));
         let changed_files = schedule.as_ref().map(changed_files).unwrap_or_default();
         // Runs of labctl 0.5.1 and earlier have only their command line.
         let given_flags = match read_file(&folder.path().join(DataFolder::FLAGS_FILE), MIB) {
@@ -140,8 +139,12 @@ fn resumption(first: &Manifest, planned: &Planned, folder: &DataFolder, rounds: 
 }
 
 fn can_resume(first: &Manifest, schedule: &Schedule) -> bool {
+    // Only `run` knows whether the nodes have an image that the project does not build, which 0.6 did not record.
+    let may_lack_images =
+        first.fingerprint().is_some() && first.backend.image.is_some() && first.node_version().revisions.is_none();
     // The executable of another release is another node.
-    (first.node_sha256.is_none() || first.labctl_version == env!("CARGO_PKG_VERSION"))
+    !may_lack_images
+        && (first.node_sha256.is_none() || first.labctl_version == env!("CARGO_PKG_VERSION"))
         && schedule.rounds().all(|round| round.check_saved_runs().is_ok())
 }
 
@@ -149,9 +152,10 @@ fn changed_files(schedule: &Schedule) -> BTreeSet<String> {
     let mut changed = BTreeSet::new();
     for round in schedule.rounds() {
         let Some(data) = &round.data else { continue };
+        let version = round.sources.version();
         for run in data.manifests() {
             if is_from_project(&run, data, round.experiment.system.settings.folder()) {
-                changed.extend(round.changes_since(&run, MissingFiles::CountWhereMeasured));
+                changed.extend(version.edits_since(run.node_version()));
             }
         }
     }

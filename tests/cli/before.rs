@@ -37,7 +37,7 @@ fn the_suggested_comparison_stays_with_its_data() {
     assert!(!lab.run(&["run", "1"]).stderr.contains("--before") && section(&lab).is_some());
 
     edit_and_run(&lab);
-    assert!(lab.path("data/aside.1/before.json").is_file() && section(&lab).is_none());
+    assert!(lab.path("data/aside.2/before.json").is_file() && section(&lab).is_none());
     lab.ok(&["report", "--before", "data/aside.1"]);
     lab.edit("data/before.json", |text| format!("<<<<<<< HEAD\n{text}"));
     assert!(lab.run(&["report"]).stderr.contains("`--no-before`"));

@@ -119,7 +119,7 @@ fn a_value_under_any_name_is_masked_and_read_again_by_the_recipe() {
     let resume = ["run", "1", "--resume", "--no-report"];
     lab.ok(&resume);
     lab.edit("experiments.toml", |text| text.replace("blue", "red"));
-    assert!(lab.run(&resume).stderr.contains("another masked value"));
+    assert!(lab.run(&resume).stderr.contains("another version of `{masked:X_TENANT}`"));
     fs::remove_file(lab.path("experiments.toml")).unwrap();
     let ended = lab.run(&rerun);
     assert!(ended.code == Some(2) && ended.stderr.contains("in place of {masked:X_TENANT}"), "{ended:?}");

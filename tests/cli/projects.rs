@@ -1,9 +1,13 @@
 //! The runs of a user's own node record its project, so that a report never depends on the present state of the project.
 
-use std::fs;
+use std::{fs, thread};
+
+use labctl_test_support::wait::wait_until;
 
 use crate::lab::{Lab, copy, files};
 use crate::program;
+
+const OUTPUT: &str = "ignoring `state.js` from now on";
 
 /// A project in `lab4/` whose node is a script. Like a code generator, the script writes a source file at each start.
 fn project() -> Lab {
@@ -59,17 +63,17 @@ fn runs_of_different_code_are_never_combined_silently() {
     }
     let earlier = files(&lab.path("lab4/data/W1"));
     let terminal = output(&lab, "labctl run 2 --no-report", 0);
-    assert!(terminal.contains("(another version of `node.sh`) were archived in data/aside.1"), "{terminal}");
-    assert!(files(&lab.path("lab4/data/aside.1/W1")) == earlier && !lab.path("lab4/data/W1").exists());
+    assert!(terminal.contains("(another version of `node.sh`) were archived in data/aside.2"), "{terminal}");
+    assert!(files(&lab.path("lab4/data/aside.2/W1")) == earlier && !lab.path("lab4/data/W1").exists());
     assert!(lab.path("lab4/report/aside.1/report.md").exists() && !lab.path("lab4/report/report.md").exists());
 
     let repeated = output(&lab, "labctl run 1 --no-report && labctl staleness", 0);
-    assert!(!repeated.contains("node.sh") && !lab.path("lab4/data/aside.2").exists(), "{repeated}");
-    let archived = output(&lab, "labctl check-consistency --data data/aside.1", 0);
+    assert!(!repeated.contains("node.sh") && !lab.path("lab4/data/aside.3").exists(), "{repeated}");
+    let archived = output(&lab, "labctl check-consistency --data data/aside.2", 0);
     assert!(!archived.contains("node.sh"), "{archived}");
 
     // Runs of different code meet only if the user copies them.
-    let mixed = output(&lab, "rm -r data/W1 && cp -R data/aside.1/W1 data && labctl report", 0);
+    let mixed = output(&lab, "rm -r data/W1 && cp -R data/aside.2/W1 data && labctl report", 0);
     assert!(mixed.contains(CHANGED) && lab.read("lab4/report/report.md").contains(WARNING), "{mixed}");
 
     // Earlier releases saved no fingerprint.
@@ -81,22 +85,26 @@ fn runs_of_different_code_are_never_combined_silently() {
 
 #[test]
 #[ignore = "slow"]
-fn a_run_during_which_the_node_was_edited_is_archived() {
+fn an_edit_stops_the_command_and_the_finished_runs_stay() {
+    const SLOW: &str = "--min-delay-ms 900 --max-delay-ms 1000 --concurrency 1 --no-report";
     let lab = project();
-    // The node stands in for a user who saves a file while it runs.
-    lab.edit("lab4/node.sh", |script| format!("[ ! -e pending ] || cp pending helper.py\n{script}"));
-    output(&lab, "touch helper.py state.js && labctl run 1 --no-report", 0);
-    output(&lab, "echo 1 >pending && labctl run 2 --no-report && rm pending", 0);
-    assert!(!lab.path("lab4/data/aside.1").exists());
+    fs::write(lab.path("lab4/helper.py"), "").unwrap();
+    let ended = thread::scope(|scope| {
+        let running = scope.spawn(|| lab.shell(&format!("cd lab4 && labctl run 1,2 {SLOW} --resume 2>../terminal")));
+        // labctl names the generated file once the nodes have started.
+        wait_until("the start", || fs::read_to_string(lab.path("terminal")).is_ok_and(|text| text.contains(OUTPUT)));
+        fs::write(lab.path("lab4/helper.py"), "edited").unwrap();
+        running.join().unwrap()
+    });
+    let terminal = lab.read("terminal");
+    assert!(ended.code == Some(2) && terminal.contains("stopped, because `helper.py` changed"), "{terminal}");
+    assert!(terminal.ends_with(&format!("run `labctl run 1,2 {SLOW}`\n")), "{terminal}");
+    assert!(!lab.path("lab4/data/W2").exists());
 
-    let earlier = [files(&lab.path("lab4/data/W1")), files(&lab.path("lab4/data/W2"))];
-    let terminal = output(&lab, "labctl run all --no-report", 0);
-    assert!(terminal.contains("(another version of `helper.py`) were archived in data/aside.1"), "{terminal}");
-    assert!([files(&lab.path("lab4/data/aside.1/W1")), files(&lab.path("lab4/data/aside.1/W2"))] == earlier);
-
-    // A generator changes the file for all runs of a command, so no run is evidence of an edit.
-    let repeated = output(&lab, "echo 2 >pending && labctl run 1,2 --no-report && labctl run 1 --no-report", 0);
-    assert!(lab.path("lab4/data/W2").exists() && !lab.path("lab4/data/aside.2").exists(), "{repeated}");
+    let earlier = files(&lab.path("lab4/data/W1"));
+    let terminal = output(&lab, "labctl run 2 --no-report", 0);
+    assert!(terminal.contains("another version of `helper.py`) were archived in data/aside.1"), "{terminal}");
+    assert!(files(&lab.path("lab4/data/aside.1/W1")) == earlier);
 }
 
 #[test]
@@ -127,20 +135,44 @@ fn rounds_of_different_code_cause_one_warning() {
 }
 
 #[test]
-fn a_source_file_that_changes_during_the_runs_is_named_once() {
-    const WARNING: &str = "changed while the nodes ran";
+fn the_nodes_output_is_named_once_and_no_run_is_replaced() {
     let lab = project();
-    // The first command creates `state.js`, and the second one changes it.
-    let created = output(&lab, "labctl run 1,2 --no-report", 0);
-    assert!(!created.contains(WARNING), "{created}");
-    let changed = output(&lab, "labctl run 1,2 --rounds 2 --no-report", 0);
-    assert!(changed.contains(&format!("warning: `state.js` {WARNING}")), "{changed}");
-    assert_eq!(changed.matches(WARNING).count(), 1, "{changed}");
-    let kept = output(&lab, "labctl run 1,2 --resume --no-report", 0);
-    assert!(kept.matches("(kept)").count() == 2 && !kept.contains(WARNING), "{kept}");
-    assert!(output(&lab, "labctl run 2 --resume --no-report", 0).contains("(kept)"));
-    let partial = output(&lab, "rm -r data/W2 && labctl run 1 --rounds 2 --resume --no-report", 0);
-    assert_eq!(partial.matches("(kept)").count(), 2, "{partial}");
+    assert_eq!(output(&lab, "labctl run 1,2 --no-report", 0).matches(OUTPUT).count(), 1);
+    let earlier = files(&lab.path("lab4/data/W2"));
+    let repeated = output(&lab, "labctl run 2 --no-report", 0);
+    assert!(!repeated.contains("state.js") && !repeated.contains("--before"), "{repeated}");
+    assert!(files(&lab.path("lab4/data/aside.1/W2")) == earlier && lab.path("lab4/data/W1").exists());
+    assert_eq!(output(&lab, "labctl run 1,2 --resume --no-report", 0).matches("(kept)").count(), 2);
+}
+
+#[test]
+fn a_new_run_is_kept_if_the_earlier_results_cannot_be_moved() {
+    let lab = project();
+    output(&lab, "labctl run 1 --no-report", 0);
+    let earlier = files(&lab.path("lab4/data/W1"));
+    // The plan of the archiving cannot be written.
+    let terminal = output(&lab, "mkdir data/.archiving.json && labctl run 1 --no-report", 2);
+    assert!(terminal.contains("the new run is kept in data/aside.1"), "{terminal}");
+    assert!(files(&lab.path("lab4/data/W1")) == earlier);
+    assert!(output(&lab, "labctl check-consistency --data data/aside.1", 4).contains("consistent at W = 1"));
+    assert!(output(&lab, "labctl aside", 0).contains("a new run"));
+}
+
+#[test]
+fn a_declared_order_applies_to_the_saved_runs_of_the_present_sources() {
+    let lab = project();
+    let order = |script: &str| {
+        let terminal = output(&lab, &format!("{script} && labctl report"), 0);
+        assert!(!terminal.contains("differs from") && !lab.path("lab4/data/aside.1").exists(), "{terminal}");
+        assert!(!lab.path("lab4/report/aside.1").exists());
+        let recipe: toml::Table = lab.read("lab4/report/recipe.toml").parse().unwrap();
+        let network = &recipe["experiment"]["mine"]["network"];
+        format!("{} {}", network["order"].as_str().unwrap(), network["link"].as_str().unwrap())
+    };
+    assert_eq!(order("labctl run 1 --no-report && labctl run 2 --link ordered --no-report"), "arrival ordered");
+    lab.edit("lab4/experiments.toml", |config| config.replace("network.", "network.order = 'version'\nnetwork."));
+    assert_eq!(order("labctl run 1,2 --resume --no-report"), "version ordered");
+    assert_eq!(order("echo '# fixed' >>node.sh"), "arrival ordered");
 }
 
 #[test]
@@ -178,18 +210,20 @@ fn a_node_in_a_subdirectory_keeps_the_projects_name_and_its_place_in_the_recipe(
 #[test]
 fn an_edit_of_the_settings_is_noticed_only_where_the_runs_were_made() {
     let lab = project();
-    let cached = |script: &str, code| output(&lab, &format!("export XDG_CACHE_HOME=\"$1/../cache\" && {script}"), code);
-    cached("echo TOKEN=a >.env && touch unused.py && labctl run 1,2 --no-report && cp -R . ../clone", 0);
+    output(&lab, "echo TOKEN=a >.env && touch unused.py && labctl run 1,2 --no-report && cp -R . ../clone", 0);
     let hash = labctl_core::model::sha256(b"TOKEN=a\n");
-    assert_eq!(lab.shell(&format!("grep -rl {hash} . | cut -d/ -f2 | uniq")).stdout, "cache\n");
-    let clone = cached("cd ../clone && rm .env unused.py && labctl check-consistency", 0);
+    assert_eq!(output(&lab, &format!("grep -rl {hash} . && cat .labctl/.gitignore"), 0), "./.labctl/record.json\n*\n");
+    let refusal = output(&lab, "cd ../clone && rm -r .labctl && labctl run 1,2 --resume --dry-run", 2);
+    assert!(refusal.contains("`.env`") && refusal.contains("not recorded in .labctl"), "{refusal}");
+    let clone = output(&lab, "cd ../clone && rm .env unused.py && labctl check-consistency", 0);
     assert!(!clone.contains("changed"), "{clone}");
-    assert!(cached("cd ../clone && labctl run 1,2 --resume --dry-run", 2).contains("another version of `unused.py`;"));
 
-    let refusal = cached("echo TOKEN=b >.env && rm unused.py && labctl run 1,2 --resume --no-report", 2);
+    let refusal = output(&lab, "echo TOKEN=b >.env && rm unused.py && labctl run 1,2 --resume --no-report", 2);
     assert!(refusal.contains("another version of `.env`, `unused.py`"), "{refusal}");
-    assert!(cached("labctl check-consistency", 0).contains("since it was measured (`.env`, `unused.py`)"));
-    assert!(!cached("rm -r ../cache && labctl check-consistency", 0).contains("changed"));
+    assert!(output(&lab, "labctl check-consistency", 0).contains("since it was measured (`.env`, `unused.py`)"));
+    assert!(output(&lab, "labctl run 1 --no-report", 0).contains("--before data/aside.1"));
+    output(&lab, "rm -r .labctl && labctl report --before data/aside.1", 4);
+    assert!(lab.read("lab4/report/report.md").contains("another version of `.env` and `unused.py`"));
 }
 
 #[test]
@@ -211,16 +245,19 @@ fn a_grade_is_of_the_built_in_node_only_if_the_user_chose_it() {
 }
 
 #[test]
-fn a_run_does_not_measure_the_built_in_node_beside_a_sign_of_the_users_nodes() {
+fn a_run_does_not_measure_the_built_in_node_beside_the_users_code() {
     const LAB: &str = "services: {leader: {build: .}, follower1: {build: .}}";
     for (files, advice) in [
         (
             &[("src/compose.yml", "services: {master: {image: kv}, replica1: {image: kv}}")][..],
-            Some("init --compose compose.yml`"),
+            Some("there is compose.yml"),
         ),
         (&[("src/a/compose.yml", LAB), ("src/b/compose.yml", LAB)], Some("init --compose b/compose.yml`")),
         (&[("experiments.toml", "[system.mine]\nkind = 'http'")], Some("run labctl in ..")),
-        (&[("src/compose.yml", "services: {web: {build: .}, db-primary: {image: postgres}}")], None),
+        (&[("src/compose.yml", "services: {web: {build: .}, db-primary: {image: postgres}}")], Some("init --lab`")),
+        (&[("src/a/node.py", "")], Some("there is a/node.py")),
+        (&[("node.py", ""), (".git", "")], Some("there is ../node.py")),
+        (&[("node.py", ""), ("src/notes.md", "")], None),
         (&[], None),
     ] {
         let lab = Lab::new("default = 'lab'\n[experiment.lab]");

@@ -190,7 +190,7 @@ fn the_terminal_says_how_to_declare_a_mechanism_and_the_report_then_names_it() {
         (|config| config.network.link = Some(LinkOrder::Ordered), "ordered replication"),
     ];
     let runs = own_node(ReplicationOrder::Version);
-    let hints = ["`--order version`", "`link = \"ordered\"`"];
+    let hints = ["`order = \"version\"`", "`link = \"ordered\"`"];
     assert_states(&crate::altered::render(&runs, &[]).unwrap().terminal, &hints, &[]);
     for (declare, mechanism) in declarations {
         let mut runs = runs.clone();

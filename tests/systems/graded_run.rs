@@ -1,9 +1,6 @@
 //! `labctl run all --grade`.
 
-use std::thread;
-
 use labctl_test_support::lab::{Lab, copy, files};
-use labctl_test_support::wait::wait_until;
 
 use crate::conformance::{CONFIG, json, submit};
 use crate::discovery::repository;
@@ -44,24 +41,26 @@ fn the_grade_stays_with_the_runs_of_its_code() {
 
     lab.edit("node.py", |text| text + "# edited\n");
     lab.ok(&["run", "1"]);
-    assert!(lab.path("data/aside.1/grade.json").exists() && !lab.path("data/grade.json").exists());
-    lab.shell("cp data/aside.1/grade.json data");
+    assert!(lab.path("data/aside.2/grade.json").exists() && !lab.path("data/grade.json").exists());
+    lab.shell("cp data/aside.2/grade.json data");
     lab.ok(&["report"]);
     assert!(!lab.read("report/report.md").contains("Grade"));
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_grade_is_not_saved_after_an_edit_that_follows_the_runs() {
+fn an_edit_stops_the_grade() {
     let lab = lab("sound");
-    let ended = thread::scope(|scope| {
-        let running = scope.spawn(|| lab.run(&["run", "all", "--grade", "--no-report"]));
-        wait_until("the integration tests", || lab.path("data/integration-tests.json").exists());
-        lab.edit("node.py", |text| text + "# edited\n");
-        running.join().unwrap()
-    });
-    assert!(ended.code == Some(4) && ended.stderr.contains("not saved, because `node.py` changed"), "{ended:?}");
-    assert!(!lab.path("data/grade.json").exists());
+    // The leader stands in for a user who saves the file. It connects to its followers only once all nodes have started.
+    let editor = "import os, sys
+def edit(event, _):
+    if event == 'socket.connect' and os.path.exists('data/integration-tests.json'):
+        print('# edited', file=open('node.py', 'a'))
+sys.addaudithook(edit)";
+    lab.edit("node.py", |text| format!("{editor}\n{text}"));
+    let ended = lab.run(&["run", "all", "--grade", "--no-report"]);
+    assert!(ended.code == Some(2) && ended.stderr.contains("stopped, because `node.py` changed"), "{ended:?}");
+    assert!(lab.path("data/W1").exists() && !lab.path("data/grade.json").exists());
 }
 
 #[test]

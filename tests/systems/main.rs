@@ -56,3 +56,4 @@ mod startup;
 mod terminal;
 mod terminal_width;
 mod up_examples;
+mod versions;

@@ -193,7 +193,7 @@ fn a_grade_covers_the_files_that_compose_reads_whatever_the_teachers_shell() {
 
 #[test]
 #[ignore = "needs docker and python"]
-fn runs_of_earlier_releases_are_combined_with_new_runs_of_the_same_nodes() {
+fn runs_of_earlier_releases_are_combined_with_new_runs_only_without_settings() {
     assert_runs_are_combined("eaa73efe", &["app/Dockerfile", "app/node.py", "compose.yml"]);
     assert_runs_are_combined("fda93041", &["app/Dockerfile", "app/env/ports.py", "app/node.py", "compose.yml"]);
 }
@@ -203,12 +203,19 @@ fn assert_runs_are_combined(release: &str, files: &[&str]) {
     let modules = ["concurrent.futures.thread", "encodings.idna", "http.server", "json", "random", "urllib.request"];
     build_image("image-from-python", &[&["labctl-released-python"][..], &modules].concat());
     let in_lab = |script: &str| shell(&lab, &format!("cd subs/anna/lab4; {script}"));
-    let repeated = in_lab("labctl run 1,2 --resume --dry-run; labctl run 2");
-    assert!(repeated.code == Some(0) && !repeated.stderr.contains("archiv"), "{repeated:?}");
-    assert!(!lab.read("subs/anna/lab4/report/report.md").contains("same code"));
+    let without_settings =
+        in_lab("cp -R . ../copy; cd ../copy; rm -rf .env app/config.json app/store; labctl run 1,2 --resume --dry-run");
+    assert_eq!(without_settings.code, Some(0), "{without_settings:?}");
+    assert!(!in_lab("labctl check-consistency").stderr.contains("changed"));
+    let repeated = in_lab("labctl run 2");
+    assert!(
+        repeated.code == Some(0) && repeated.stderr.contains("not recorded in .labctl) were archived"),
+        "{repeated:?}"
+    );
+    assert!(lab.path("subs/anna/lab4/data/aside.1/W1").exists());
     let sources = &json(&lab, "subs/anna/lab4/data/W2/manifest.json")["project"]["fingerprint"]["files"];
     assert_eq!(Vec::from_iter(sources.as_object().unwrap().keys()), files);
 
-    let refused = in_lab("echo >>app/node.py; labctl run 1 --resume --dry-run");
+    let refused = in_lab("echo >>app/node.py; labctl run 2 --resume --dry-run");
     assert!(refused.code == Some(2) && refused.stderr.contains("`app/node.py`"), "{refused:?}");
 }

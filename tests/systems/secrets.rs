@@ -120,9 +120,9 @@ fn values_are_hidden_in_all_output_and_do_not_change_the_results() {
 fn a_changed_variable_is_a_changed_experiment_unless_it_is_a_credential() {
     require::python();
     let lab = lab("{env:API_TOKEN}", "{env:PREFIX}", "{env:PREFIX}", 0);
-    for (token, prefix, is_archived) in [("one", "alpha", false), ("two", "alpha", false), ("two", "beta", true)] {
+    for (token, prefix, is_changed) in [("one", "alpha", false), ("two", "alpha", false), ("two", "beta", true)] {
         let ended = run(&lab, &[("API_TOKEN", token), ("PREFIX", prefix)], "run 1 --writes 2 --no-report");
-        assert_eq!(ended.stderr.contains("another value of the variable PREFIX"), is_archived, "{ended:?}");
+        assert_eq!(ended.stderr.contains("another version of `{env:PREFIX}`"), is_changed, "{ended:?}");
     }
     assert!(final_values(&lab, 1, "leader").contains_key("k0"));
     assert!(!lab.read("data/W1/manifest.json").contains("beta"));

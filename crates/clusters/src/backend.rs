@@ -1,5 +1,6 @@
 //! The traits that a backend implements.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 
@@ -85,6 +86,11 @@ pub trait Backend: Debug + Send + Sync {
     /// or was not started by labctl.
     fn node_sha256(&self) -> Option<String> {
         None
+    }
+
+    /// The ID of each node's image that the project does not build, by the image's name.
+    fn external_images(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
     }
 
     /// Whether the nodes inherit labctl's limits on open files and processes.

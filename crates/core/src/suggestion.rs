@@ -18,6 +18,10 @@ impl Suggestion {
         Self { arguments: vec![subcommand.into()] }
     }
 
+    pub fn from_arguments(arguments: impl IntoIterator<Item = OsString>) -> Self {
+        Self { arguments: arguments.into_iter().collect() }
+    }
+
     /// Adds a positional argument. A leading hyphen can only belong to a path, which gets the prefix `./`.
     pub fn arg(mut self, value: impl Display) -> Self {
         let value = value.to_string();

@@ -6,6 +6,7 @@ use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::IntegrationTests;
 use labctl_run::execute::TestSuite;
 use labctl_run::nodes::SharedCluster;
+use labctl_run::sources::Sources;
 use tokio_util::sync::CancellationToken;
 
 use crate::integration::{IntegrationRun, can_reuse_nodes};
@@ -22,10 +23,11 @@ impl TestSuite for AssignmentTests {
         &self,
         name: &'a ExperimentName,
         experiment: &'a Experiment,
+        sources: Sources,
         backend: &'a dyn Backend,
         nodes: Option<SharedCluster>,
         cancel: &'a CancellationToken,
     ) -> Option<LocalBoxFuture<'a, anyhow::Result<IntegrationTests>>> {
-        Some(Box::pin(IntegrationRun::new(name, experiment, backend, cancel)?.run(nodes)))
+        Some(Box::pin(IntegrationRun::new(name, experiment, sources, backend, cancel)?.run(nodes)))
     }
 }

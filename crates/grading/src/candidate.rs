@@ -141,7 +141,7 @@ impl Assignment<'_> {
     pub(crate) fn ensure_runs_submission(&self) -> anyhow::Result<()> {
         let (label, system) = (self.label, &self.experiment.system);
         ensure!(
-            matches!(system.kind.as_str(), "http" | "adapter"),
+            system.is_users_own(),
             "{label} runs {system}, not the submitted code; name a system of kind \"http\" or \"adapter\""
         );
         Ok(())

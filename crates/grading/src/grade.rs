@@ -108,8 +108,7 @@ impl Grade {
 
     /// Records that these results describe the code in `checkout`.
     pub fn set_version(&mut self, checkout: &Checkout) {
-        // Discovery isolates the nodes.
-        self.version = checkout.version(!self.discovered.is_empty());
+        self.version = checkout.version();
     }
 
     /// A line that names the graded commit, if labctl cloned it. Other directories may have uncommitted changes, and

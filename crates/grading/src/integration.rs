@@ -8,8 +8,9 @@ use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network};
 use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
 use labctl_run::nodes::{SharedCluster, are_independent};
+use labctl_run::probe::PriorStarts;
 use labctl_run::sim::SimulatedNodes;
-use labctl_run::start::formation::Formation;
+use labctl_run::sources::{Edited, Sources};
 use labctl_run::systems::system_of;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -90,7 +91,7 @@ pub(crate) struct IntegrationRun<'a> {
     cancel: &'a CancellationToken,
     /// The running nodes, which are reused while tests pass.
     cluster: Option<LiveCluster>,
-    formation: Formation,
+    prior: PriorStarts,
     /// Whether a test is inconclusive because its nodes did not start.
     has_failed_to_start: bool,
 }
@@ -101,6 +102,7 @@ impl<'a> IntegrationRun<'a> {
     pub(crate) fn new(
         name: &'a ExperimentName,
         experiment: &'a Experiment,
+        sources: Sources,
         backend: &'a dyn Backend,
         cancel: &'a CancellationToken,
     ) -> Option<Self> {
@@ -110,7 +112,7 @@ impl<'a> IntegrationRun<'a> {
             backend,
             cancel,
             cluster: None,
-            formation: Formation::default(),
+            prior: PriorStarts { has_started: true, sources, ..PriorStarts::default() },
             has_failed_to_start: false,
         })
     }
@@ -119,7 +121,7 @@ impl<'a> IntegrationRun<'a> {
     /// The tests at W = 1 begin on `nodes`; see [`can_reuse_nodes`].
     ///
     /// # Errors
-    /// If labctl is interrupted or the nodes cannot be stopped. A failed test is a result, not an error.
+    /// If labctl is interrupted, the node is edited, or the nodes cannot be stopped. A failed test is a result, not an error.
     pub(crate) async fn run(mut self, nodes: Option<SharedCluster>) -> anyhow::Result<IntegrationTests> {
         if let Some(nodes) = nodes {
             let settings = self.settings(IntegrationTest::Healthy, Quorum::constant(1));
@@ -175,16 +177,14 @@ impl<'a> IntegrationRun<'a> {
             return Ok(Vec::new());
         }
         let others = join_all(
-            others
-                .iter()
-                .map(|group| Self { cluster: None, formation: self.formation.clone(), ..*self }.pass_and_stop(group)),
+            others.iter().map(|group| Self { cluster: None, prior: self.prior.clone(), ..*self }.pass_and_stop(group)),
         );
         let (first, others) = join(self.pass_and_keep_if_needed(first), others).await;
         let mut passed = first?;
         for group in others {
             passed.extend(group?);
         }
-        if !self.formation.warm_up().is_zero() {
+        if !self.prior.formation.warm_up().is_zero() {
             // That leader may still have been starting, which was not known yet.
             passed.retain(|position| TESTS[*position].at != CheckedQuorum::TooMany);
         }
@@ -304,10 +304,11 @@ impl<'a> IntegrationRun<'a> {
         let cluster = match &mut self.cluster {
             Some(cluster) => cluster,
             None => {
-                match LiveCluster::start(self.backend, self.name, settings.clone(), true, &self.formation, self.cancel)
+                match LiveCluster::start(self.backend, self.name, settings.clone(), self.prior.clone(), self.cancel)
                     .await
                 {
                     Ok(cluster) => self.cluster.insert(cluster),
+                    Err(error) if error.is::<Edited>() => return Err(error),
                     Err(error) => return Ok(Attempt::NotStarted(diagnose(&error, settings))),
                 }
             }

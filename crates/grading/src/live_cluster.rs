@@ -15,7 +15,6 @@ use labctl_run::load::Injector as _;
 use labctl_run::machine::CpuTicks;
 use labctl_run::nodes::{FaultInjector, SharedCluster, await_exit, check_nodes};
 use labctl_run::probe::{PriorStarts, Trial};
-use labctl_run::start::formation::Formation;
 use labctl_run::systems::{Clock, SessionError, system_of};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -47,30 +46,16 @@ pub(crate) struct LiveCluster {
 impl LiveCluster {
     /// Starts the nodes at the experiment's only W, and waits until they have formed a cluster. After an error, no node is left running.
     ///
-    /// `has_started` excuses a timeout, except at a W above N, where a correct node may refuse to listen.
+    /// An earlier start excuses a timeout, except at a W above N, where a correct node may refuse to listen.
     pub(crate) async fn start(
         backend: &dyn Backend,
         name: &ExperimentName,
         experiment: Experiment,
-        has_started: bool,
-        formation: &Formation,
+        mut prior: PriorStarts,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        let should_start =
-            has_started && experiment.quorums.iter().all(|quorum| quorum.get() <= experiment.followers.get());
-        Self::new(
-            Trial::start(
-                &PriorStarts { has_started: should_start, formation: formation.clone() },
-                backend,
-                name,
-                &experiment,
-                cancel,
-            )
-            .await?,
-            experiment,
-            false,
-            cancel,
-        )
+        prior.has_started &= experiment.quorums.iter().all(|quorum| quorum.get() <= experiment.followers.get());
+        Self::new(Trial::start(&prior, backend, name, &experiment, cancel).await?, experiment, false, cancel)
     }
 
     /// Takes over running nodes. Returns `None`, and stops them, if they no longer respond.

@@ -42,24 +42,13 @@ pub(crate) enum Difference {
 impl Version {
     pub(crate) fn compare(&self, newer: &Self) -> Difference {
         let (Some(graded), Some(current)) = (&self.fingerprint, &newer.fingerprint) else { return Difference::None };
-        self.classify(graded.changed_files(current), current)
-    }
-
-    /// Like [`Self::compare`], for code that has not run yet.
-    pub(crate) fn compare_with_checkout(&self, checkout: &Checkout) -> Difference {
-        let (Some(graded), current) = (&self.fingerprint, &checkout.sources.fingerprint) else {
-            return Difference::None;
-        };
-        self.classify(graded.outdated_files(current), current)
-    }
-
-    /// Between two selections, only a file that both have can prove a change.
-    fn classify(&self, mut differing: BTreeSet<String>, current: &Fingerprint) -> Difference {
+        let mut differing = graded.changed_files(current);
         if differing.is_empty() {
             return Difference::None;
         }
         if self.selection != Some(SELECTION) {
-            differing.retain(|file| self.fingerprint.iter().chain([current]).all(|each| each.has(file)));
+            // Between two selections, only a file that both have can prove a change.
+            differing.retain(|file| graded.has(file) && current.has(file));
         }
         if differing.is_empty() { Difference::Possible } else { Difference::Files(differing) }
     }
@@ -74,7 +63,7 @@ pub(crate) fn is_url(text: &str) -> bool {
 /// A submission's directory before its nodes start.
 #[derive(Debug)]
 pub struct Checkout {
-    sources: Sources,
+    pub sources: Sources,
     commit: Option<String>,
 }
 
@@ -104,10 +93,9 @@ impl Assignment<'_> {
 }
 
 impl Checkout {
-    /// The version to record once the nodes have run. See [`Sources::after_running`].
-    pub(crate) fn version(&self, is_isolated: bool) -> Version {
+    pub(crate) fn version(&self) -> Version {
         Version {
-            fingerprint: Some(self.sources.after_running(is_isolated)),
+            fingerprint: self.sources.whole_fingerprint(),
             selection: Some(SELECTION),
             commit: self.commit.clone(),
             dirty: false,

@@ -59,8 +59,7 @@ pub(crate) fn recipe(
         system: BTreeMap<&'a str, SystemTable<'a>>,
     }
     let name = manifest.experiment.as_str();
-    let mut system = manifest.config.masked().system;
-    system.settings.take_fingerprints();
+    let system = manifest.config.masked().system;
     let own = &current.unwrap_or(&manifest.config).system.settings;
     let written = own.written_variables();
     let variables = system.settings.variables();

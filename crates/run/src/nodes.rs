@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::load::{Injector, RecordError};
+use crate::sources::{Edited, Phase, Sources};
 use labctl_clusters::network::proxied_links;
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Isolation, Orphans, choose, end_orphans};
 use labctl_core::config::{BackendChoice, Experiment, FaultAction, SwarmSettings};
@@ -103,11 +104,23 @@ pub struct SharedCluster {
     cluster: Arc<Mutex<Box<dyn Cluster>>>,
     /// The nodes' addresses, once they have started.
     endpoints: Arc<Mutex<Option<Endpoints>>>,
+    sources: Sources,
+    phase: Arc<Mutex<Phase>>,
 }
 
 impl SharedCluster {
     pub fn new(cluster: Box<dyn Cluster>) -> Self {
-        Self { cluster: Arc::new(Mutex::new(cluster)), endpoints: Arc::default() }
+        Self::of_version(cluster, Sources::default())
+    }
+
+    /// A cluster that refuses to start after an edit of `sources`.
+    pub(crate) fn of_version(cluster: Box<dyn Cluster>, sources: Sources) -> Self {
+        Self { cluster: Arc::new(Mutex::new(cluster)), endpoints: Arc::default(), sources, phase: Arc::default() }
+    }
+
+    pub(crate) async fn enter(&self, next: Phase) -> Result<(), Edited> {
+        let (sources, phase) = (self.sources.clone(), Arc::clone(&self.phase));
+        self.with(move |_| sources.advance(&phase, next)).await
     }
 
     /// Starts the nodes if necessary, and returns their addresses.
@@ -134,7 +147,10 @@ impl SharedCluster {
 
     /// Stops and removes the nodes.
     pub async fn stop(&self) -> Result<(), ClusterError> {
-        self.with(|cluster| cluster.down()).await
+        let stopped = self.with(|cluster| cluster.down()).await;
+        // No edit keeps a cluster from stopping.
+        let _ = self.enter(Phase::Stopped).await;
+        stopped
     }
 
     /// Stops the nodes and runs `next`, at the same time if `may_overlap`. Both have finished when this returns.

@@ -86,7 +86,7 @@ fn is_connection_string(argument: &str) -> bool {
 /// Saved runs do not record limits or zones, so those come from the current configuration.
 fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
     let paths = &Paths { data: directory.to_owned(), ..paths.clone() };
-    let mut saved = saved::select(paths, None)?.pop().context("no saved runs were found")?;
+    let mut saved = saved::select(&lab::Lab::read(paths), None)?.pop().context("no saved runs were found")?;
     let all = saved.read(|run| (run.round, run.manifest.quorum, MeasuredRun::new(&run)))?;
     saved::warn(&saved);
     saved.check_sound()?;

@@ -1,23 +1,19 @@
 //! `labctl run all --grade`: runs the conformance checks after the measurements, and saves the grade with the runs.
 
-use std::collections::BTreeSet;
 use std::path::Path;
-use std::slice;
 
 use anyhow::ensure;
 use clap::ValueEnum as _;
 use labctl_core::config::{BackendChoice, Config};
 use labctl_core::data::{DataFolder, Manifest};
-use labctl_core::model::file_list;
-use labctl_run::execute::{Plan, Schedule};
-use labctl_run::sources::MissingFiles;
+use labctl_run::execute::{Plan, Round, Schedule};
 use tokio_util::sync::CancellationToken;
 
 use super::terminal::RoundResult;
 use crate::cli::{Exit, Run};
 use crate::commands::conformance::MeasuredNodes;
 use crate::lab::Lab;
-use crate::terminal::output::note;
+use crate::terminal::output::{note, note_once};
 
 /// Refuses a command whose runs could not be graded, before they start.
 pub(super) fn check_plans(plans: &[Plan]) -> anyhow::Result<()> {
@@ -44,36 +40,26 @@ pub(super) struct Grading<'a> {
 
 impl Grading<'_> {
     /// Adds each experiment's grade and its exit code to the result of its first round.
-    pub(super) async fn grade_all(&self, plans: &[Plan], rounds: &mut [RoundResult]) -> anyhow::Result<()> {
-        // The first rounds of all plans precede the others.
-        for (plan, result) in plans.iter().zip(rounds) {
-            self.grade(plan, result).await?;
+    pub(super) async fn grade_all(&self, schedule: &Schedule, results: &mut [RoundResult]) -> anyhow::Result<()> {
+        for (round, result) in schedule.rounds().zip(results).filter(|(round, _)| round.number == 1) {
+            self.grade(round, result).await?;
         }
         Ok(())
     }
 
-    async fn grade(&self, plan: &Plan, result: &mut RoundResult) -> anyhow::Result<()> {
+    async fn grade(&self, Round { plan, sources, .. }: &Round, result: &mut RoundResult) -> anyhow::Result<()> {
         let Self { lab, args, config, compose_file, cancel } = *self;
         note!("grading experiment {} with the checks of `labctl conformance`", plan.name);
         let backend = BackendChoice::from_str(result.backend, false).ok();
-        let nodes = MeasuredNodes { config, plan, compose_file, backend };
+        let nodes = MeasuredNodes { config, plan, sources, compose_file, backend };
         let (grade, exit) = nodes.grade(&lab.paths, args.jobs, args.format, cancel).await?;
         if exit != Exit::Success {
             result.exits.push(exit);
         }
         let Some(data) = &plan.data else { return Ok(()) };
-        let runs = all_manifests(data)?;
-        let changed = changed_files(plan, &runs)?;
-        if changed.is_empty() {
-            grade.clone().save(data, &Vec::from_iter(&runs))?;
-            result.grade = Some(grade);
-        } else {
-            result.exits.push(Exit::Incomplete);
-            lab.remark(format!(
-                "the grade was not saved, because {} changed after the measurements; repeat this command",
-                file_list(&changed)
-            ));
-        }
+        sources.remember(note_once);
+        grade.clone().save(data, &Vec::from_iter(&all_manifests(data)?))?;
+        result.grade = Some(grade);
         Ok(())
     }
 }
@@ -82,13 +68,4 @@ fn all_manifests(data: &DataFolder) -> anyhow::Result<Vec<Manifest>> {
     let mut runs = data.manifests();
     runs.extend(data.rounds()?.iter().flat_map(DataFolder::manifests));
     Ok(runs)
-}
-
-/// A new schedule reads the project's files again.
-fn changed_files(plan: &Plan, runs: &[Manifest]) -> anyhow::Result<BTreeSet<String>> {
-    let mut changed = BTreeSet::new();
-    if let Some(round) = Schedule::new(slice::from_ref(plan))?.rounds().next() {
-        changed.extend(runs.iter().flat_map(|run| round.changes_since(run, MissingFiles::Count)));
-    }
-    Ok(changed)
 }

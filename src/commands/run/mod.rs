@@ -125,7 +125,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     if args.grade && result.is_ok() && !cancel.is_cancelled() {
         activity.set("stopping the nodes");
         let grading = Grading { lab, args, config: &config, compose_file: compose_file.as_deref(), cancel: &cancel };
-        result = grading.grade_all(&plans, &mut outcome.rounds).await;
+        result = grading.grade_all(&schedule, &mut outcome.rounds).await;
     }
 
     // Each report compares its experiment with the others, so the reports follow all runs.
@@ -222,6 +222,7 @@ async fn write_reports(
         // Rendering has its own thread, so that signals are still handled.
         let rendering = spawn_blocking(move || {
             let mut saved = SavedExperiment::load(name, data)?;
+            saved.declare(plan.experiment.system.settings.declaration);
             let written = report::write(&mut saved, &lab, &folder, presentation, has_archived)?;
             let violations = expectations::saved_violations(&mut saved, &plan)?;
             violations.iter().for_each(|violation| lab.remark(violation.text.clone()));

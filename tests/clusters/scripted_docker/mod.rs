@@ -55,6 +55,7 @@ fn deployment(fake: &Fake) -> Deployment {
         containers: LabNode.containers(),
         image: "sha256:abc".into(),
         user_images: std::collections::BTreeMap::new(),
+        external_images: std::collections::BTreeMap::new(),
         own_image: OwnImage::default(),
         inside: None,
         reason: Some("asked".into()),

@@ -1,5 +1,6 @@
 //! The Docker Compose backend.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
@@ -168,6 +169,10 @@ impl Backend for Deployment {
         matches!(self.containers, ContainerSpec::Project(_)).then_some("the nodes are services of one Compose file")
     }
 
+    fn external_images(&self) -> BTreeMap<String, String> {
+        self.external_images.clone()
+    }
+
     fn node_sha256(&self) -> Option<String> {
         // Only labctl's own image contains a known executable.
         if self.runs_labnode() { self.own_image.program_sha256() } else { None }
@@ -192,6 +197,10 @@ impl Backend for IsolatedProject {
 
     fn prepare_proxies(&self, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
         self.deployment.prepare_proxies(notify, cancel)
+    }
+
+    fn external_images(&self) -> BTreeMap<String, String> {
+        self.deployment.external_images()
     }
 
     fn omissions(&self) -> Option<Omissions> {

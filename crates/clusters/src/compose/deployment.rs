@@ -28,6 +28,8 @@ pub struct Deployment {
     pub image: String,
     /// The ids of the images of a user's Compose file, by service.
     pub user_images: BTreeMap<String, String>,
+    /// See [`crate::Backend::external_images`].
+    pub external_images: BTreeMap<String, String>,
     pub own_image: OwnImage,
     /// The container in which labctl itself runs, if any.
     pub inside: Option<OwnContainer>,
@@ -62,12 +64,17 @@ impl Deployment {
         let folder = current_folder()?;
         let inside = OwnContainer::find(&docker, cancel);
         let mut user_images = BTreeMap::new();
+        let mut external_images = BTreeMap::new();
         let mut resolved = None;
         let image = match &containers {
             ContainerSpec::Image(image) if image.source == ImageSource::Labctl => {
                 own_image.get(&docker, notify, cancel)?.id
             }
-            ContainerSpec::Image(image) => fetch(&docker, image, notify, cancel)?,
+            ContainerSpec::Image(image) => {
+                let id = fetch(&docker, image, notify, cancel)?;
+                external_images.insert(image.image.clone(), id.clone());
+                id
+            }
             ContainerSpec::Project(project) => {
                 let variables = user::run::variables(project, nodes, None);
                 let mut file = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, isolation, cancel)?;
@@ -75,12 +82,22 @@ impl Deployment {
                     file.check_build_contexts(container)?;
                 }
                 file.review(&docker, project, nodes, isolation, cancel)?.iter().for_each(|line| notify(line));
-                user_images = user_file_images(&docker, &file, &variables, notify, cancel)?;
+                for (service, image) in user_file_images(&docker, &file, &variables, notify, cancel)? {
+                    if let Some(name) = image.external_name
+                        && project.services.values().any(|node| *node == service)
+                    {
+                        external_images.insert(name, image.id.clone());
+                    }
+                    user_images.insert(service, image.id);
+                }
                 resolved = Some(file);
                 user_images.get(&project.service(NodeId::Leader)).cloned().unwrap_or_default()
             }
         };
-        Ok((Self { docker, folder, containers, image, user_images, own_image, inside, reason: None }, resolved))
+        Ok((
+            Self { docker, folder, containers, image, user_images, external_images, own_image, inside, reason: None },
+            resolved,
+        ))
     }
 }
 

@@ -41,7 +41,7 @@ impl ProjectReader {
         let file = ResolvedFile::read(docker, &project, BUILD_PROJECT, &variables, Isolation::Full, cancel)?;
         let images = user_file_images(docker, &file, &variables, notify, cancel)?;
         for service in services.iter_mut().filter(|service| nodes.contains(&service.name)) {
-            let Some(id) = images.get(&service.name) else { continue };
+            let Some(id) = images.get(&service.name).map(|image| &image.id) else { continue };
             let config = docker.query().args(["image", "inspect", "--format", "{{json .Config}}", id]).read(cancel)?;
             let config: Value = serde_json::from_str(&config).unwrap_or_default();
             let settings = json!({

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::backend::BackendChoice;
 use super::clients::Clients;
+use super::declaration::Declaration;
 use super::expect::Expect;
 use super::faults::Fault;
 use super::network::Network;
@@ -119,6 +120,18 @@ impl Experiment {
             true => LinkOrder::Independent,
             false => LinkOrder::Ordered,
         })
+    }
+
+    /// Takes the declared values, except those that would change a measurement. Returns whether a setting has changed.
+    pub fn declare(&mut self, declaration: Declaration) -> bool {
+        let before = (self.network.order, self.link_order());
+        if self.system.is_users_own() {
+            self.network.order = declaration.order.unwrap_or(self.network.order);
+            if self.system.settings.has_own_delays() && declaration.link.is_some_and(|link| link != before.1) {
+                self.network.link = declaration.link;
+            }
+        }
+        before != (self.network.order, self.link_order())
     }
 
     /// The configured polling interval, or a default derived from the network delays.

@@ -8,6 +8,7 @@ mod backend;
 mod checks;
 mod clients;
 mod cover;
+mod declaration;
 mod delay;
 pub mod delays_file;
 mod environment;
@@ -36,6 +37,7 @@ pub use backend::{BackendChoice, SwarmSettings};
 pub use checks::refuse_values;
 pub use clients::{Clients, ReadShare, ReadTarget};
 pub use cover::{Author, Cover, CoverLine};
+pub use declaration::Declaration;
 pub use environment::labnode_environment;
 pub use expect::{Expect, LeaderChecks, Successor, Survive};
 pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_SEED};
@@ -54,7 +56,6 @@ pub use saved_text::refuse_pointer;
 pub use secrets::{Secrets, VariableError, is_mask, variable_name, with_stars};
 pub use sections::{Section, sections};
 pub use setting::{Setting, choice, is_default, settings};
-pub(crate) use system::MASKED_VALUES;
 pub use system::{SystemConfig, SystemSettings};
 pub use system_tables::{
     ConfigurableKind, SystemKinds, UnsupportedSetting, UnsupportedSettings, default_experiment, default_settings,

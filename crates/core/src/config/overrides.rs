@@ -46,6 +46,9 @@ impl Overrides {
         workload.writes = self.writes.unwrap_or(workload.writes);
         workload.concurrency = self.concurrency.unwrap_or(workload.concurrency);
         workload.keys = self.keys.unwrap_or(workload.keys);
+        let declaration = &mut experiment.system.settings.declaration;
+        declaration.order = self.order.or(declaration.order);
+        declaration.link = self.link.or(declaration.link);
         experiment.network.order = self.order.unwrap_or(experiment.network.order);
         if let Some(timeout) = self.replication_timeout {
             experiment.network.replication_timeout_s = Timeout::try_from(in_units(timeout, NANOS_PER_S))?;

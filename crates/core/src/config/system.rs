@@ -8,17 +8,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::declaration::Declaration;
 use super::reader::{Fields, Problems};
 use super::secrets::{self, Masked, Secrets, VariableError};
 use super::setting::Setting;
 use crate::collections::CollectBTree as _;
 use crate::model::{ExperimentName, SystemName};
 
-/// The key under which saved settings list the fingerprints of their variables.
-const FINGERPRINTS: &str = "env_fingerprints";
-
-/// The key of the fingerprint of all masked values. The name of a variable has no lowercase letters.
-pub(crate) const MASKED_VALUES: &str = "masked_values";
+/// The key under which labctl 0.6 and earlier saved hashes of masked values and variables.
+const PUBLISHED_HASHES: &str = "env_fingerprints";
 
 /// The system under test and its settings. The settings are untyped, so that manifests remain readable even if they
 /// name a system that this version of labctl does not support.
@@ -42,6 +40,11 @@ impl fmt::Display for SystemConfig {
 }
 
 impl SystemConfig {
+    /// Whether the user supplies the nodes, whose code may have changed in ways that labctl cannot see.
+    pub fn is_users_own(&self) -> bool {
+        matches!(self.kind.as_str(), "http" | "adapter")
+    }
+
     /// A one-line description, such as `system mine (redis): image = "redis:7"`. Nested tables are omitted for brevity.
     pub fn in_words(&self) -> String {
         let masked = self.settings.masked();
@@ -81,6 +84,9 @@ pub struct SystemSettings {
     /// The configuration file from which a recipe takes its masked values. Manifests omit it.
     #[serde(skip)]
     pub(super) values_from: Option<Box<Path>>,
+    /// The values of `order` and `link` that the file or a flag gives explicitly. Manifests omit it.
+    #[serde(skip)]
+    pub declaration: Declaration,
 }
 
 /// Equality ignores the location of the configuration file.
@@ -130,6 +136,11 @@ impl SystemSettings {
         ["start", "session"].iter().any(|key| self.settings.contains_key(*key))
     }
 
+    /// Whether the nodes add the delays themselves, so that no proxy orders their messages.
+    pub(super) fn has_own_delays(&self) -> bool {
+        self.settings.get("delays").is_some_and(|by| by == "own")
+    }
+
     /// Whether any setting contains a placeholder, which is given with its braces.
     pub(super) fn has_placeholder(&self, placeholder: &str) -> bool {
         // `{{` is a literal brace.
@@ -161,38 +172,27 @@ impl SystemSettings {
         self.places.get(key).map(String::as_str)
     }
 
-    /// Replaces each written credential by `{env:NAME}`.
-    pub(crate) fn mask_credentials(&mut self) {
-        secrets::mask_credentials(&mut self.settings);
-    }
-
-    /// The settings as a manifest records them: with `{env:NAME}` in place of each credential, a mask in place of each
-    /// other value that is not known to be harmless, and fingerprints of those values and of each other variable's value.
+    /// The settings as a manifest records them: with `{env:NAME}` in place of each credential, and a mask in place of each
+    /// other value that is not known to be harmless.
     pub fn masked(&self) -> Self {
         let mut masked = self.clone();
-        let saved = masked.take_fingerprints();
+        masked.settings.remove(PUBLISHED_HASHES);
         secrets::mask_credentials(&mut masked.settings);
-        let mut fingerprints = Map::new();
-        for name in secrets::ordinary_references(&masked.settings) {
-            if let Some(fingerprint) = saved.get(&name) {
-                fingerprints.insert(name, fingerprint.clone());
-            } else if let Ok(value) = self.variable(&name) {
-                let fingerprint = secrets::fingerprint(&masked.settings, &name, &value);
-                fingerprints.insert(name, fingerprint.into());
+        secrets::mask_unknown(&mut masked.settings);
+        masked.reads_environment = false;
+        masked
+    }
+
+    /// The hash of each value that [`Self::masked`] replaces, and of each variable that is set, by its placeholder. A credential
+    /// from the environment is omitted, because it may be renewed for every command. These hashes must not be published.
+    pub fn private_hashes(&self) -> BTreeMap<String, String> {
+        let mut hashes: BTreeMap<_, _> = self.masked_values().into_iter().map(Masked::into_hash).collect_btree();
+        for name in secrets::ordinary_references(&self.settings) {
+            if let Ok(value) = self.variable(&name) {
+                hashes.insert(format!("{{env:{name}}}"), secrets::hash_without_passwords(&name, &value));
             }
         }
-        let unknown = secrets::mask_unknown(&mut masked.settings);
-        if let Some(fingerprint) = saved.get(MASKED_VALUES) {
-            fingerprints.insert(MASKED_VALUES.to_owned(), fingerprint.clone());
-        } else if !unknown.is_empty() {
-            fingerprints.insert(MASKED_VALUES.to_owned(), secrets::joint_fingerprint(&unknown).into());
-        }
-        // A mask can cover the text that marks a variable as a credential, so a second pass must add no fingerprints.
-        masked.reads_environment = false;
-        if !fingerprints.is_empty() {
-            masked.settings.insert(FINGERPRINTS.to_owned(), fingerprints.into());
-        }
-        masked
+        hashes
     }
 
     /// The values that are written in the settings, and that [`Self::masked`] replaces.
@@ -224,14 +224,6 @@ impl SystemSettings {
     /// The variables that replace the credentials that are written in the settings.
     pub fn written_variables(&self) -> BTreeSet<String> {
         self.masked_values().iter().filter_map(Masked::variable).map(str::to_owned).collect_btree()
-    }
-
-    /// Removes the fingerprints, which a configuration file cannot contain, and returns them by variable.
-    pub fn take_fingerprints(&mut self) -> Map<String, Value> {
-        match self.settings.remove(FINGERPRINTS) {
-            Some(Value::Object(fingerprints)) => fingerprints,
-            _ => Map::new(),
-        }
     }
 
     /// The settings with the value of each `{env:NAME}`.

@@ -72,13 +72,14 @@ impl ArchiveRequest<'_> {
     /// Copies regular files into a new archive, so that they and any links to them stay in place.
     pub fn copy_aside(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
         let to = next_archive_path(self.folder, None);
-        self.create(&to, edited)?;
-        self.transfer(&to, copy).inspect_err(|_| drop(fs::remove_dir_all(&to)))?;
+        self.create(&to, edited)
+            .and_then(|()| self.transfer(&to, copy))
+            .inspect_err(|_| drop(fs::remove_dir_all(&to)))?;
         Ok(to)
     }
 
     /// Creates an archive that contains only the metadata and the checksums of labctl's own files.
-    fn create(self, to: &Path, edited: &[PathBuf]) -> Result<(), DataError> {
+    pub(super) fn create(self, to: &Path, edited: &[PathBuf]) -> Result<(), DataError> {
         let own = self.names.iter().filter(|name| self.is_own && !edited.contains(name));
         let metadata = Metadata {
             set_aside: Timestamp::now().strftime("%FT%TZ").to_string(),
@@ -96,7 +97,6 @@ impl ArchiveRequest<'_> {
         fs::write(to.join(GIT_IGNORE_FILE), "*\n")
             .and_then(|()| fs::write(to.join(Checksums::FILE), checksums.text()))
             .and_then(|()| fs::write(to.join(METADATA_FILE), text))
-            .inspect_err(|_| drop(fs::remove_dir_all(to)))
             .map_err(io)
     }
 

@@ -1,6 +1,6 @@
 //! Decides whether two runs are comparable, and describes how they differ.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use labctl_text::{count, list};
@@ -9,9 +9,8 @@ use serde_json::{Value, json};
 
 use super::Manifest;
 use super::inputs::{DifferingInput, find_differences};
-use crate::collections::CollectBTree as _;
-use crate::config::{BackendChoice, Experiment, MASKED_VALUES, MAX_SEED};
-use crate::model::Distribution;
+use crate::config::{BackendChoice, Declaration, Experiment, MAX_SEED};
+use crate::model::{Distribution, sha256};
 
 /// The number of differing settings that a message names.
 const MAX_NAMED_SETTINGS: usize = 3;
@@ -26,15 +25,13 @@ pub fn seed_of_round(seed: u64, round: u32) -> u64 {
     if seed > MAX_SEED - offset { offset } else { seed + offset }
 }
 
-/// The inputs that affect a run's results: seed, configuration, backend and node binary. The list of quorums, the
-/// expectations, the read analysis settings and the values of credentials are excluded. An omitted `link` equals its
-/// default.
+/// The inputs that all runs of a lab must share: seed, configuration, backend and node binary. The list of quorums, the
+/// expectations, the read analysis settings and the [`Declaration`] are excluded. An omitted `link` equals its default.
+/// Masked values belong to the [version of the node](crate::model::NodeVersion).
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Conditions {
     seed: u64,
     config: String,
-    /// The fingerprint of each `{env:NAME}` that is not a credential, and that of the masked values.
-    variables: BTreeMap<String, String>,
     backend: String,
     node_sha256: Option<String>,
 }
@@ -51,11 +48,10 @@ impl Conditions {
             reads: defaults.reads,
             ..experiment.common_config().masked()
         };
-        relevant.network.link = Some(experiment.link_order());
-        let fingerprints = relevant.system.settings.take_fingerprints();
+        relevant.declare(Declaration::NO_GUARANTEE);
+        relevant.network.link = Some(relevant.link_order());
         Self {
             seed: experiment.seed,
-            variables: fingerprints.into_iter().map(|(name, hash)| (name, hash.to_string())).collect_btree(),
             // Serialization cannot fail, because the configuration was parsed from TOML or JSON.
             config: serde_json::to_string(&relevant).unwrap_or_default(),
             backend: backend.to_owned(),
@@ -66,6 +62,10 @@ impl Conditions {
     /// The conditions of a saved run.
     pub fn of(manifest: &Manifest) -> Self {
         Self::new(&manifest.config, &manifest.backend.name, manifest.node_sha256.clone())
+    }
+
+    pub(super) fn sha256(&self) -> String {
+        sha256(json!([self.seed, self.config, self.backend]).to_string().as_bytes())
     }
 
     /// The conditions of the newest run or, if no run has a timestamp, the most common conditions.
@@ -79,12 +79,9 @@ impl Conditions {
         ranks.into_iter().max_by_key(|(_, rank)| *rank).map(|(conditions, _)| conditions)
     }
 
-    /// Like [`Self::difference`], for the settings alone. The backend and the environment are ignored.
+    /// Like [`Self::difference`], for the settings alone. The backend is ignored.
     pub fn setting_difference(ours: &Experiment, theirs: &Experiment) -> Option<String> {
-        let [mut ours, mut theirs] = [ours, theirs].map(|side| Self::new(side, "", None));
-        for side in [&mut ours, &mut theirs] {
-            side.variables.retain(|name, _| name == MASKED_VALUES);
-        }
+        let [ours, theirs] = [ours, theirs].map(|side| Self::new(side, "", None));
         if ours == theirs { None } else { Some(ours.difference(&theirs)) }
     }
 
@@ -128,30 +125,11 @@ impl Conditions {
         if self.seed != other.seed {
             differences.push(format!("seed {} instead of {}", self.seed, other.seed));
         }
-        if self.config != other.config {
-            differences.extend(settings);
-        } else if self.variables.get(MASKED_VALUES) != other.variables.get(MASKED_VALUES) {
-            differences.push("another masked value in a variable, header or command".to_owned());
-        } else {
-            // The settings are part of the salt, so only fingerprints with the same settings are comparable.
-            differences.extend(self.variable_differences(other));
-        }
+        differences.extend(settings);
         if self.backend != other.backend {
             differences.push(format!("backend {} instead of {}", self.backend, other.backend));
         } else if self.node_sha256 != other.node_sha256 {
             differences.push("another node binary".to_owned());
-        }
-        differences
-    }
-
-    fn variable_differences(&self, other: &Self) -> Vec<String> {
-        let mut differences = Vec::new();
-        for name in self.variables.keys().chain(other.variables.keys()).collect_btree::<BTreeSet<_>>() {
-            match (self.variables.get(name), other.variables.get(name)) {
-                (Some(ours), Some(theirs)) if ours == theirs => {}
-                (Some(_), Some(_)) => differences.push(format!("another value of the variable {name}")),
-                _ => differences.push(format!("possibly another value of the variable {name}")),
-            }
         }
         differences
     }

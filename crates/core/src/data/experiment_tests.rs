@@ -6,9 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::files::{read_json, replace_json};
 use super::own_files::TESTS_FILE;
-use super::versions::without_added_files;
 use super::{Conditions, DataError, DataFolder, IntegrationTests, Manifest, OneKey, read};
-use crate::model::{Fingerprint, Project, Quorum};
+use crate::model::{NodeVersion, Project, Quorum};
 
 /// The integration tests of one experiment.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -19,9 +18,9 @@ pub struct ExperimentTests {
     one_key: Option<OneKey>,
     /// The run that preceded the tests. The results apply to every run with the same conditions and code.
     after_run: Manifest,
-    /// The user's code that was tested.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fingerprint: Option<Fingerprint>,
+    /// The version of the user's node that was tested.
+    #[serde(flatten)]
+    pub version: NodeVersion,
 }
 
 impl ExperimentTests {
@@ -40,10 +39,10 @@ impl ExperimentTests {
         Ok(Some(saved))
     }
 
-    /// The run that preceded the tests, with the fingerprint of the tested code.
+    /// The run that preceded the tests, with the version that was tested.
     pub fn tested_run(&self) -> Manifest {
         let mut run = self.after_run.clone();
-        run.project = Some(Project { fingerprint: self.fingerprint.clone(), ..Project::default() });
+        run.project = Some(Project { version: self.version.clone(), ..Project::default() });
         run
     }
 
@@ -63,9 +62,10 @@ impl ExperimentTests {
     }
 
     fn tested_code_of(&self, run: &Manifest) -> bool {
-        let (Some(tested), Some(measured)) = (&self.fingerprint, run.fingerprint()) else { return true };
-        let earlier = if run.started < self.after_run.started { measured } else { tested };
-        without_added_files(tested.changed_files(measured), earlier).is_empty()
+        let (tested, measured) = (&self.version, run.node_version());
+        let (earlier, later) =
+            if run.started < self.after_run.started { (measured, tested) } else { (tested, measured) };
+        later.conflict_with(earlier).is_none()
     }
 
     /// Saves the results of tests that followed the run at `quorum`.
@@ -90,11 +90,10 @@ impl ExperimentTests {
     }
 
     fn new(tests: &IntegrationTests, run: Manifest) -> Self {
-        let fingerprint = run.fingerprint().cloned();
         Self {
             tests: tests.clone(),
             one_key: tests.one_key,
-            fingerprint,
+            version: run.node_version().clone(),
             after_run: Manifest { integration_tests: None, project: None, ..run },
         }
     }

@@ -6,10 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::files::{read_json, replace_json};
 use super::own_files::GRADE_FILE;
-use super::versions::without_added_files;
-use super::{DataError, DataFolder, Manifest, TestOutcome};
+use super::{Conditions, DataError, DataFolder, Manifest, TestOutcome};
 use crate::config::CheckName;
-use crate::model::Fingerprint;
+use crate::model::NodeVersion;
 
 /// The results of all conformance checks. Their texts contain no credentials and no absolute paths.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,11 +46,10 @@ pub struct GradedCheck {
 struct GradeFile {
     #[serde(flatten)]
     grade: SavedGrade,
-    /// See [`Manifest::shared_config_sha256`].
+    /// [`Conditions::sha256`] of the first round. labctl 0.6 saved [`Manifest::shared_config_sha256`].
     config_sha256: String,
-    /// Absent unless labctl starts the nodes of a system of kind `http`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    fingerprint: Option<Fingerprint>,
+    #[serde(flatten)]
+    version: NodeVersion,
     /// When the last run before the checks began.
     last_run_started: Option<String>,
 }
@@ -65,7 +63,9 @@ impl SavedGrade {
         }
         let file: GradeFile =
             read_json(&path).map_err(|error| error.with_remedy("delete the file, and run `labctl report`"))?;
-        let has_same_config = runs.first().is_some_and(|run| run.shared_config_sha256() == file.config_sha256);
+        let has_same_config = runs.first().is_some_and(|run| {
+            [Conditions::of(run).sha256(), run.shared_config_sha256()].contains(&file.config_sha256)
+        });
         Ok(if has_same_config && runs.iter().all(|run| file.is_of_code_in(run)) { Some(file.grade) } else { None })
     }
 
@@ -76,8 +76,8 @@ impl SavedGrade {
         };
         let file = GradeFile {
             grade: self,
-            config_sha256: first.shared_config_sha256(),
-            fingerprint: last.fingerprint().cloned(),
+            config_sha256: Conditions::of(first).sha256(),
+            version: last.node_version().clone(),
             last_run_started: last.started.clone(),
         };
         replace_json(&path(folder), &file)
@@ -87,9 +87,11 @@ impl SavedGrade {
 impl GradeFile {
     /// Without fingerprints, any later run may have measured other code.
     fn is_of_code_in(&self, run: &Manifest) -> bool {
-        let precedes_grade = run.started.is_some() && run.started <= self.last_run_started;
-        let (Some(graded), Some(measured)) = (&self.fingerprint, run.fingerprint()) else { return precedes_grade };
-        without_added_files(graded.changed_files(measured), if precedes_grade { measured } else { graded }).is_empty()
+        if run.started.is_some() && run.started <= self.last_run_started {
+            return self.version.conflict_with(run.node_version()).is_none();
+        }
+        let are_known = self.version.fingerprint.is_some() && run.fingerprint().is_some();
+        are_known && run.node_version().conflict_with(&self.version).is_none()
     }
 }
 

@@ -19,7 +19,14 @@ pub struct DifferingInput {
 /// Every input in which the runs differ, sorted by path. Besides their [`Conditions`](super::Conditions), these include
 /// the machine and the versions of the software.
 pub fn differing_inputs(runs: &[&Manifest]) -> Vec<DifferingInput> {
-    let trees: Vec<Value> = runs.iter().map(|run| inputs(run)).collect();
+    let mut trees: Vec<Value> = runs.iter().map(|run| inputs(run)).collect();
+    let revisions: Vec<_> = runs.iter().map(|run| run.node_version().revisions.as_ref()).collect();
+    // The labels of different records cannot be compared.
+    if revisions.array_windows().all(|[a, b]| a.zip(*b).is_some_and(|(a, b)| a.record == b.record)) {
+        for (tree, revisions) in trees.iter_mut().zip(revisions.into_iter().flatten()) {
+            tree["project"]["revisions"] = json!({ "files": revisions.files, "values": revisions.values });
+        }
+    }
     let mut found = Vec::new();
     find_differences("", &Vec::from_iter(&trees), |values| values.iter().any(|value| value.is_object()), &mut found);
     found.sort_by(|a, b| a.path.cmp(&b.path));

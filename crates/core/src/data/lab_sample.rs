@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::files::{invalid, read_json, replace_json};
 use super::own_files::BEFORE_FILE;
 use super::{DataError, DataFolder, Manifest};
-use crate::model::{Fingerprint, Project, Quorum, TIME_LIMIT, TimeSpan};
+use crate::model::{NodeVersion, Project, Quorum, TIME_LIMIT, TimeSpan};
 
 const REMEDY: &str = "run `labctl report` with `--before DIR` or `--no-before`";
 
@@ -18,8 +18,8 @@ const REMEDY: &str = "run `labctl report` with `--before DIR` or `--no-before`";
 pub struct LabSample {
     /// The manifest of its first run.
     manifest: Manifest,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    fingerprint: Option<Fingerprint>,
+    #[serde(flatten)]
+    version: NodeVersion,
     /// The runs of every round.
     pub runs: Vec<RunSample>,
 }
@@ -48,12 +48,12 @@ impl LabSample {
     pub fn new(first_run: &Manifest, runs: Vec<RunSample>) -> Self {
         // The command line may contain the paths of the user's machine.
         let manifest = Manifest { argv: Vec::new(), integration_tests: None, ..first_run.clone() };
-        Self { fingerprint: first_run.fingerprint().cloned(), manifest, runs }
+        Self { version: first_run.node_version().clone(), manifest, runs }
     }
 
-    /// The manifest of the first run, with the fingerprint of its code.
+    /// The manifest of the first run, with the version of its node.
     pub fn first_run(&self) -> Manifest {
-        let project = Project { fingerprint: self.fingerprint.clone(), ..Project::default() };
+        let project = Project { version: self.version.clone(), ..Project::default() };
         Manifest { project: Some(project), config: self.manifest.config.masked(), ..self.manifest.clone() }
     }
 

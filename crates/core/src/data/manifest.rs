@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::integration::IntegrationTests;
 use crate::config::{Experiment, ExperimentName};
 use crate::model::{
-    BackendFacts, Capabilities, ClockFacts, Fingerprint, Micros, NodeId, Project, Quorum, Settling, SystemFacts,
-    SystemName, TimeSpan, sha256,
+    BackendFacts, Capabilities, ClockFacts, Fingerprint, Micros, NodeId, NodeVersion, Project, Quorum, Settling,
+    SystemFacts, SystemName, TimeSpan, sha256,
 };
 
 /// The schema of the run directories that this labctl writes, and the newest that it reads.
@@ -184,9 +184,15 @@ impl Manifest {
         tested.max_by_key(|manifest| &manifest.started)?.integration_tests.as_ref()
     }
 
-    /// Identifies the version of the user's code that the run measured.
+    /// The version of the user's node that the run measured.
+    pub fn node_version(&self) -> &NodeVersion {
+        const UNKNOWN: &NodeVersion = &NodeVersion { fingerprint: None, revisions: None };
+        self.project.as_ref().map_or(UNKNOWN, |project| &project.version)
+    }
+
+    /// Identifies the source files of that version.
     pub fn fingerprint(&self) -> Option<&Fingerprint> {
-        self.project.as_ref()?.fingerprint.as_ref()
+        self.node_version().fingerprint.as_ref()
     }
 
     /// The name of the measured system.
@@ -275,11 +281,9 @@ pub struct LeaderChangeFacts {
 }
 
 /// The hexadecimal SHA-256 of an experiment's canonical JSON, which has fields in declaration order and no whitespace.
-/// Credentials are masked first, because the hash is published, and a weak one could be guessed from it.
+/// Values are masked first, because the hash is published, and a weak secret could be guessed from it.
 pub fn config_sha256(experiment: &Experiment) -> serde_json::Result<String> {
-    let mut experiment = experiment.clone();
-    experiment.system.settings.mask_credentials();
-    Ok(sha256(&serde_json::to_vec(&experiment)?))
+    Ok(sha256(&serde_json::to_vec(&experiment.masked())?))
 }
 
 /// The state of the Git checkout.

@@ -60,7 +60,7 @@ pub use placement::{NewRuns, Placement};
 pub use requests::{RequestKind, ServedRequests};
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 pub use saved::{SavedExperiment, SavedRun};
-pub use versions::{OutdatedRuns, without_added_files};
+pub use versions::OutdatedRuns;
 pub use write::StagedRun;
 
 pub use crate::config::FaultEvent;

@@ -1,4 +1,7 @@
 //! Decides which existing runs to replace or archive before new runs are saved.
+//!
+//! Only a run of a built-in system is ever replaced. A user's node may have changed in a way that its fingerprint misses,
+//! and the earlier version could then never be measured again.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -11,7 +14,7 @@ use super::write::archive_reason;
 use super::{DataError, DataFolder, ExperimentTests, LabArchive, Manifest, own_files, read};
 use crate::collections::CollectBTree as _;
 use crate::config::{Experiment, ExperimentName};
-use crate::model::{Quorum, file_list};
+use crate::model::{NodeVersion, Quorum};
 use crate::paths::list;
 
 /// The facts about the planned runs with which existing runs are compared.
@@ -19,8 +22,8 @@ use crate::paths::list;
 pub struct NewRuns<'a> {
     pub name: &'a ExperimentName,
     pub conditions: &'a Conditions,
-    /// The files of the user's node that have changed since a run was made.
-    pub changes_since: &'a dyn Fn(&Manifest) -> BTreeSet<String>,
+    pub version: &'a NodeVersion,
+    pub is_users_node: bool,
 }
 
 impl NewRuns<'_> {
@@ -36,10 +39,7 @@ impl NewRuns<'_> {
         }
         let mut differences =
             vec![Conditions::of(run).in_first_round(round, self.conditions).difference(self.conditions)];
-        let changed = (self.changes_since)(run);
-        if !changed.is_empty() {
-            differences.push(format!("another version of {}", file_list(&changed)));
-        }
+        differences.extend(self.version.conflict_with(run.node_version()));
         differences.retain(|difference| !difference.is_empty());
         if differences.is_empty() { None } else { Some(differences.join(", ")) }
     }
@@ -55,8 +55,12 @@ pub struct Placement {
     kept: Vec<(PathBuf, String)>,
     /// Runs to archive before the first new run is saved, each with the difference in conditions.
     incompatible: Vec<(PathBuf, String)>,
+    /// The paths to archive at the same time, although no difference is known.
+    repeated: Vec<PathBuf>,
     /// Whether the integration tests belong to those runs, and are archived with them.
     has_other_tests: bool,
+    /// Whether the new runs start a new lab, even if nothing differs.
+    is_new_lab: bool,
 }
 
 impl Placement {
@@ -68,7 +72,9 @@ impl Placement {
             replaced: Vec::new(),
             kept: Vec::new(),
             incompatible: Vec::new(),
+            repeated: Vec::new(),
             has_other_tests: false,
+            is_new_lab: false,
         };
         for path in quorums.iter().map(|quorum| folder.run(*quorum)) {
             if foreign_in_run(&path)?.is_none() || resume {
@@ -76,6 +82,8 @@ impl Placement {
             }
             if let Some(difference) = new.difference_at(&path, 1) {
                 found.incompatible.push((path, difference));
+            } else if new.is_users_node {
+                found.repeated.push(path);
             } else if let Some(why) = archive_reason(&path)? {
                 found.kept.push((path, why));
             } else {
@@ -98,20 +106,29 @@ impl Placement {
         Ok(found)
     }
 
-    /// Also archives the runs of every round whose W has been removed from the experiment.
-    pub fn add_removed_quorums(&mut self, experiment: &Experiment) -> Result<(), DataError> {
+    /// Prepares for a run of every W. It archives the runs of every round whose W has been removed from the experiment,
+    /// and the whole lab of a user's node unless it is to `resume`.
+    pub fn add_whole_experiment(&mut self, experiment: &Experiment, resume: bool) -> Result<(), DataError> {
+        self.is_new_lab = experiment.system.is_users_own() && !resume;
         let first = DataFolder::at(&self.folder);
+        self.has_other_tests |= self.is_new_lab && ExperimentTests::path(&first).is_file();
         for round in first.rounds()?.into_iter().chain([first]) {
             for (_, path) in round.runs()? {
-                if let Ok(run) = read::manifest(&path)
-                    && let Some(difference) = Conditions::removed_quorum(&run, experiment)
-                    && self.incompatible.iter().all(|(known, _)| *known != path)
-                {
-                    self.incompatible.push((path, difference));
+                if self.archived().any(|known| *known == path) {
+                    continue;
+                }
+                match read::manifest(&path).ok().and_then(|run| Conditions::removed_quorum(&run, experiment)) {
+                    Some(difference) => self.incompatible.push((path, difference)),
+                    None if self.is_new_lab && foreign_in_run(&path).is_ok() => self.repeated.push(path),
+                    None => {}
                 }
             }
         }
         self.check_permissions()
+    }
+
+    fn archived(&self) -> impl Iterator<Item = &PathBuf> {
+        self.incompatible.iter().map(|(path, _)| path).chain(&self.repeated)
     }
 
     fn add_incompatible(&mut self, runs: Vec<(Quorum, PathBuf)>, round: u32, new: NewRuns<'_>) {
@@ -124,8 +141,8 @@ impl Placement {
 
     /// Fails early, before anything is measured, if an existing run cannot be moved or removed.
     fn check_permissions(&self) -> Result<(), DataError> {
-        let others = self.kept.iter().chain(&self.incompatible).map(|(path, _)| path);
-        for path in self.replaced.iter().chain(others) {
+        let kept = self.kept.iter().map(|(path, _)| path);
+        for path in self.replaced.iter().chain(kept).chain(self.archived()) {
             // Removing a directory's entries requires write permission on the directory.
             for folder in
                 ["", "at-last-ack", "logs"].map(|name| path.join(name)).iter().filter(|folder| folder.exists())
@@ -151,37 +168,45 @@ impl Placement {
 
     /// How the conditions of the runs to archive differ from the new ones.
     pub fn difference(&self) -> String {
+        if self.incompatible.is_empty() {
+            return "repeated with no known change".to_owned();
+        }
         let distinct: BTreeSet<&str> = self.incompatible.iter().map(|(_, text)| text.as_str()).collect_btree();
         distinct.into_iter().collect::<Vec<_>>().join("; ")
     }
 
     /// The manifests of the runs to archive, or `None` if there is nothing to archive.
-    pub fn unlike_runs(&self) -> Option<Vec<Manifest>> {
-        let manifests = self.incompatible.iter().filter_map(|(path, _)| read::manifest(path).ok());
-        if self.incompatible.is_empty() { None } else { Some(manifests.collect()) }
+    pub fn runs_to_archive(&self) -> Option<Vec<Manifest>> {
+        self.archived().next()?;
+        Some(self.archived().filter_map(|path| read::manifest(path).ok()).collect())
     }
 
-    /// Moves all [unlike runs](Self::unlike_runs) into one archive, and their `report` into another.
-    pub fn set_unlike_aside(&mut self, report: Option<&Path>) -> Result<LabArchive, DataError> {
-        let paths = self.incompatible.iter().filter_map(|(path, _)| path.strip_prefix(&self.folder).ok());
+    /// Whether the grade and the report are archived too. They outlast the repetition of some runs.
+    pub fn ends_lab(&self) -> bool {
+        self.is_new_lab || !self.incompatible.is_empty()
+    }
+
+    /// Moves [those runs](Self::runs_to_archive) into one archive, and their `report` into another.
+    pub fn archive(&mut self, report: Option<&Path>) -> Result<LabArchive, DataError> {
+        let paths = self.archived().filter_map(|path| path.strip_prefix(&self.folder).ok());
         let mut names: Vec<PathBuf> = paths.map(Path::to_owned).collect();
         let what = format!("{}: {}", list(&names), self.difference());
-        if self.has_other_tests {
-            names.push(own_files::TESTS_FILE.into());
-        }
-        for name in [DataFolder::FLAGS_FILE, own_files::GRADE_FILE] {
-            if self.folder.join(name).is_file() {
+        // Removing one W from the experiment, or repeating an unchanged lab, leaves the comparison valid.
+        let runs = DataFolder::at(&self.folder).runs()?;
+        let all_differ = runs.iter().all(|(_, run)| self.incompatible.iter().any(|(path, _)| path == run));
+        for (name, is_archived) in [
+            (own_files::TESTS_FILE, self.ends_lab() && self.has_other_tests),
+            (DataFolder::FLAGS_FILE, self.ends_lab()),
+            (own_files::GRADE_FILE, self.ends_lab()),
+            (own_files::BEFORE_FILE, all_differ),
+        ] {
+            if is_archived && self.folder.join(name).is_file() && !names.contains(&name.into()) {
                 names.push(name.into());
             }
         }
-        // Removing one W from the experiment leaves the comparison valid for the others.
-        let runs = DataFolder::at(&self.folder).runs()?;
-        let archives_all = runs.iter().all(|(_, run)| self.incompatible.iter().any(|(path, _)| path == run));
-        if archives_all && self.folder.join(own_files::BEFORE_FILE).is_file() {
-            names.push(own_files::BEFORE_FILE.into());
-        }
         let archive = LabArchive::create(&self.folder, names, what, report)?;
         self.incompatible.clear();
+        self.repeated.clear();
         Ok(archive)
     }
 }

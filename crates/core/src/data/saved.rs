@@ -7,7 +7,8 @@ use super::{
     Conditions, Contradiction, DataError, DataFolder, ExperimentTests, LabSample, LeftOut, Manifest, OneKey,
     OutdatedRuns, RunData, SavedGrade,
 };
-use crate::config::ExperimentName;
+use crate::config::{Declaration, ExperimentName};
+use crate::model::{LinkOrder, ReplicationOrder};
 
 /// The runs of one experiment that share the same conditions, in every round.
 ///
@@ -57,6 +58,8 @@ impl<'a> SavedRun<'a> {
         }
         run.round = self.round;
         run.manifest.integration_tests.clone_from(&self.manifest.integration_tests);
+        let config = &self.manifest.config;
+        run.manifest.config.declare(Declaration { order: Some(config.network.order), link: Some(config.link_order()) });
         let run = run.without_contradicted();
         self.contradictions.clone_from(&run.contradictions);
         self.has_sound_writes = run.has_sound_writes();
@@ -70,7 +73,29 @@ impl<'a> SavedExperiment<'a> {
         let first_round = runs_in(&name, &folder, 1)?;
         let mut saved = Self::new(name, folder, first_round);
         saved.later_error = saved.load_later_rounds().err();
+        saved.share_declarations();
         Ok(saved)
+    }
+
+    /// Describes the user's node in every run.
+    pub fn declare(&mut self, declaration: Declaration) {
+        for run in self.first_round.iter_mut().chain(&mut self.later_rounds) {
+            run.manifest.config.declare(declaration);
+        }
+    }
+
+    /// Gives every run the guarantees that any was saved with, because a run may have been repeated without `--order`.
+    fn share_declarations(&mut self) {
+        let mut declaration = Declaration::default();
+        for config in self.runs().map(|run| &run.manifest.config) {
+            if config.network.order == ReplicationOrder::Version {
+                declaration.order = Some(ReplicationOrder::Version);
+            }
+            if config.link_order() == LinkOrder::Ordered {
+                declaration.link = Some(LinkOrder::Ordered);
+            }
+        }
+        self.declare(declaration);
     }
 
     fn new(name: ExperimentName, folder: DataFolder, first_round: Vec<SavedRun<'a>>) -> Self {
@@ -195,6 +220,7 @@ impl<'a, Runs: AsRef<[RunData]> + ?Sized> From<&'a Runs> for SavedExperiment<'a>
         for (round, runs) in rounds {
             saved.add_round(round, runs.into_values().collect());
         }
+        saved.share_declarations();
         foreign.sort();
         foreign.dedup();
         saved.left_out.extend(foreign.into_iter().map(LeftOut::Experiment));

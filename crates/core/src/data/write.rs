@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tempfile::TempDir;
 
-use super::aside::ArchiveRequest;
+use super::aside::{ArchiveRequest, next_archive_path};
 use super::own_files::{LOG_INDEX, foreign_in_run};
 use super::staging;
 use super::{
@@ -86,7 +86,7 @@ pub struct StagedRun {
 
 impl StagedRun {
     /// Moves the run to its final path. A previous run is handled as in [`RunData::save`].
-    pub fn put_in_place(self) -> Result<Option<PathBuf>, DataError> {
+    pub fn put_in_place(&self) -> Result<Option<PathBuf>, DataError> {
         let path = &self.path;
         let archive_reason = archive_reason(path)?;
         let name = [PathBuf::from(path.file_name().unwrap_or_default())];
@@ -99,6 +99,17 @@ impl StagedRun {
         })?;
         sync(parent(path))?;
         Ok(kept.map(|kept| kept.join(&name[0])))
+    }
+
+    /// Keeps a run that could not take the place of the earlier results, in an archive of its own. Returns that archive.
+    pub fn keep_aside(self) -> Result<PathBuf, DataError> {
+        let archive = next_archive_path(parent(&self.path), None);
+        let names = [PathBuf::from(self.path.file_name().unwrap_or_default())];
+        make_folder(&archive)?;
+        fs::rename(self.folder.path(), archive.join(&names[0])).map_err(DataError::io(&archive, "keep the run"))?;
+        let what = format!("{}: a new run; the earlier results could not be moved", names[0].display());
+        ArchiveRequest { folder: &archive, names: &names, is_own: true, what: &what }.create(&archive, &[])?;
+        Ok(archive)
     }
 }
 

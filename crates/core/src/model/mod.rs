@@ -7,11 +7,13 @@ mod accepted;
 mod action;
 mod clock;
 mod columns;
+mod fingerprint;
 mod hosting;
 mod key;
 mod names;
 mod node_id;
 mod node_spec;
+mod node_version;
 mod numbers;
 mod packed;
 mod project;
@@ -34,6 +36,7 @@ pub use accepted::{accepts, ranged_integer, refusal};
 pub use action::NodeAction;
 pub use clock::{ClockExchange, ClockFacts, NodeClock};
 pub(crate) use columns::{Columns, Plain, csv_row};
+pub use fingerprint::{Fingerprint, file_list};
 pub use hosting::{BackendFacts, ContainerSpec, Hosting, ImageSource, ImageSpec, ProjectSpec, RunsAs, VIRTUAL_TIME};
 pub use key::{Key, Keys};
 pub use labctl_network::poison::ignore_poison;
@@ -43,10 +46,11 @@ pub use node_spec::{
     Endpoints, Lifecycle, NodeProgram, NodeSpec, NodeUser, Readiness, RunAs, SetupStep, StopRequest, StopSignal,
     Storage,
 };
+pub use node_version::{NodeVersion, Revisions};
 pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};
 pub use packed::pack_fields;
 pub use packed::{Pack, Packed};
-pub use project::{Fingerprint, Project, file_list};
+pub use project::Project;
 pub use replication::uniform_between;
 pub use replication::{
     CatchUp, Delays, Distribution, FAMILIES, Family, LinkDelays, LinkOrder, Millis, Number, OrderedDirection,

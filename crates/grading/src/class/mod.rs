@@ -167,7 +167,7 @@ impl Class<'_> {
         }
         match self.fetch(&submission.source, self.grader.cancel).await {
             Ok((folder, _clone)) => {
-                grade.reopen_after(grade.version.compare_with_checkout(&self.checkout(submission, &folder)))
+                grade.reopen_after(grade.version.compare(&self.checkout(submission, &folder).version()))
             }
             Err(_) if self.grader.cancel.is_cancelled() => {}
             Err(error) => (self.grader.notify)(&format!(

@@ -6,6 +6,8 @@ use labctl_core::config::{CheckName, Experiment, MAX_SEED};
 use labctl_core::model::Quorum;
 use labctl_run::discovery::Leftover;
 use labctl_run::nodes::{SharedCluster, are_independent, choose_backend};
+use labctl_run::probe::PriorStarts;
+use labctl_run::sources::{Edited, Sources};
 use labctl_run::systems::system_of;
 
 use super::state::GradingRun;
@@ -90,8 +92,9 @@ impl<'a> Lane<'a> {
     }
 
     /// Continues with the backend and the nodes of discovery. Intact nodes serve the first checks at W = 1.
-    pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) {
+    pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) -> Result<(), Edited> {
         let backend = self.run.backend.get_or_init(|| backend);
+        let unedited = self.run.sources.use_backend(backend.as_ref(), self.run.notify);
         if is_intact {
             let setup =
                 Setup { quorum: Quorum::constant(1), delays: Delays::Short, seed: self.run.seed, is_decisive: false };
@@ -99,6 +102,7 @@ impl<'a> Lane<'a> {
         } else {
             self.retired = Some(cluster);
         }
+        unedited
     }
 
     /// Like [`Self::run`], and then stops the nodes.
@@ -321,6 +325,7 @@ impl<'a> Lane<'a> {
         let started = match started {
             Ok(()) => Ok(()),
             Err(_) if stop.is_cancelled() => out_of_time(),
+            Err(error) if error.is::<Edited>() => return Err(error),
             Err(error) => match diagnose(&error, &candidate.experiment) {
                 Finding::NotJudged(_) if backend.get().is_none() => return Err(error),
                 finding => Err(finding.in_state(&format!("at W = {quorum}"))),
@@ -334,7 +339,7 @@ impl<'a> Lane<'a> {
     }
 
     async fn start_cluster(&mut self, experiment: Experiment, quorum: Quorum) -> anyhow::Result<()> {
-        let GradingRun { notify, candidate, stop, backend, .. } = self.run;
+        let GradingRun { notify, candidate, sources, stop, backend, .. } = self.run;
         let backend = match backend.get() {
             Some(backend) => backend,
             None => {
@@ -342,6 +347,7 @@ impl<'a> Lane<'a> {
                 let nodes = system.nodes(&experiment, quorum);
                 let chosen = choose_backend(system.as_ref(), &experiment, &nodes, None, *notify, stop).await?;
                 self.run.notify(&format!("system {}, backend {}", experiment.system, chosen.name()));
+                sources.use_backend(chosen.as_ref(), *notify)?;
                 backend.get_or_init(|| chosen)
             }
         };
@@ -354,10 +360,9 @@ impl<'a> Lane<'a> {
             self.progress = progress;
         }
         let has_started = candidate.is_discovered() || self.run.known().starts.values().any(Result::is_ok);
-        self.cluster = Some(
-            LiveCluster::start(backend.as_ref(), &candidate.name, experiment, has_started, &candidate.formation, stop)
-                .await?,
-        );
+        let prior =
+            PriorStarts { has_started, formation: candidate.formation.clone(), sources: Sources::clone(sources) };
+        self.cluster = Some(LiveCluster::start(backend.as_ref(), &candidate.name, experiment, prior, stop).await?);
         Ok(())
     }
 

@@ -13,6 +13,7 @@ use std::time::Instant;
 use labctl_clusters::ClusterError;
 use labctl_core::config::CheckName;
 use labctl_run::discovery::Scope;
+use labctl_run::sources::Sources;
 use tokio_util::sync::CancellationToken;
 
 use self::state::GradingRun;
@@ -73,13 +74,19 @@ impl Grader<'_> {
     /// interruption, it returns the verdicts that were already decided.
     ///
     /// # Errors
-    /// If the backend is unavailable, or an interruption leaves no result. A fault in the candidate is a verdict, not an
+    /// If the backend is unavailable, `sources` are edited, or an interruption leaves no result. A fault in the candidate is a verdict, not an
     /// error.
-    pub async fn grade(&self, candidate: &Candidate, jobs: Option<NonZeroU32>) -> anyhow::Result<Grade> {
+    pub async fn grade(
+        &self,
+        candidate: &Candidate,
+        sources: &Sources,
+        jobs: Option<NonZeroU32>,
+    ) -> anyhow::Result<Grade> {
         let stop = self.stop_at_deadline();
         let _ends_the_timer = stop.clone().drop_guard();
         let selected: Vec<&Check> = self.checks().collect();
-        let checks = GradingRun::new(candidate, self.seed, self.notify, stop).all_checks(&selected, jobs).await;
+        let checks =
+            GradingRun::new(candidate, sources, self.seed, self.notify, stop).all_checks(&selected, jobs).await;
         if self.cancel.is_cancelled() && checks.is_err() {
             return Err(ClusterError::Interrupted.into());
         }

@@ -50,10 +50,6 @@ impl GradingRun<'_> {
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<CheckReport>> {
         let mut lane = Lane::new(self);
-        let leftover = ignore_poison(self.candidate.leftover.lock()).take();
-        if let Some(leftover) = leftover {
-            lane.inherit(leftover).await;
-        }
         let reports = self.check_in(&mut lane, checks, jobs).await;
         let stopped = lane.stop_cluster().await;
         reports.and_then(|reports| stopped.map(|()| reports))
@@ -65,6 +61,10 @@ impl GradingRun<'_> {
         checks: &[&'static Check],
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<CheckReport>> {
+        let leftover = ignore_poison(self.candidate.leftover.lock()).take();
+        if let Some(leftover) = leftover {
+            lane.inherit(leftover).await?;
+        }
         let supported = self.supported_quorums();
         let mut steps = self.plan(checks, &supported);
         for quorum in supported.of(&PRECONDITION) {

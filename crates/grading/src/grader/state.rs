@@ -7,6 +7,7 @@ use labctl_clusters::Backend;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Quorum, ignore_poison};
 use labctl_run::control::Control;
+use labctl_run::sources::Sources;
 use tokio_util::sync::CancellationToken;
 
 use super::sheet::Sheet;
@@ -18,6 +19,7 @@ pub(super) struct GradingRun<'a> {
     pub(super) seed: u64,
     pub(super) notify: fn(&str),
     pub(super) candidate: &'a Candidate,
+    pub(super) sources: &'a Sources,
     /// Cancelled at the deadline, or when labctl is interrupted.
     pub(super) stop: CancellationToken,
     pub(super) backend: OnceLock<Arc<dyn Backend>>,
@@ -38,11 +40,18 @@ pub(super) struct Known {
 }
 
 impl<'a> GradingRun<'a> {
-    pub(super) fn new(candidate: &'a Candidate, seed: u64, notify: fn(&str), stop: CancellationToken) -> Self {
+    pub(super) fn new(
+        candidate: &'a Candidate,
+        sources: &'a Sources,
+        seed: u64,
+        notify: fn(&str),
+        stop: CancellationToken,
+    ) -> Self {
         Self {
             seed,
             notify,
             candidate,
+            sources,
             stop,
             backend: OnceLock::new(),
             control: Control::default(),

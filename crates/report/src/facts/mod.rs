@@ -97,8 +97,9 @@ impl<'a> Facts<'a> {
 pub(crate) fn declaration_hint(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<String> {
     rows.iter().find(|row| matches::outlook(analysis, row) == Some(Outlook::Prevented))?;
     Some(format!(
-        "If your followers compare versions or timestamps, run again with `--order version`. If your leader replicates \
-         in order, set `link = \"ordered\"` in `[experiment.{}.network]`. The report then names that mechanism.",
+        "If your followers compare versions or timestamps, set `order = \"version\"` in `[experiment.{}.network]` of \
+         experiments.toml, which `labctl init` creates. If your leader replicates in order, set `link = \"ordered\"` there. \
+         `labctl report` then names that mechanism.",
         analysis.experiment
     ))
 }

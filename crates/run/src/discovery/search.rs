@@ -16,7 +16,7 @@ use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting, T
 use crate::nodes::{are_independent, choose_backend};
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
 use crate::probe::writes::Writes;
-use crate::probe::{Effects, Subject, Trial, Verdict};
+use crate::probe::{Effects, PriorStarts, Subject, Trial, Verdict};
 use crate::start::StartTimeout;
 use crate::start::formation::Formation;
 use labctl_clusters::{Backend, ClusterError};
@@ -79,7 +79,8 @@ impl Discovery<'_> {
     ) -> anyhow::Result<Option<Found>> {
         let delay_ms = if draft.description.delays == Delays::Fixed { None } else { Some(SHORT_DELAY_MS) };
         let experiment = variant(experiment, 1, delay_ms)?;
-        let trial = Trial::launch(false, backend, &draft.description.name, &experiment, self.cancel).await?;
+        let trial =
+            Trial::launch(&PriorStarts::new(false), backend, &draft.description.name, &experiment, self.cancel).await?;
         let http = Http::new(&trial).await?;
         let requests = trial.run(self.requests(&trial, &http, &Writes::default(), draft)).await?;
         if !requests.are_confirmed {
@@ -128,14 +129,15 @@ impl Discovery<'_> {
         let [first, second] = experiments(&self.configure(&draft.description)?.2, sets_delay)?;
         let writes = &Writes::default();
 
-        let trial = Trial::launch(has_started, backend, name, &first, self.cancel).await?;
+        let trial = Trial::launch(&PriorStarts::new(has_started), backend, name, &first, self.cancel).await?;
         let http = Http::new(&trial).await?;
         let requests = trial.run(self.requests(&trial, &http, writes, draft)).await?;
         let outcomes = Mutex::new(Outcomes::new(&requests.responses));
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
         let small = trial.run(at_small_quorum(&trial, &learner, writes)).await?;
 
-        let start = Trial::launch(true, backend, name, &second, self.cancel);
+        let prior = PriorStarts::new(true);
+        let start = Trial::launch(&prior, backend, name, &second, self.cancel);
         let trial = trial.cluster.stop_before(start, are_independent(&second, backend)).await??;
         let http = Http::new(&trial).await?;
         trial.run(form(&trial, &http, &requests, &draft.formation).map(anyhow::Ok)).await?;

@@ -1,5 +1,8 @@
 //! Keeps the runs of an experiment on one backend, because another one would archive them.
 
+use std::sync::Arc;
+
+use labctl_clusters::Backend;
 use labctl_core::config::BackendChoice;
 use labctl_core::data::{BackendFacts, Conditions, ExperimentTests, Manifest};
 
@@ -11,11 +14,13 @@ pub(super) struct Choice {
     pub(super) backend: BackendChoice,
     /// Why `auto` stands for this backend, if that is settled.
     pub(super) reason: Option<String>,
+    /// The backend of the first round. Preparing it again would build and pull the images again.
+    pub(super) prepared: Option<Arc<dyn Backend>>,
 }
 
 impl Choice {
     pub(super) fn new(round: &Round) -> Self {
-        let mut choice = Self { backend: round.experiment.backend, reason: None };
+        let mut choice = Self { backend: round.experiment.backend, reason: None, prepared: None };
         if let Some(saved) = continued_run(round) {
             choice.settle(&saved.backend);
         }
@@ -29,7 +34,8 @@ impl Choice {
             (BackendChoice::Auto, "process") => BackendChoice::Process,
             _ => return,
         };
-        *self = Self { backend, reason: saved.reason.clone() };
+        self.backend = backend;
+        self.reason.clone_from(&saved.reason);
     }
 }
 

@@ -16,6 +16,7 @@ use super::turns::Turn;
 use crate::load::Progress;
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
+use crate::sources::Sources;
 use crate::start::{self, StartAttempts};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
@@ -42,8 +43,7 @@ pub(super) struct ClusterRun<'a> {
     pub quorum: Quorum,
     pub system: &'a dyn System,
     pub backend: &'a dyn Backend,
-    /// The source files of a user's own node, for the manifest.
-    pub sources: &'a [String],
+    pub sources: &'a Sources,
     /// The nodes that the previous run left running, if any.
     pub running: &'a Mutex<Option<SharedCluster>>,
     /// Whether to leave the nodes in `running` for the next run.
@@ -117,7 +117,7 @@ impl ClusterRun<'_> {
         let Self { name, experiment, quorum, system, .. } = *self;
         let (nodes, own_delays) = (system.nodes(experiment, quorum), system.capabilities().own_delays);
         let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), own_delays);
-        Ok(SharedCluster::new(self.backend.cluster(spec)?))
+        Ok(SharedCluster::of_version(self.backend.cluster(spec)?, self.sources.clone()))
     }
 
     async fn start_and_measure(
@@ -225,7 +225,7 @@ fn manifest(
         gaps: measurement.gaps.clone(),
         leader_changes: measurement.leader_changes.clone(),
         clocks: recorded.clocks.clone(),
-        sources: run.sources.to_vec(),
+        sources: run.sources.files(),
         integration_tests: None,
         project: None,
     })

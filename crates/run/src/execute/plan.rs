@@ -10,9 +10,9 @@ use labctl_core::data::{DataFolder, IntegrationTests};
 use labctl_core::model::Quorum;
 use tokio_util::sync::CancellationToken;
 
-use crate::nodes::SharedCluster;
-
 use crate::machine::{Task, check_workload};
+use crate::nodes::SharedCluster;
+use crate::sources::Sources;
 
 /// An experiment, and how to run and save it.
 #[derive(Clone)]
@@ -27,7 +27,7 @@ pub struct Plan {
     /// The maximum number of runs that are measured in parallel. With `None`, all runs of a round are measured in parallel
     /// if their CPU load is low, and otherwise one at a time.
     pub jobs: Option<NonZeroU32>,
-    /// The directory in which the runs are saved. Earlier results with other settings or code are archived there. With `None`, only
+    /// The directory in which the runs are saved. Earlier results of a user's node, or with other settings, are archived there. With `None`, only
     /// the observer receives the runs.
     pub data: Option<DataFolder>,
     /// Whether to keep the results that `data` already contains. It is an error if they were made with other settings.
@@ -77,6 +77,7 @@ pub trait TestSuite: Sync {
         &self,
         name: &'a ExperimentName,
         experiment: &'a Experiment,
+        sources: Sources,
         backend: &'a dyn Backend,
         nodes: Option<SharedCluster>,
         cancel: &'a CancellationToken,

@@ -1,6 +1,6 @@
 //! One repetition of an experiment: which saved runs it keeps, and which of its runs may overlap.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::iter::once;
 use std::num::NonZeroU32;
 use std::path::{Component, Path, PathBuf};
@@ -9,10 +9,9 @@ use std::thread;
 
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::{Backend, ClusterError};
-use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::data::{Conditions, DataFolder, Manifest, OutdatedRuns, RunData, seed_of_round};
-use labctl_core::model::{Fingerprint, NodeAction, NodeId, Project, Quorum, ignore_poison};
+use labctl_core::data::{Conditions, DataFolder, Manifest, RunData, seed_of_round};
+use labctl_core::model::{NodeAction, NodeId, Project, Quorum, ignore_poison};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::Prediction;
 use serde_json::json;
@@ -24,7 +23,7 @@ use super::turns::Overlap;
 use crate::control::is_labnode;
 use crate::machine;
 use crate::nodes::SharedCluster;
-use crate::sources::{MissingFiles, Sources};
+use crate::sources::Sources;
 use labctl_systems::{System, system_of};
 
 /// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
@@ -48,8 +47,8 @@ pub struct Round {
     /// The data directory of this round.
     pub data: Option<DataFolder>,
     pub(super) system: Arc<dyn System>,
-    /// The source files of a user's own node, as they were before any node started.
-    pub(super) sources: Option<Sources>,
+    /// The version of a user's own node, which all rounds of the plan share.
+    pub sources: Sources,
     /// Nodes that the previous run left running for reuse.
     pub(super) running: RunningNodes,
     /// The paused nodes of the run at W = 1, if the integration tests reuse them.
@@ -60,7 +59,12 @@ pub struct Round {
 }
 
 impl Round {
-    pub(super) fn new(plan: &Plan, number: u32, running: Option<RunningNodes>) -> anyhow::Result<Self> {
+    pub(super) fn new(
+        plan: &Plan,
+        number: u32,
+        sources: Option<Sources>,
+        running: Option<RunningNodes>,
+    ) -> anyhow::Result<Self> {
         let experiment = Experiment { seed: seed_of_round(plan.experiment.seed, number), ..plan.experiment.clone() };
         let planned = Experiment { quorums: plan.quorums.clone(), ..experiment.clone() };
         let system = system_of(&planned).with_context(|| format!("experiment {}", plan.name))?;
@@ -69,7 +73,8 @@ impl Round {
             plan: plan.clone(),
             number,
             data: plan.data.as_ref().map(|data| data.round(number)),
-            sources: Sources::of_system(system.as_ref(), &experiment),
+            sources: sources
+                .unwrap_or_else(|| Sources::of_experiment(system.as_ref(), &experiment, plan.data.is_some())),
             // Proxies keep the seed that they started with, so random delays require new nodes in each round.
             shares_rounds: running.is_some() && experiment.network.has_constant_delays(experiment.followers.get()),
             running: running.unwrap_or_default(),
@@ -85,36 +90,16 @@ impl Round {
     }
 
     /// Describes the user's project for a run that has just finished.
-    pub(super) fn project(&self, run: &Manifest) -> Option<Project> {
+    pub(super) fn project(&self, quorum: Quorum) -> Option<Project> {
         let settings = &self.experiment.system.settings;
-        if !settings.has_paths() {
+        let mut project = Project { version: self.sources.version(), ..Project::default() };
+        if settings.has_paths() {
+            project.name.clone_from(&self.plan.project_name);
+            project.directory = self.data.as_ref().and_then(|data| path_from_run(&data.run(quorum), settings.folder()));
+        } else if project.version.revisions.is_none() {
             return None;
         }
-        let is_isolated = run.backend.name == "compose";
-        Some(Project {
-            name: self.plan.project_name.clone(),
-            directory: self.data.as_ref().and_then(|data| path_from_run(&data.run(run.quorum), settings.folder())),
-            fingerprint: self.sources.as_ref().map(|sources| sources.after_running(is_isolated)),
-        })
-    }
-
-    /// The files of the user's node that have changed since `run` was made. Empty if either version is unknown.
-    pub fn changes_since(&self, run: &Manifest, missing: MissingFiles) -> BTreeSet<String> {
-        self.sources.as_ref().map(|sources| sources.changes_since(run, missing)).unwrap_or_default()
-    }
-
-    /// Like [`Self::changes_since`], but includes the files that were edited while `run` was in progress. Its own
-    /// fingerprint takes them for the nodes' output, so the evidence comes from the other `saved` runs.
-    pub(super) fn changes_since_start(&self, run: &Manifest, saved: &[Manifest]) -> BTreeSet<String> {
-        let mut files = self.changes_since(run, MissingFiles::Count);
-        if let Some(modified) = run.fingerprint().map(Fingerprint::modified_files)
-            && !modified.is_empty()
-        {
-            for other in saved {
-                files.extend(self.changes_since(other, MissingFiles::Count).intersection(modified).cloned());
-            }
-        }
-        files
+        Some(project)
     }
 
     /// Fails if this machine cannot hold the largest cluster of the round.
@@ -249,37 +234,21 @@ impl Round {
 
     fn check_resumable_code(&self) -> anyhow::Result<()> {
         let Some(data) = &self.data else { return Ok(()) };
-        let mut saved = self.saved_manifests(self.number);
-        // One run cannot show that the nodes rewrite a file.
-        if saved.len() == 1 {
-            saved = (1..=self.plan.rounds).flat_map(|number| self.saved_manifests(number)).collect();
+        let version = self.sources.version();
+        let mut conflicts: BTreeMap<String, Vec<Quorum>> = BTreeMap::new();
+        for (quorum, path) in self.resumable_runs() {
+            if let Some(conflict) = version.conflict_with(Manifest::load(&path)?.node_version()) {
+                conflicts.entry(conflict).or_default().push(quorum);
+            }
         }
-        let fingerprints: Vec<&Fingerprint> = saved.iter().filter_map(Manifest::fingerprint).collect();
-        let mut outdated = OutdatedRuns::default();
-        for (_, path) in self.resumable_runs() {
-            let run = Manifest::load(&path)?;
-            let mut files = self.changes_since(&run, MissingFiles::Count);
-            files.extend(run.fingerprint().into_iter().flat_map(|own| own.possible_edits(&fingerprints)));
-            outdated.add(run.quorum, files);
-        }
+        let Some((conflict, quorums)) = conflicts.pop_first() else { return Ok(()) };
         let rounds = self.plan.rounds;
         let command = Suggestion::new("run").arg("all").optional("--rounds", (rounds > 1).then_some(rounds));
-        ensure!(
-            outdated.is_empty(),
-            "{}: {} measured another version of {}; use `{command}` without --resume to repeat the experiment",
+        bail!(
+            "{}: W = {} measured {conflict}; use `{command}` without --resume to repeat the experiment",
             data.path().display(),
-            outdated.quorums(),
-            outdated.files()
+            labctl_text::list(&quorums)
         );
-        Ok(())
-    }
-
-    /// The readable manifests of round `number`, including those of quorums that the plan omits.
-    fn saved_manifests(&self, number: u32) -> Vec<Manifest> {
-        let Some(data) = self.plan.data.as_ref().map(|data| data.round(number)) else { return Vec::new() };
-        let quorums: BTreeSet<Quorum> =
-            self.plan.quorums.iter().chain(&self.plan.experiment.quorums).copied().collect_btree();
-        quorums.into_iter().filter_map(|quorum| Manifest::load(&data.run(quorum)).ok()).collect()
     }
 
     fn resumable_runs(&self) -> Vec<(Quorum, PathBuf)> {

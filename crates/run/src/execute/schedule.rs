@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::panic::resume_unwind;
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::data::{ExperimentTests, IntegrationTests, NewRuns, Placement, RunData};
-use labctl_core::model::{Fingerprint, Quorum, file_list};
+use labctl_core::model::Quorum;
 use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio_util::sync::CancellationToken;
@@ -23,7 +24,7 @@ use crate::control::{Control, MachineFault, is_labnode};
 use crate::machine::process_limit_warning;
 use crate::nodes::choose_backend;
 use crate::sim::simulate_watched;
-use crate::sources::MissingFiles;
+use crate::sources::Edited;
 
 /// The rounds of one or more plans, in the order in which they run.
 pub struct Schedule {
@@ -38,10 +39,12 @@ impl Schedule {
     pub fn new(plans: &[Plan]) -> anyhow::Result<Self> {
         // With several experiments, nodes kept between rounds would compete with the next experiment's nodes.
         let running = if plans.len() == 1 { Some(RunningNodes::default()) } else { None };
-        let mut rounds = Vec::new();
+        let mut rounds: Vec<Arc<Round>> = Vec::new();
         for number in 1..=plans.iter().map(|plan| plan.rounds).max().unwrap_or(0) {
             for plan in plans.iter().filter(|plan| number <= plan.rounds) {
-                rounds.push(Arc::new(Round::new(plan, number, running.clone())?));
+                let first = rounds.iter().find(|round| round.plan.name == plan.name);
+                let sources = first.map(|round| round.sources.clone());
+                rounds.push(Arc::new(Round::new(plan, number, sources, running.clone())?));
             }
         }
         Ok(Self { rounds })
@@ -58,10 +61,9 @@ impl Schedule {
     /// Fails if a backend is unavailable, if a run fails, or on cancellation. Runs that have finished remain saved.
     pub async fn run<O: Observer>(&self, observer: &mut O, cancel: &CancellationToken) -> anyhow::Result<()> {
         let mut choices = BTreeMap::new();
-        let mut has_warned_about_edits = false;
         for round in &self.rounds {
             let choice = choices.entry(&round.plan.name).or_insert_with(|| Choice::new(round));
-            let result = run_with_fallback(round, choice, &mut has_warned_about_edits, observer, cancel).await;
+            let result = run_with_fallback(round, choice, observer, cancel).await;
             result.with_context(|| format!("experiment {}", round.plan.name))?;
         }
         Ok(())
@@ -82,16 +84,14 @@ enum BackendStep {
 async fn run_with_fallback<O: Observer>(
     round: &Arc<Round>,
     choice: &mut Choice,
-    has_warned_about_edits: &mut bool,
     observer: &mut O,
     cancel: &CancellationToken,
 ) -> anyhow::Result<()> {
     observer.activity("exiting");
-    let backend = prepare_backend(round, choice.backend, O::backend_note, cancel).await?;
-    let mut attempt =
-        Attempt { round, backend, choice, has_warned_about_edits, control: Control::default(), observer, cancel };
+    let backend = prepare_backend(round, choice, O::backend_note, cancel).await?;
+    let mut attempt = Attempt { round, backend, choice, control: Control::default(), observer, cancel };
     let error = match attempt.run().await {
-        Err(error) if error.is::<BackendStep>() && !cancel.is_cancelled() => error,
+        Err(error) if error.is::<BackendStep>() && !error.is::<Edited>() && !cancel.is_cancelled() => error,
         result => return result,
     };
     // The round has removed its nodes, so an engine that can hold only one cluster passes the control.
@@ -105,31 +105,38 @@ async fn run_with_fallback<O: Observer>(
         return Err(error);
     }
     O::note("running the whole experiment on local processes instead");
-    *attempt.choice = Choice { backend: BackendChoice::Process, reason: cause.lines().next().map(str::to_owned) };
-    attempt.backend = prepare_backend(round, BackendChoice::Process, O::backend_note, cancel).await?;
+    *attempt.choice =
+        Choice { backend: BackendChoice::Process, reason: cause.lines().next().map(str::to_owned), prepared: None };
+    attempt.backend = prepare_backend(round, attempt.choice, O::backend_note, cancel).await?;
     attempt.run().await
 }
 
 async fn prepare_backend(
     round: &Round,
-    choice: BackendChoice,
+    choice: &mut Choice,
     note: fn(&str),
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
     if cancel.is_cancelled() {
         return Err(ClusterError::Interrupted.into());
     }
+    if let Some(backend) = &choice.prepared {
+        return Ok(Arc::clone(backend));
+    }
     let nodes = match round.plan.quorums.first() {
         Some(&quorum) => round.system.nodes(&round.experiment.at(quorum), quorum),
         None => Vec::new(),
     };
     let swarm = round.plan.swarm.clone();
-    let experiment = Experiment { backend: choice, ..round.experiment.clone() };
+    let experiment = Experiment { backend: choice.backend, ..round.experiment.clone() };
     let backend = choose_backend(round.system.as_ref(), &experiment, &nodes, swarm, note, cancel).await;
-    if backend.is_err() && choice == BackendChoice::Compose && !cancel.is_cancelled() {
+    if backend.is_err() && choice.backend == BackendChoice::Compose && !cancel.is_cancelled() {
         explain_refusal(round, note);
     }
-    backend
+    let backend = backend?;
+    round.sources.use_backend(backend.as_ref(), note)?;
+    choice.prepared = Some(Arc::clone(&backend));
+    Ok(backend)
 }
 
 /// One round on one backend.
@@ -137,7 +144,6 @@ struct Attempt<'a, O> {
     round: &'a Arc<Round>,
     backend: Arc<dyn Backend>,
     choice: &'a mut Choice,
-    has_warned_about_edits: &'a mut bool,
     control: Control,
     observer: &'a mut O,
     cancel: &'a CancellationToken,
@@ -229,16 +235,13 @@ impl<O: Observer> Attempt<'_, O> {
         let Round { plan, experiment, data: Some(data), .. } = self.round.as_ref() else { return Ok(None) };
         ExperimentTests::adopt_from_runs(data)?;
         let conditions = self.round.conditions(self.backend.as_ref());
-        let saved = data.manifests();
-        let new = NewRuns {
-            name: &plan.name,
-            conditions: &conditions,
-            changes_since: &|run| self.round.changes_since_start(run, &saved),
-        };
+        let version = self.round.sources.version();
+        let is_users_node = experiment.system.is_users_own();
+        let new = NewRuns { name: &plan.name, conditions: &conditions, version: &version, is_users_node };
         let mut placement = Placement::survey(data, &plan.quorums, new, plan.resume)?;
         // A plan without tests is a list of W, which keeps the other runs.
         if plan.tests.is_some() {
-            placement.add_removed_quorums(experiment)?;
+            placement.add_whole_experiment(experiment, plan.resume)?;
         }
         for sentence in placement.notes() {
             O::note(&sentence);
@@ -259,21 +262,19 @@ impl<O: Observer> Attempt<'_, O> {
                 return Ok(simulate_watched(&round.plan.name, &experiment, quorum, progress.as_ref(), &cancel)?);
             }
             let serves_tests = round.serves_tests(quorum, backend.as_ref());
-            let sources = round.sources.as_ref().map(|sources| sources.fingerprint.files()).unwrap_or_default();
             let run = ClusterRun {
                 name: &round.plan.name,
                 experiment: &experiment,
                 quorum,
                 system: round.system.as_ref(),
                 backend: backend.as_ref(),
-                sources: &sources,
+                sources: &round.sources,
                 running: if serves_tests { &round.kept_for_tests } else { &round.running },
                 keeps_nodes: serves_tests || round.keeps_nodes_after(quorum),
                 warn,
             };
             let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
-            let mut data = Handle::current().block_on(run.run(removals, turn, progress.as_ref(), &cancel))?;
-            data.manifest.project = round.project(&data.manifest);
+            let data = Handle::current().block_on(run.run(removals, turn, progress.as_ref(), &cancel))?;
             if serves_tests {
                 Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
             }
@@ -306,46 +307,45 @@ impl<O: Observer> Attempt<'_, O> {
         data.round = self.round.number;
         self.choice.settle(&data.manifest.backend);
         data.manifest.backend.reason = data.manifest.backend.reason.or_else(|| self.choice.reason.clone());
+        self.round.sources.remember(O::backend_note);
+        data.manifest.project = self.round.project(data.manifest.quorum);
         let path = self.round.data.as_ref().map(|folder| folder.run(data.manifest.quorum));
         if let (Some(path), Some(placement)) = (&path, placement) {
-            // Earlier results are archived only after the new run has been written completely.
-            let staged = data.stage(path)?;
-            self.archive_unlike_runs(placement)?;
-            if let Some(sources) = &self.round.sources {
-                sources.record_settings(&data.manifest);
-            }
-            if let Some(archive) = staged.put_in_place()? {
-                O::note(&format!("moved the previous {} to {}", path.display(), archive.display()));
-            }
+            self.put_in_place(&data, path, placement)?;
         }
-        self.warn_about_edits(&data);
         self.observer.run_finished(self.round, FinishedRun { data, path, is_kept: false });
         Ok(())
     }
 
-    fn archive_unlike_runs(&mut self, placement: &mut Placement) -> anyhow::Result<()> {
-        let Some(runs) = placement.unlike_runs() else { return Ok(()) };
+    /// Earlier results are archived only after the new run has been written completely. If they cannot be moved, both are kept.
+    fn put_in_place(&mut self, data: &RunData, path: &Path, placement: &mut Placement) -> anyhow::Result<()> {
+        let staged = data.stage(path)?;
+        match self.archive_earlier_runs(placement).and_then(|()| Ok(staged.put_in_place()?)) {
+            Ok(None) => {}
+            Ok(Some(archive)) => O::note(&format!("moved the previous {} to {}", path.display(), archive.display())),
+            Err(error) => {
+                return Err(match staged.keep_aside() {
+                    Ok(archive) => error.context(format!(
+                        "the new run is kept in {}, because the earlier results could not be moved",
+                        archive.display()
+                    )),
+                    Err(_) => error,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    fn archive_earlier_runs(&mut self, placement: &mut Placement) -> anyhow::Result<()> {
+        let Some(runs) = placement.runs_to_archive() else { return Ok(()) };
         let difference = placement.difference();
-        let report = self.observer.report_to_archive(self.round, &runs)?;
-        let archive = placement.set_unlike_aside(report.as_deref())?;
+        let report = if placement.ends_lab() { self.observer.report_to_archive(self.round, &runs)? } else { None };
+        let archive = placement.archive(report.as_deref())?;
         self.observer.archived(&difference, &archive.data);
         if let Some(report) = &archive.report {
             self.observer.report_archived(self.round, report);
         }
         Ok(())
-    }
-
-    /// A fingerprint takes every change during a run for the nodes' own output. Only the user knows whether it was an edit.
-    fn warn_about_edits(&mut self, run: &RunData) {
-        let Some(files) = run.manifest.fingerprint().map(Fingerprint::modified_files) else { return };
-        if !files.is_empty() && !*self.has_warned_about_edits {
-            *self.has_warned_about_edits = true;
-            O::note(&format!(
-                "warning: {} changed while the nodes ran; if you made that change, the runs may have measured different \
-                 versions, so repeat the experiment",
-                file_list(files)
-            ));
-        }
     }
 
     /// Runs the integration tests after the first round and saves their results, unless the plan resumes and has them
@@ -358,23 +358,28 @@ impl<O: Observer> Attempt<'_, O> {
             && let Some(data) = &round.data
             && let Ok(Some(saved)) = ExperimentTests::read(data)
             && saved.apply_to(&round.conditions(backend))
-            && round.changes_since(&saved.tested_run(), MissingFiles::Count).is_empty()
+            && round.sources.version().conflict_with(&saved.version).is_none()
         {
             return Ok(Some(saved.tests));
         }
         let nodes = round.resume_kept_nodes(cancel).await;
-        let Some(running) = suite.start(&plan.name, &round.experiment, backend, nodes, cancel) else { return Ok(None) };
+        let Some(running) = suite.start(&plan.name, &round.experiment, round.sources.clone(), backend, nodes, cancel)
+        else {
+            return Ok(None);
+        };
         if !backend.is_virtual_time() {
             O::note("running the integration tests");
         }
         match running.await {
             Ok(tests) => {
+                round.sources.remember(O::backend_note);
                 if let Some(data) = &round.data {
                     ExperimentTests::save(data, last, &tests)?;
                 }
                 Ok(Some(tests))
             }
             Err(_) if cancel.is_cancelled() => Ok(None),
+            Err(error) if error.is::<Edited>() => Err(error),
             Err(error) => {
                 O::note(&format!("warning: the integration tests could not finish: {error:#}"));
                 Ok(None)

@@ -7,6 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::load::unmeasured::await_replication;
 use crate::nodes::SharedCluster;
+use crate::sources::Sources;
 use crate::start::formation::Formation;
 use crate::start::{self, StartAttempts, Starting};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
@@ -26,11 +27,19 @@ pub struct Trial {
 }
 
 /// What is known from earlier starts of the same nodes.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct PriorStarts {
     /// Whether the nodes have started before, which excuses a timeout.
     pub has_started: bool,
     pub formation: Formation,
+    /// The version that the nodes must still be.
+    pub sources: Sources,
+}
+
+impl PriorStarts {
+    pub(crate) fn new(has_started: bool) -> Self {
+        Self { has_started, ..Self::default() }
+    }
 }
 
 impl Trial {
@@ -45,8 +54,8 @@ impl Trial {
         experiment: &Experiment,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        let PriorStarts { has_started, formation } = prior;
-        let trial = Self::launch(*has_started, backend, name, experiment, cancel).await?;
+        let formation = &prior.formation;
+        let trial = Self::launch(prior, backend, name, experiment, cancel).await?;
         trial.starting().form(formation).await;
         if trial.sends_impossible_quorum() {
             // An error would look like a refusal to start, which passes the test of an impossible W.
@@ -81,7 +90,7 @@ impl Trial {
 
     /// Starts nodes that may not have formed a cluster yet, because the experiment's requests are only a guess.
     pub(crate) async fn launch(
-        has_started: bool,
+        prior: &PriorStarts,
         backend: &dyn Backend,
         name: &ExperimentName,
         experiment: &Experiment,
@@ -91,9 +100,9 @@ impl Trial {
         let system = system_of(experiment)?;
         let nodes = system.nodes(experiment, quorum);
         let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), system.capabilities().own_delays);
-        let mut attempts = StartAttempts::new(has_started);
+        let mut attempts = StartAttempts::new(prior.has_started);
         loop {
-            let cluster = SharedCluster::new(backend.cluster(spec.clone())?);
+            let cluster = SharedCluster::of_version(backend.cluster(spec.clone())?, prior.sources.clone());
             let mut started = Self::connect(backend, cluster, experiment, cancel).await;
             if !started.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
                 return started;

@@ -43,11 +43,23 @@ const SETTINGS_WORDS: &[&str] = &["config", "package", "setting"];
 const RESULT_WORDS: &[&str] =
     &["data", "dump", "latency", "log", "metric", "output", "report", "result", "stat", "summary"];
 
+const LABCTL_FILES: &[&str] = &[
+    ".lock",
+    ".report.lock",
+    "before.json",
+    "experiments.toml",
+    "grade.json",
+    "integration-tests.json",
+    "recipe.toml",
+];
+
 /// Whether the search skips a directory. `is_top` is whether it is directly in a build context or beside a build file.
 pub(super) fn is_skipped(folder: &Path, is_top: bool) -> bool {
     let name = name_of(folder);
     let is_python_environment = folder.join("pyvenv.cfg").exists() || folder.join("conda-meta").exists();
-    name.starts_with('.') || DEPENDENCIES.contains(&name) || is_top && BUILT.contains(&name) || is_python_environment
+    let is_dependency = DEPENDENCIES.contains(&name) || is_top && BUILT.contains(&name) || is_python_environment;
+    let has_results = folder.join("aside.json").exists() || folder.join("at-last-ack").exists();
+    name.starts_with('.') || is_dependency || has_results
 }
 
 pub(super) fn is_build_file(name: &str) -> bool {
@@ -64,7 +76,7 @@ pub(super) fn is_source(name: &str) -> bool {
     !name.starts_with('.') && (is_compose || is_code)
 }
 
-fn is_dockerfile(name: &str) -> bool {
+pub(super) fn is_dockerfile(name: &str) -> bool {
     name.to_lowercase().contains("dockerfile") && !DOCUMENTS.contains(&extension(name).as_str()) && !name.ends_with('~')
 }
 
@@ -104,9 +116,14 @@ pub(super) fn is_setting(path: &Path, named: &BTreeSet<String>) -> bool {
     }
     let is_result = folders.split('/').any(is_result_word)
         || (is_json || extension(name) == "txt") && lowercase.split(|c: char| !c.is_alphabetic()).any(is_result_word);
-    let is_labctls = ["experiments.toml", "recipe.toml", ".lock"].contains(&name);
     let has_format = SETTINGS.contains(&extension(name).as_str()) || name.starts_with(".env.");
-    !is_labctls && (has_format || !is_result && named.contains(name))
+    has_format || !is_result && named.contains(name)
+}
+
+/// Whether the file is one of labctl's own, such as a configuration under any name.
+pub(super) fn is_labctls(path: &Path) -> bool {
+    let name = name_of(path);
+    LABCTL_FILES.contains(&name) || extension(name) == "toml" && text_of(path).contains("[experiment.")
 }
 
 fn is_result_word(word: &str) -> bool {

@@ -1,210 +1,163 @@
-//! Finds the files that a user's own nodes are made of. The report lists them, and runs and grades record their fingerprint.
+//! Answers one question for runs, grades and classes: which version of the user's node is this?
 //!
-//! For a Compose project, the search starts from its Compose files, and from the build contexts and mounts that Compose
-//! resolves. For other nodes, and if Compose rejects the project, it covers the whole directory.
+//! A command reads the project's files once, before any node starts, and all of its results carry that version. `search`
+//! selects the files. `edits` keeps the version true, by stopping the command before an edit can reach new nodes. `record`
+//! keeps the hashes that must not be published; [`NodeVersion`] explains how saved data do without them.
 
+mod edits;
 mod kinds;
-mod settings;
+mod record;
+mod search;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::{env, fs};
+use std::sync::{Arc, Mutex, MutexGuard};
 
-use labctl_clusters::{ProjectInputs, ProjectReader};
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::config::Experiment;
-use labctl_core::data::{Manifest, sha256_of_text, without_added_files};
-use labctl_core::model::{ContainerSpec, Fingerprint, Hosting, Quorum};
-use labctl_core::paths::{relative_path, resolve};
+use labctl_clusters::Backend;
+use labctl_core::config::{Experiment, SystemSettings};
+use labctl_core::model::{ContainerSpec, Fingerprint, Hosting, NodeVersion, Quorum, Revisions, ignore_poison};
+use labctl_core::paths::resolve;
 use labctl_systems::System;
 
-use self::kinds::{is_build_file, is_setting, is_skipped, is_source, name_of, named_files};
-use self::settings::{Settings, record_file};
+pub use self::edits::Edited;
+pub(crate) use self::edits::Phase;
+use self::edits::WatchedFiles;
+use self::record::Record;
+pub use self::search::find_source;
+use self::search::{Search, inputs_of};
 
 /// Numbers the rules that select a submission's files. Increase it whenever they change.
-pub const SELECTION: u32 = 1;
+pub const SELECTION: u32 = 2;
 
-const MAX_FILES: usize = 1_000;
-/// Ends the search early if the project's directory is something as large as a home directory. Saved runs count towards this
-/// limit, so it must be far above their number.
-const MAX_DIRECTORIES: usize = 20_000;
+/// The version of a node that one command measures or grades. Clones share their observations. The default has no files.
+#[derive(Debug, Clone, Default)]
+pub struct Sources(Arc<Shared>);
 
-/// Whether a source file that a run had, and that is missing now, is a change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MissingFiles {
-    /// New runs would measure the node without it.
-    Count,
-    /// Only in the directory in which the run is known to have been made. A clone lacks the files that Git ignores.
-    CountWhereMeasured,
-}
-
-/// The files of a project before its nodes start.
-#[derive(Debug)]
-pub struct Sources {
-    search: Search,
-    pub fingerprint: Fingerprint,
-    /// The settings that the fingerprint of a run omits.
-    settings: Settings,
-}
-
-/// All paths are absolute, and contain no symbolic links.
-#[derive(Debug)]
-struct Search {
-    /// The fingerprint's paths are relative to this directory.
-    base: PathBuf,
-    /// The files that count regardless of their names.
-    files: BTreeSet<PathBuf>,
-    /// The files and directories in which files are selected by kind.
-    roots: BTreeSet<PathBuf>,
-    /// Runs omit the settings, because they are published, and a weak secret can be guessed from its hash.
-    includes_settings: bool,
+#[derive(Debug, Default)]
+struct Shared {
+    /// `None` unless labctl starts a user's own node.
+    files: Option<Mutex<WatchedFiles>>,
+    /// The hashes of the masked values and variables.
+    values: BTreeMap<String, String>,
+    /// `None` unless runs are saved.
+    record: Option<Record>,
 }
 
 impl Sources {
-    /// Reads the source files and settings of the submission in `folder`, and no file outside it.
+    /// Reads the submission in `folder`, and no file outside it. It neither reads nor writes a record.
     pub fn of_submission(folder: &Path, compose_file: Option<&Path>, mapping_file: Option<PathBuf>) -> Self {
         let base = resolve(folder).unwrap_or_default();
-        let inputs = compose_file.and_then(compose_inputs).unwrap_or_else(|| whole_directory(&base));
-        let mounts = inputs.mounts.iter().cloned();
-        let files = within(&base, inputs.recipes.into_iter().chain(inputs.variables).chain(mounts).chain(mapping_file));
-        let roots = within(&base, inputs.contexts.into_iter().chain(inputs.mounts));
-        Self::read(Search { base, files, roots, includes_settings: true }, BTreeSet::new())
+        let mut inputs = inputs_of(compose_file, &base);
+        inputs.variables.extend(mapping_file);
+        Self::read(Some(Search::of_submission(base, inputs)), BTreeMap::new(), None)
     }
 
-    /// Returns `None` unless labctl starts a user's own HTTP node.
-    pub fn of_system(system: &dyn System, experiment: &Experiment) -> Option<Self> {
-        if experiment.system.kind.as_str() != "http" {
-            return None;
+    /// Reads the node of an experiment. Only one whose runs `are_saved` has a record.
+    pub fn of_experiment(system: &dyn System, experiment: &Experiment, are_saved: bool) -> Self {
+        let settings = &experiment.system.settings;
+        let search = search_of(system, experiment);
+        let values = settings.private_hashes();
+        let mut record = None;
+        if are_saved && (search.is_some() || !values.is_empty()) {
+            let project = top_directory(settings);
+            record = Some(Record::new(&project, search.as_ref().map_or(&project, |search| &search.base)));
         }
-        let (folder, inputs) = match system.hosting(experiment) {
-            Hosting::Started { containers: Some(ContainerSpec::Project(project)), .. } => {
-                (project.file.parent()?.to_owned(), compose_inputs(&project.file))
-            }
-            Hosting::Started { .. } => (system.nodes(experiment, Quorum::ZERO).pop()?.start_in?, None),
-            Hosting::Running(_) => return None,
-        };
-        let base = resolve(&folder)?;
-        let inputs = inputs.unwrap_or_else(|| whole_directory(&base));
-        Some(Self::of_run(base, &resolve(experiment.system.settings.folder())?, inputs))
+        Self::read(search, values, record)
     }
 
-    /// `folder` is the directory of the configuration. A mount from outside the project, such as a cache, is left out.
-    fn of_run(base: PathBuf, folder: &Path, inputs: ProjectInputs) -> Self {
-        let project = project_directory(if base.starts_with(folder) { folder } else { &base });
-        let mut roots = within(project, inputs.mounts);
-        roots.extend(inputs.contexts.iter().filter_map(|context| resolve(context)));
-        // A local process may load `.env` itself.
-        let settings =
-            inputs.variables.into_iter().chain([base.join(".env")]).filter_map(|file| resolve(&file)).collect_btree();
-        Self::read(Search { files: within(project, inputs.recipes), roots, includes_settings: false, base }, settings)
+    fn read(search: Option<Search>, values: BTreeMap<String, String>, record: Option<Record>) -> Self {
+        let files = search.map(|search| Mutex::new(WatchedFiles::new(search, record.is_some())));
+        Self(Arc::new(Shared { files, values, record }))
     }
 
-    fn read(search: Search, settings: BTreeSet<PathBuf>) -> Self {
-        Self { fingerprint: search.fingerprint(), settings: Settings::read(&search.base, settings), search }
+    /// The record is read each time, because another experiment of this command may have found more output.
+    fn watched(&self) -> Option<MutexGuard<'_, WatchedFiles>> {
+        let mut files = ignore_poison(self.0.files.as_ref()?.lock());
+        files.outputs.extend(self.0.record.iter().flat_map(Record::outputs));
+        Some(files)
     }
 
-    /// Records the settings of a new run. Without a writable cache directory, a later edit of them is not noticed.
-    pub(crate) fn record_settings(&self, run: &Manifest) {
-        if let Some(file) = record_file(&self.search.base, run) {
-            let _ = self.settings.save(&file);
+    /// Must be called when a backend has been prepared.
+    ///
+    /// # Errors
+    /// If any file or image has changed since the command began.
+    pub fn use_backend(&self, backend: &dyn Backend, notify: fn(&str)) -> Result<(), Edited> {
+        self.watched().map_or(Ok(()), |mut files| files.use_backend(backend, notify))
+    }
+
+    pub(crate) fn advance(&self, phase: &Mutex<Phase>, next: Phase) -> Result<(), Edited> {
+        let mut phase = ignore_poison(phase.lock());
+        self.watched().map_or(Ok(()), |mut files| files.advance(&mut phase, next))
+    }
+
+    /// The source, build and Compose files.
+    pub(crate) fn files(&self) -> Vec<String> {
+        self.watched().map(|files| files.first.sources.keys().cloned().collect()).unwrap_or_default()
+    }
+
+    /// The version as saved data describe it.
+    pub fn version(&self) -> NodeVersion {
+        let fingerprint = self.watched().map(|files| files.first.fingerprint(&files.outputs));
+        NodeVersion { fingerprint, revisions: self.0.record.as_ref().map(|record| record.label(self.private_hashes())) }
+    }
+
+    /// The fingerprint of a grade, which includes the settings, because the teacher keeps it private.
+    pub fn whole_fingerprint(&self) -> Option<Fingerprint> {
+        let files = self.watched()?;
+        let mut all = files.first.clone();
+        all.sources.append(&mut all.settings);
+        Some(all.fingerprint(&files.outputs))
+    }
+
+    /// Adds this version and the nodes' output to the record. This waits until there is a result to save, because a user
+    /// whose nodes do not start is likely to edit them in the meantime.
+    pub fn remember(&self, notify: fn(&str)) {
+        let Some(record) = &self.0.record else { return };
+        let mut outputs = BTreeSet::new();
+        if let Some(mut files) = self.watched() {
+            // Nodes that the next run reuses may have written files since they started.
+            files.read_again();
+            outputs.clone_from(&files.outputs);
+        }
+        if let Err(error) = record.save(self.private_hashes(), &outputs) {
+            let folder = record.folder.display();
+            notify(&format!("cannot write {folder}, so a later command may not continue this lab: {error}"));
         }
     }
 
-    /// The sources and settings that have changed since `run` was made. Empty if its version is unknown.
-    pub(crate) fn changes_since(&self, run: &Manifest, missing: MissingFiles) -> BTreeSet<String> {
-        let Some(earlier) = run.fingerprint() else { return BTreeSet::new() };
-        let recorded = record_file(&self.search.base, run).and_then(|file| Settings::load(&file));
-        let mut changed = without_added_files(earlier.outdated_files(&self.fingerprint), earlier);
-        match &recorded {
-            Some(recorded) => changed.extend(self.settings.changes_since(recorded)),
-            None if missing == MissingFiles::CountWhereMeasured => changed.retain(|name| self.fingerprint.has(name)),
-            None => {}
+    fn private_hashes(&self) -> Revisions {
+        let mut hashes = Revisions::default();
+        if let Some(files) = self.watched() {
+            hashes = Revisions { values: files.images.clone(), ..files.first.hashes_of_settings(&files.outputs) };
         }
-        changed
-    }
-
-    /// The fingerprint to save once the nodes have run. Isolated nodes cannot write to the project, and run the image that
-    /// was built at the start, so later changes are disregarded for them.
-    pub fn after_running(&self, is_isolated: bool) -> Fingerprint {
-        if is_isolated {
-            return self.fingerprint.clone();
-        }
-        self.search.fingerprint().since(&self.fingerprint)
+        hashes.values.extend(self.0.values.clone());
+        hashes
     }
 }
 
-fn compose_inputs(file: &Path) -> Option<ProjectInputs> {
-    ProjectReader::offline()?.inputs(file)
+/// The directory of the configuration, or the working directory if there is none. A report's recipe is outside its project,
+/// and names that as its base directory.
+fn top_directory(settings: &SystemSettings) -> PathBuf {
+    let file = if settings.origin().is_some() { settings.file_with_values() } else { PathBuf::new() };
+    let [top, base] = [file.parent().unwrap_or(&file), settings.folder()].map(|path| resolve(path).unwrap_or_default());
+    if base.starts_with(&top) { top } else { base }
 }
 
-fn whole_directory(folder: &Path) -> ProjectInputs {
-    ProjectInputs { contexts: [folder.to_owned()].into(), ..ProjectInputs::default() }
-}
-
-/// The Git repository that contains `folder`, or else `folder`. A home directory is no project, even if it is a repository.
-fn project_directory(folder: &Path) -> &Path {
-    let home = env::home_dir().and_then(|home| resolve(&home));
-    let mut parents = folder.ancestors().take_while(|parent| Some(*parent) != home.as_deref());
-    parents.find(|parent| parent.join(".git").exists()).unwrap_or(folder)
-}
-
-fn within(folder: &Path, paths: impl IntoIterator<Item = PathBuf>) -> BTreeSet<PathBuf> {
-    paths.into_iter().filter_map(|path| resolve(&path)).filter(|path| path.starts_with(folder)).collect_btree()
-}
-
-impl Search {
-    fn fingerprint(&self) -> Fingerprint {
-        let (sources, others): (Vec<_>, Vec<_>) =
-            self.candidates().into_iter().partition(|path| is_source(name_of(path)));
-        let mut selected: Vec<&PathBuf> = self.files.iter().chain(sources.iter().take(MAX_FILES)).collect();
-        if self.includes_settings {
-            let named = named_files(selected.iter().copied());
-            let settings = others.iter().filter(|path| is_setting(&relative_path(&self.base, path), &named));
-            selected.extend(settings.take(MAX_FILES));
-        }
-        let mut files = BTreeMap::new();
-        for path in selected {
-            if let Some(sum) = sha256_of_text(path) {
-                files.insert(self.name(path), sum);
-            }
-        }
-        Fingerprint::new(files).in_folders(self.roots.iter().map(|root| self.name(root)).collect_btree())
+/// Returns `None` unless labctl starts a user's own HTTP node.
+fn search_of(system: &dyn System, experiment: &Experiment) -> Option<Search> {
+    if experiment.system.kind.as_str() != "http" {
+        return None;
     }
-
-    fn name(&self, path: &Path) -> String {
-        relative_path(&self.base, path).display().to_string()
-    }
-
-    /// The regular files in the roots. The search is breadth-first, so that the limits drop the deepest files. Symbolic links
-    /// are not followed.
-    fn candidates(&self) -> Vec<PathBuf> {
-        let mut files: Vec<PathBuf> = self.roots.iter().filter(|root| root.is_file()).cloned().collect();
-        let mut folders: VecDeque<PathBuf> = self.roots.iter().cloned().collect();
-        let mut visited = BTreeSet::new();
-        // labctl copies mounted directories to the temporary directory, which may be inside the project.
-        let temporary = env::temp_dir().canonicalize().ok().filter(|folder| !self.roots.contains(folder));
-        while let Some(folder) = folders.pop_front()
-            && visited.len() < MAX_DIRECTORIES
-        {
-            if temporary.as_ref() == Some(&folder) || !visited.insert(folder.clone()) {
-                continue;
-            }
-            let mut entries: Vec<_> = fs::read_dir(&folder).into_iter().flatten().flatten().collect();
-            entries.sort_by_key(fs::DirEntry::file_name);
-            let is_top =
-                self.roots.contains(&folder) || entries.iter().any(|entry| is_build_file(name_of(&entry.path())));
-            for entry in entries {
-                let Ok(kind) = entry.file_type() else { continue };
-                let path = entry.path();
-                if kind.is_file() {
-                    files.push(path);
-                } else if kind.is_dir() && !is_skipped(&path, is_top) {
-                    folders.push_back(path);
-                }
-            }
+    let (folder, compose_file) = match system.hosting(experiment) {
+        Hosting::Started { containers: Some(ContainerSpec::Project(project)), .. } => {
+            (project.file.parent()?.to_owned(), Some(project.file))
         }
-        files
-    }
+        Hosting::Started { .. } => (system.nodes(experiment, Quorum::ZERO).pop()?.start_in?, None),
+        Hosting::Running(_) => return None,
+    };
+    let base = resolve(&folder)?;
+    let inputs = inputs_of(compose_file.as_deref(), &base);
+    Some(Search::of_run(base, &resolve(experiment.system.settings.folder())?, inputs))
 }

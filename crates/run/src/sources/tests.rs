@@ -1,3 +1,9 @@
+use std::fs;
+
+use labctl_clusters::ProjectInputs;
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::file_list;
+
 use super::*;
 
 fn write(project: &Path, name: &str, text: &str) {
@@ -6,9 +12,34 @@ fn write(project: &Path, name: &str, text: &str) {
     fs::write(file, text).unwrap();
 }
 
-fn of_run(folder: &Path) -> Fingerprint {
+fn read(folder: &Path, inputs: ProjectInputs) -> Sources {
+    let search = Search::of_run(folder.to_owned(), folder, inputs);
+    Sources::read(Some(search), BTreeMap::new(), Some(Record::new(folder, folder)))
+}
+
+fn local(folder: &Path) -> Sources {
     let folder = resolve(folder).unwrap();
-    Sources::of_run(folder.clone(), &folder, whole_directory(&folder)).fingerprint
+    let sources = read(&folder, inputs_of(None, &folder));
+    sources.watched().unwrap().is_local = true;
+    sources
+}
+
+fn of_run(folder: &Path) -> Fingerprint {
+    local(folder).version().fingerprint.unwrap()
+}
+
+/// Runs a cluster with a change of `file` in the given phase. Returns whether it could be used, and the next one could start.
+fn continues_after(sources: &Sources, folder: &Path, file: &str, changed_in: Phase) -> bool {
+    let phase = Mutex::default();
+    for next in [Phase::Starting, Phase::Running, Phase::Stopped] {
+        if sources.advance(&phase, next).is_err() {
+            return false;
+        }
+        if next == changed_in {
+            write(folder, file, "changed");
+        }
+    }
+    sources.advance(&Mutex::default(), Phase::Starting).is_ok()
 }
 
 #[test]
@@ -26,18 +57,96 @@ fn a_run_lists_the_users_files_without_dependencies_or_secrets() {
 }
 
 #[test]
-fn new_files_and_isolated_projects_do_not_count_as_modified() {
-    let project = tempfile::tempdir().unwrap();
-    let folder = resolve(project.path()).unwrap();
-    for name in ["edited.py", "removed.py", "same.py"] {
-        write(&folder, name, "a");
+fn the_time_of_a_change_distinguishes_an_edit_from_the_output_of_local_nodes() {
+    for (file, phase, continues, is_output) in [
+        ("node.py", Phase::Starting, true, true),
+        ("generated.py", Phase::Starting, true, true),
+        ("node.py", Phase::Running, false, false),
+        ("plot.py", Phase::Running, true, false),
+        ("config.json", Phase::Running, true, true),
+        ("config.json", Phase::Stopped, false, false),
+        (".env", Phase::Running, false, false),
+        ("node.log", Phase::Running, true, false),
+    ] {
+        let project = tempfile::tempdir().unwrap();
+        for name in ["node.py", "config.json", ".env", "node.log"] {
+            write(project.path(), name, "");
+        }
+        let sources = local(project.path());
+        assert_eq!(continues_after(&sources, project.path(), file, phase), continues, "{file} {phase:?}");
+        sources.remember(|_| {});
+        let next_command = of_run(project.path());
+        assert_eq!(next_command.is_output(file), is_output, "{file} {phase:?}");
     }
-    let sources = Sources::of_run(folder.clone(), &folder, whole_directory(&folder));
-    write(&folder, "edited.py", "b");
-    write(&folder, "new.py", "b");
-    fs::remove_file(folder.join("removed.py")).unwrap();
-    assert_eq!(Vec::from_iter(sources.after_running(false).modified_files()), ["edited.py", "removed.py"]);
-    assert!(sources.after_running(true).modified_files().is_empty());
+}
+
+#[test]
+fn the_output_of_one_experiment_does_not_stop_another() {
+    let project = tempfile::tempdir().unwrap();
+    write(project.path(), "config.json", "");
+    let [first, second] = [local(project.path()), local(project.path())];
+    assert!(continues_after(&first, project.path(), "config.json", Phase::Running));
+    first.remember(|_| {});
+    assert!(second.advance(&Mutex::default(), Phase::Starting).is_ok());
+}
+
+#[test]
+fn an_edit_stops_containers_only_if_it_reaches_them() {
+    for (file, continues) in [
+        ("app/node.py", true),
+        ("app/Dockerfile", true),
+        ("lib/store.py", false),
+        ("compose.yml", false),
+        (".env", false),
+    ] {
+        for phase in [Phase::Starting, Phase::Running] {
+            let project = tempfile::tempdir().unwrap();
+            let folder = resolve(project.path()).unwrap();
+            write(&folder, file, "");
+            let inputs = ProjectInputs {
+                recipes: [folder.join("compose.yml"), folder.join("app/Dockerfile")].into(),
+                variables: [folder.join(".env")].into(),
+                contexts: [folder.join("app")].into(),
+                mounts: [folder.join("lib")].into(),
+            };
+            assert_eq!(continues_after(&read(&folder, inputs), &folder, file, phase), continues, "{file} {phase:?}");
+        }
+    }
+}
+
+#[test]
+fn the_record_moves_with_the_project_and_alone_has_the_hashes_of_settings() {
+    let root = tempfile::tempdir().unwrap();
+    let (project, renamed) = (root.path().join("lab"), root.path().join("lab4"));
+    write(&project, ".env", "PIN=1");
+    write(&project, "mine.toml", "[experiment.a]");
+    write(root.path(), "shared.py", "a");
+    std::os::unix::fs::symlink("../shared.py", project.join("node.py")).unwrap();
+    let sources = local(&project);
+    sources.remember(|_| {});
+    let measured = sources.version();
+    let hash = labctl_core::model::sha256(b"PIN=1");
+    assert!(!serde_json::to_string(&measured).unwrap().contains(&hash));
+    assert!(fs::read_to_string(project.join(".labctl/record.json")).unwrap().contains(&hash));
+
+    fs::rename(&project, &renamed).unwrap();
+    write(&renamed, "mine.toml", "[experiment.b]");
+    assert_eq!(local(&renamed).version().conflict_with(&measured), None);
+    write(&renamed, ".env", "PIN=2");
+    write(root.path(), "shared.py", "b");
+    assert_eq!(file_list(&local(&renamed).version().edits_since(&measured)), "`.env`, `node.py`");
+}
+
+#[test]
+fn code_is_found_below_a_directory_and_in_the_repository_around_it() {
+    let root = tempfile::tempdir().unwrap();
+    for name in ["repo/notes/a.md", "repo/src/node.py"] {
+        write(root.path(), name, "");
+    }
+    let found = |folder: &str| find_source(&root.path().join(folder));
+    assert_eq!((found(""), found("repo/notes")), (Some("repo/src/node.py".into()), None));
+    write(root.path(), "repo/.git/HEAD", "");
+    assert_eq!(found("repo/notes"), Some("../src/node.py".into()));
 }
 
 #[test]
@@ -69,7 +178,10 @@ fn a_grade_covers_settings_but_no_results() {
     write(project.path(), "node.py", "open('peers.json'), save('leader.json', 'latency_results.json', 'writes.csv')");
     write(project.path(), "store.py", "open('schema.sql', 'followers.txt'), save('results.txt', 'plot.png')");
     let expected: BTreeSet<&str> = settings.split(' ').chain(["Dockerfile", "node.py", "store.py"]).collect_btree();
-    assert_eq!(Sources::of_submission(project.path(), None, None).fingerprint.files(), Vec::from_iter(expected));
+    assert_eq!(
+        Sources::of_submission(project.path(), None, None).whole_fingerprint().unwrap().files(),
+        Vec::from_iter(expected)
+    );
 }
 
 #[test]
@@ -88,6 +200,6 @@ fn a_run_covers_the_build_contexts_and_the_projects_own_mounts() {
         contexts: [root.join("repo/app")].into(),
         mounts: [root.join("cache"), root.join("repo/lib"), deploy.join(".env")].into(),
     };
-    let files = Sources::of_run(deploy.clone(), &deploy, inputs).fingerprint.files();
+    let files = read(&deploy, inputs).files();
     assert_eq!(files, ["../app/node.py", "../lib/store.py", "compose.yml"]);
 }

@@ -20,7 +20,7 @@ use super::setting::Setting as _;
 use super::system::SystemConfig;
 use super::system_tables::{SystemKinds, SystemTables};
 use super::workload::{Workload, WriteCount};
-use super::{checks, saved_text};
+use super::{Declaration, checks, saved_text};
 use crate::input::{self, MIB, NotText};
 use crate::model::{ExperimentName, Followers, LinkOrder, SystemName};
 
@@ -276,7 +276,10 @@ fn read_experiment(
         default.quorums.retain(|quorum| quorum.get() <= fields.size.followers.get());
     }
     default.workload = Workload::with_pacing(fields.peek(&["workload", "pacing"]));
+    let declaration =
+        Declaration { order: fields.peek(&["network", "order"]), link: fields.peek(&["network", "link"]) };
     let mut experiment = Experiment::read_from(fields, default, problems);
+    experiment.system.settings.declaration = declaration;
     checks::check(&fields.path, &experiment, problems);
     experiment.workload = experiment.workload.resolved();
     let capabilities = system.and_then(|_| systems.check(&fields.path, &experiment, problems));

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use super::literals::literals;
 use super::texts::{Text, texts};
 use super::variables::{placeholders, variable_name};
-use super::{FINGERPRINT_DIGITS, Secrets, unescaped, unused_name};
+use super::{Secrets, unescaped, unused_name};
 use crate::input::{MASK, credentials, hidden_arguments, is_harmless, is_prose, may_name_credential};
 use crate::model::sha256;
 
@@ -24,6 +24,11 @@ impl Masked {
     /// The variable that replaces the value, if it is a credential.
     pub(in crate::config) fn variable(&self) -> Option<&str> {
         variable_name(self.placeholder.trim_matches(['{', '}']))
+    }
+
+    /// The placeholder, and the hash of the value.
+    pub(in crate::config) fn into_hash(self) -> (String, String) {
+        (self.placeholder, sha256(self.written.as_bytes()))
     }
 
     pub(in crate::config) fn add_to(&self, secrets: &mut Secrets) {
@@ -81,12 +86,6 @@ pub(in crate::config) fn mask_unknown(settings: &mut Map<String, Value>) -> Vec<
         }
     }
     masked
-}
-
-/// A hash that changes with any of the values. Separate hashes would let a weak value be guessed without the others.
-pub(in crate::config) fn joint_fingerprint(values: &[Masked]) -> String {
-    let texts: Vec<String> = values.iter().map(|value| format!("{}{}", value.placeholder, value.written)).collect();
-    sha256(texts.join("\0").as_bytes())[..FINGERPRINT_DIGITS].to_owned()
 }
 
 /// The index of the string, the name and the position of each value to mask in one setting, in order.

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-pub(super) use self::masks::{Masked, first_mask, joint_fingerprint, mask_unknown, restore};
+pub(super) use self::masks::{Masked, first_mask, mask_unknown, restore};
 pub use self::masks::{is_mask, with_stars};
 pub use self::redaction::Secrets;
 use self::texts::{Text, texts};
@@ -28,9 +28,6 @@ pub use self::variables::{VariableError, variable_name};
 pub(super) use self::variables::{expand, ordinary_references, references};
 use crate::input::{credentials, is_secret_name};
 use crate::model::sha256;
-
-/// The number of hexadecimal digits in a fingerprint.
-const FINGERPRINT_DIGITS: usize = 12;
 
 /// Replaces each credential by `{env:NAME}`.
 pub(super) fn mask_credentials(settings: &mut Map<String, Value>) -> Vec<Masked> {
@@ -57,17 +54,16 @@ fn unescaped(written: &str) -> String {
     written.replace("{{", "{").replace("}}", "}")
 }
 
-/// A hash that changes with the value of a variable, except for any password inside it. The salt is the variable's name
-/// and the masked settings, so that runs of one experiment can be compared, but those of different mappings cannot.
-pub(super) fn fingerprint(settings: &Map<String, Value>, name: &str, value: &str) -> String {
+/// A hash that changes with the value of a variable, except for any password inside it.
+pub(super) fn hash_without_passwords(name: &str, value: &str) -> String {
     let passwords = credentials(is_secret_name, name, value);
-    let mut bytes = format!("{}\0{name}\0", Value::from(settings.clone())).into_bytes();
+    let mut bytes = Vec::new();
     for (position, byte) in value.bytes().enumerate() {
         if !passwords.iter().any(|password| password.range.contains(&position)) {
             bytes.push(byte);
         }
     }
-    sha256(&bytes)[..FINGERPRINT_DIGITS].to_owned()
+    sha256(&bytes)
 }
 
 /// Derives a variable's name from a label such as `x-api-key`.

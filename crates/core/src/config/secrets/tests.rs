@@ -41,14 +41,15 @@ fn credentials_become_references() {
 }
 
 #[test]
-fn a_credential_cannot_be_guessed_from_the_configurations_hash() {
+fn no_masked_value_can_be_guessed_from_the_configurations_hash() {
     let hash = |name: &str, value: &str| {
         let mut experiment = crate::config::Experiment::default();
         experiment.system.settings = SystemSettings::of(&json!({ "environment": { name: value } }));
         crate::data::config_sha256(&experiment).unwrap()
     };
     assert_eq!(hash("PASSWORD", "one"), hash("PASSWORD", "two"));
-    assert_ne!(hash("MODE", "one"), hash("MODE", "two"));
+    assert_eq!(hash("MODE", "one"), hash("MODE", "two"));
+    assert_ne!(hash("WORKERS", "1"), hash("WORKERS", "2"));
 }
 
 #[test]
@@ -88,7 +89,6 @@ fn values_that_are_not_known_to_be_harmless_are_masked_and_restored() {
     let saved = masked(&settings);
     assert_eq!(masked(&saved), saved);
     let mut recipe = SystemSettings::of(&saved);
-    recipe.take_fingerprints();
     assert_eq!(with_stars(&recipe.parse::<Value>().unwrap().to_string()), expected.to_string());
     assert_matches!(recipe.resolved(), Err(VariableError::Masked { .. }));
     recipe.restore_from(&SystemSettings::of(&settings));
@@ -96,9 +96,10 @@ fn values_that_are_not_known_to_be_harmless_are_masked_and_restored() {
 }
 
 #[test]
-fn a_masked_value_still_distinguishes_settings() {
+fn only_a_private_hash_distinguishes_masked_values() {
     let [fast, slow] = ["fast", "slow"].map(|mode| json!({ "environment": { "MODE": mode } }));
-    assert_ne!(masked(&fast), masked(&slow));
+    assert_eq!(masked(&fast), masked(&slow));
+    assert_ne!(SystemSettings::of(&fast).private_hashes(), SystemSettings::of(&slow).private_hashes());
     assert_eq!(masked(&fast)["environment"], json!({ "MODE": "{masked:MODE}" }));
 }
 
@@ -215,7 +216,7 @@ fn quoted_lines_use_the_same_detector() {
 }
 
 #[test]
-fn only_variables_that_are_not_credentials_have_fingerprints() {
+fn only_variables_that_are_not_credentials_have_hashes() {
     let settings = json!({
         "environment": { "A": "{env:APP_NAME}", "B": "{env:API_TOKEN}" },
         "write": { "headers": { "authorization": "Bearer {env:MINE}" } },
@@ -223,8 +224,8 @@ fn only_variables_that_are_not_credentials_have_fingerprints() {
     let settings = settings.as_object().unwrap();
     assert_eq!(Vec::from_iter(ordinary_references(settings)), ["APP_NAME"]);
     let [first, rotated, moved] =
-        ["db://me:one@a", "db://me:other@a", "db://me:one@b"].map(|url| fingerprint(settings, "URL", url));
-    assert!(first == rotated && first != moved && first != fingerprint(&Map::new(), "URL", "db://me:one@a"));
+        ["db://me:one@a", "db://me:other@a", "db://me:one@b"].map(|url| hash_without_passwords("URL", url));
+    assert!(first == rotated && first != moved);
 }
 
 proptest! {

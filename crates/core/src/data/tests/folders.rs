@@ -3,8 +3,7 @@
 use std::assert_matches;
 
 use super::*;
-use crate::data::without_added_files;
-use crate::model::{Fingerprint, Project};
+use crate::model::{Fingerprint, NodeVersion, Project};
 
 #[test]
 fn saving_again_replaces_the_run_without_leftovers() {
@@ -83,7 +82,8 @@ fn integration_tests_apply_only_to_the_code_that_they_tested() {
     let of_code = |code: &str| {
         let mut run = run();
         let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), code.to_owned())].into()));
-        run.manifest.project = Some(Project { fingerprint, ..Project::default() });
+        run.manifest.project =
+            Some(Project { version: NodeVersion { fingerprint, revisions: None }, ..Project::default() });
         run
     };
     let folder = tempfile::tempdir().unwrap();
@@ -94,10 +94,8 @@ fn integration_tests_apply_only_to_the_code_that_they_tested() {
     assert_eq!([of_code("a"), of_code("b"), run()].map(|run| tests.apply_to_run(&run.manifest)), [true, false, true]);
     let mut with_script = of_code("a").manifest;
     let files = [("node.py", "a"), ("plot.py", "b")].map(|(name, sum)| (name.to_owned(), sum.to_owned()));
-    with_script.project = Some(Project { fingerprint: Some(Fingerprint::new(files.into())), ..Project::default() });
+    with_script.project.as_mut().unwrap().version.fingerprint = Some(Fingerprint::new(files.into()));
     assert!(tests.apply_to_run(&with_script));
-    let added = ["docker-compose.override.yml", "plot.py"].map(str::to_owned);
-    assert_eq!(Vec::from_iter(without_added_files(added.clone().into(), &Fingerprint::default())), added[..1]);
     // Adding the results to the manifest keeps the fingerprint, and is no edit.
     assert_eq!(Manifest::load(&data.run(quorum(3))).unwrap().project, of_code("a").manifest.project);
     assert_eq!(run().save(&data.run(quorum(3))).unwrap(), None);
@@ -134,7 +132,12 @@ fn files_and_symlinks_are_not_replaced() {
             fs::write(&path, "mine").unwrap();
         }
         let conditions = Conditions::of(&run().manifest);
-        let new = NewRuns { name: &run().manifest.experiment, conditions: &conditions, changes_since: &|_| [].into() };
+        let new = NewRuns {
+            name: &run().manifest.experiment,
+            conditions: &conditions,
+            version: &NodeVersion::default(),
+            is_users_node: false,
+        };
         let survey = Placement::survey(&DataFolder::at(folder.path()), &[quorum(3)], new, false);
         for error in [survey.unwrap_err(), run().save(&path).unwrap_err()] {
             assert_matches!(error, DataError::Occupied { .. });
@@ -164,7 +167,7 @@ fn runs_with_different_conditions_are_archived() {
         run.save(&at(w)).unwrap();
     }
     let (conditions, name) = (Conditions::of(&run().manifest), run().manifest.experiment);
-    let new = NewRuns { name: &name, conditions: &conditions, changes_since: &|_| [].into() };
+    let new = NewRuns { name: &name, conditions: &conditions, version: &NodeVersion::default(), is_users_node: false };
     let survey = |quorums: &[Quorum]| Placement::survey(&DataFolder::at(folder.path()), quorums, new, false).unwrap();
     let mut placement = survey(&[quorum(1), quorum(2), quorum(3)]);
     let notes = placement.notes().join("\n").replace(&format!("{}/", folder.path().display()), "");
@@ -173,12 +176,12 @@ fn runs_with_different_conditions_are_archived() {
         placement.difference(),
         "another node binary; seed 7 instead of 42; workload.writes = 50 instead of 100"
     );
-    let to = placement.set_unlike_aside(None).unwrap().data;
+    let to = placement.archive(None).unwrap().data;
     assert_eq!(to, folder.path().join("aside.1"));
     assert_eq!(names_in(folder.path()), ["W1", "W6", "aside.1", "rounds"]);
     assert!(at("rounds/3/W1").is_dir());
-    assert!(placement.unlike_runs().is_none(), "once");
-    assert!(survey(&[quorum(1)]).unlike_runs().is_none(), "nothing is left that differs");
+    assert!(placement.runs_to_archive().is_none(), "once");
+    assert!(survey(&[quorum(1)]).runs_to_archive().is_none(), "nothing is left that differs");
     // The archive is an ordinary data directory, and removing it leaves nothing behind.
     let runs = DataFolder::at(&to).runs().unwrap().len() + DataFolder::at(&to).rounds().unwrap().len();
     assert_eq!(runs, 4);
@@ -339,4 +342,32 @@ fn the_lock_error_names_the_owner() {
     assert!(message.contains(&format!("process {}", std::process::id())), "{message}");
     drop(lock);
     DataFolder::lock(folder.path()).unwrap();
+}
+
+#[test]
+fn a_run_of_a_users_node_is_archived_although_nothing_differs() {
+    let mut users = run();
+    users.manifest.config.system.kind = "http".to_owned().try_into().unwrap();
+    let (conditions, name) = (Conditions::of(&users.manifest), &users.manifest.experiment);
+    let new = NewRuns { name, conditions: &conditions, version: &NodeVersion::default(), is_users_node: true };
+    for (is_whole, left) in [
+        (false, &["W2", "aside.1", "before.json", "grade.json", "integration-tests.json"][..]),
+        (true, &["aside.1", "before.json"]),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let data = DataFolder::at(folder.path());
+        for w in [1, 2] {
+            users.save(&data.run(quorum(w))).unwrap();
+        }
+        ExperimentTests::save(&data, quorum(2), &IntegrationTests::default()).unwrap();
+        for file in ["before.json", "grade.json"] {
+            fs::write(folder.path().join(file), "{}").unwrap();
+        }
+        let mut placement = Placement::survey(&data, &[quorum(1)], new, false).unwrap();
+        if is_whole {
+            placement.add_whole_experiment(&users.manifest.config, false).unwrap();
+        }
+        assert!(placement.archive(None).unwrap().data.join("W1/writes.csv").is_file());
+        assert_eq!(names_in(folder.path()), left);
+    }
 }

@@ -1,6 +1,6 @@
 use super::run;
 use crate::data::{DataFolder, Manifest, SavedGrade};
-use crate::model::{Fingerprint, Project};
+use crate::model::{Fingerprint, NodeVersion, Project};
 
 /// A run that began in the given year. `files` are `name=content` words, or empty for a run without a fingerprint.
 fn measured(year: u32, files: &str) -> Manifest {
@@ -8,7 +8,10 @@ fn measured(year: u32, files: &str) -> Manifest {
     if !files.is_empty() {
         let pairs = files.split(' ').map(|word| word.split_once('=').unwrap());
         let fingerprint = Fingerprint::new(pairs.map(|(name, sum)| (name.to_owned(), sum.to_owned())).collect());
-        manifest.project = Some(Project { fingerprint: Some(fingerprint), ..Project::default() });
+        manifest.project = Some(Project {
+            version: NodeVersion { fingerprint: Some(fingerprint), revisions: None },
+            ..Project::default()
+        });
     }
     manifest
 }
@@ -26,7 +29,9 @@ fn a_grade_applies_only_if_every_run_measured_its_code() {
     for (files, expected) in [("node=1", true), ("node=1 plot=1", true), ("node=2", false), ("other=1", false)] {
         assert_eq!(is_shown(&graded, &[&graded, &measured(2021, files)]), expected, "{files}");
     }
-    assert!(!is_shown(&graded, &[&Manifest { config_sha256: "other".into(), ..graded.clone() }]));
+    let mut other = graded.clone();
+    other.config.network.replication_timeout_s = crate::config::Timeout::constant(9.0);
+    assert!(!is_shown(&graded, &[&other]));
 }
 
 #[test]

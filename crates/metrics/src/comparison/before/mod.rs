@@ -23,7 +23,7 @@ mod tests;
 /// The comparison of the present lab with an earlier one, over all rounds of each.
 #[derive(Debug, Clone, PartialEq)]
 pub struct BeforeAfter {
-    /// `None` unless both labs recorded their code.
+    /// The files, masked values and images that differ. `None` if none is known to, and a lab did not record its code.
     pub changed_files: Option<BTreeSet<String>>,
     /// Whether the labs ran different builds of labnode.
     pub has_other_binary: bool,
@@ -126,10 +126,18 @@ impl BeforeAfter {
         if quorums.is_empty() {
             return None;
         }
+        let changed = present.node_version().differences(earlier.node_version());
+        let has_code = earlier.fingerprint().is_some() && present.fingerprint().is_some();
+        // Another binary is a change of the code, or irrelevant.
+        let [old, new] = [&earlier, &present].map(|run| Conditions::new(&run.config, &run.backend.name, None));
+        let mut other_conditions = old.differences(&new);
+        if earlier.host != present.host {
+            other_conditions.push("another machine".to_owned());
+        }
         Some(Self {
-            changed_files: earlier.fingerprint().zip(present.fingerprint()).map(|(old, new)| old.changed_files(new)),
+            changed_files: if has_code || !changed.is_empty() { Some(changed) } else { None },
             has_other_binary: has_other_binary(&earlier, &present),
-            other_conditions: other_conditions(earlier, &present),
+            other_conditions,
             quorums,
             divergence: DivergenceChange::new(&keys_before, &keys_after, critical),
         })
@@ -229,21 +237,4 @@ fn mean_of(groups: &[KeyGroup], function: impl Fn(f64) -> f64) -> f64 {
 fn has_other_binary(earlier: &Manifest, present: &Manifest) -> bool {
     let are_recorded = earlier.node_sha256.is_some() && present.node_sha256.is_some();
     present.system_name() == SystemName::LABNODE && are_recorded && earlier.node_sha256 != present.node_sha256
-}
-
-fn other_conditions(mut earlier: Manifest, present: &Manifest) -> Vec<String> {
-    // Another binary is a change of the code, or irrelevant.
-    earlier.node_sha256.clone_from(&present.node_sha256);
-    // These settings only describe the code of a user's node, which does not receive them.
-    if present.fingerprint().is_some() {
-        earlier.config.network.order = present.config.network.order;
-        if present.capabilities().own_delays {
-            earlier.config.network.link = present.config.network.link;
-        }
-    }
-    let mut differences = Conditions::of(&earlier).differences(&Conditions::of(present));
-    if earlier.host != present.host {
-        differences.push("another machine".to_owned());
-    }
-    differences
 }

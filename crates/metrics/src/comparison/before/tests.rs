@@ -1,5 +1,5 @@
 use labctl_core::config::Experiment;
-use labctl_core::model::{Fingerprint, Project, ReplicationOrder, uniform_ms};
+use labctl_core::model::{Fingerprint, NodeVersion, Project, ReplicationOrder, uniform_ms};
 
 use super::*;
 use crate::compare;
@@ -84,7 +84,9 @@ fn correlated_latencies_and_unfinished_replication_give_no_verdict() {
 fn a_declared_order_is_no_other_condition_for_a_users_node() {
     let with_code = |mut runs: Vec<RunData>, sum: &str| {
         let fingerprint = Some(Fingerprint::new([("node.py".to_owned(), sum.to_owned())].into()));
-        runs[0].manifest.project = Some(Project { fingerprint, ..Project::default() });
+        let version = NodeVersion { fingerprint, revisions: None };
+        runs[0].manifest.project = Some(Project { version, ..Project::default() });
+        runs[0].manifest.config.system.kind = "http".to_owned().try_into().unwrap();
         runs
     };
     let (before, after) = (runs(1, |_| {}), runs(1, |config| config.network.order = ReplicationOrder::Version));

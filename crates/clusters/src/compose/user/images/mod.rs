@@ -41,7 +41,13 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{ImageSource, ImageSpec};
 use labctl_text::shown_path;
 
-/// Returns the image ID of each service that runs. `variables` are those with which `file` was resolved.
+pub(in crate::compose) struct ServiceImage {
+    pub(in crate::compose) id: String,
+    /// The image's name, unless the project builds it.
+    pub(in crate::compose) external_name: Option<String>,
+}
+
+/// Returns the image of each service that runs. `variables` are those with which `file` was resolved.
 ///
 /// # Errors
 /// If a build or pull fails. The message ends with the builder's output.
@@ -51,7 +57,7 @@ pub(in crate::compose) fn user_file_images(
     variables: &BTreeMap<String, String>,
     notify: Notify,
     cancel: &CancellationToken,
-) -> Result<BTreeMap<String, String>, ClusterError> {
+) -> Result<BTreeMap<String, ServiceImage>, ClusterError> {
     let mut active = file.left_out.clone();
     active.extend(file.services().map(|(name, service)| (name.to_owned(), service.clone())));
     let mut config = own_config(docker, &file.file, variables, cancel)?;
@@ -69,7 +75,7 @@ pub(in crate::compose) fn user_file_images(
     let rounds = plan.rounds(sources.values().flatten().copied().collect())?;
     build_all(docker, file, &plan, &rounds, notify, cancel)?;
 
-    let mut ids = BTreeMap::new();
+    let mut images = BTreeMap::new();
     for (name, source) in sources {
         let service: &Value = &config["services"][name];
         let built = source.map(|source| image_name(&file.file, source));
@@ -82,9 +88,10 @@ pub(in crate::compose) fn user_file_images(
             }
             _ => fetch(docker, &spec, notify, cancel)?,
         };
-        ids.insert(name.to_owned(), id);
+        let external_name = if source.is_none() { Some(spec.image) } else { None };
+        images.insert(name.to_owned(), ServiceImage { id, external_name });
     }
-    Ok(ids)
+    Ok(images)
 }
 
 fn build_all(

@@ -1,0 +1,121 @@
+//! Distinguishes a user's edits from the nodes' output while a command starts one cluster after another.
+//!
+//! No file system says who changed a file, so the time decides. The files are read again whenever a cluster changes its
+//! [`Phase`]. A file that has changed while local nodes started is their output, as generated code is. So is a settings
+//! file, other than `.env`, that has changed while they ran, as a store in a JSON file does. Containers write only to
+//! copies. Every other change is an edit, which stops the command if it would reach the next nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use labctl_clusters::Backend;
+use labctl_core::model::file_list;
+
+use super::kinds::name_of;
+use super::search::{Search, Selection};
+
+/// New nodes would not be the version that the command has measured or graded so far.
+#[derive(Debug, thiserror::Error)]
+#[error("stopped, because {} changed while labctl was running, and the results would mix two versions", file_list(.0))]
+pub struct Edited(BTreeSet<String>);
+
+/// The stages of one cluster, in order.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Phase {
+    #[default]
+    New,
+    Starting,
+    /// All nodes have responded.
+    Running,
+    Stopped,
+}
+
+/// A project's files, and what a command has observed of them since it began.
+#[derive(Debug, Default)]
+pub(super) struct WatchedFiles {
+    search: Search,
+    /// The files as they were before any node started.
+    pub(super) first: Selection,
+    latest: Selection,
+    pub(super) outputs: BTreeSet<String>,
+    /// Whether the outputs will be saved for later commands.
+    has_record: bool,
+    /// The IDs of the images that the project does not build, once a backend has been prepared.
+    pub(super) images: BTreeMap<String, String>,
+    pub(super) is_local: bool,
+    /// The phase of each cluster that has begun to start and has not stopped.
+    clusters: Vec<Phase>,
+    notify: Option<fn(&str)>,
+}
+
+impl WatchedFiles {
+    pub(super) fn new(search: Search, has_record: bool) -> Self {
+        let first = search.select();
+        Self { search, latest: first.clone(), first, has_record, ..Self::default() }
+    }
+
+    /// The backend's build may have read any file, so every edit counts.
+    pub(super) fn use_backend(&mut self, backend: &dyn Backend, notify: fn(&str)) -> Result<(), Edited> {
+        self.is_local = backend.name() == "process";
+        self.notify = Some(notify);
+        let mut edits = self.read_again();
+        for (image, id) in backend.external_images() {
+            let name = format!("image {image}");
+            if *self.images.entry(name.clone()).or_insert_with(|| id.clone()) != id {
+                edits.insert(name);
+            }
+        }
+        if edits.is_empty() { Ok(()) } else { Err(Edited(edits)) }
+    }
+
+    /// Moves a cluster to a later phase, unless it is to start or to be used after an edit. Containers get their mounts
+    /// while they start, so an edit in that time counts too.
+    pub(super) fn advance(&mut self, phase: &mut Phase, next: Phase) -> Result<(), Edited> {
+        if next <= *phase {
+            return Ok(());
+        }
+        let mut edits = self.read_again();
+        edits.retain(|name| self.is_local || self.search.reaches_containers(name));
+        if next != Phase::Stopped && !edits.is_empty() {
+            return Err(Edited(edits));
+        }
+        if let Some(index) = self.clusters.iter().position(|other| other == phase) {
+            self.clusters.remove(index);
+        }
+        if next != Phase::Stopped {
+            self.clusters.push(next);
+        }
+        *phase = next;
+        Ok(())
+    }
+
+    /// Notes the nodes' new output, and returns the edits since the command began.
+    pub(super) fn read_again(&mut self) -> BTreeSet<String> {
+        let now = self.search.select();
+        let written = self.written_by_nodes(&now);
+        if !written.is_empty()
+            && let Some(notify) = self.notify
+        {
+            let undo = if self.has_record { "delete the directory .labctl, and " } else { "" };
+            notify(&format!(
+                "ignoring {} from now on, as output of the nodes; if you made that change yourself, {undo}repeat this command",
+                file_list(&written)
+            ));
+        }
+        self.outputs.extend(written);
+        self.latest = now;
+        self.latest.private_version(&self.outputs).changes_since(&self.first.private_version(&self.outputs))
+    }
+
+    fn written_by_nodes(&self, now: &Selection) -> BTreeSet<String> {
+        if !self.is_local || self.clusters.is_empty() {
+            return BTreeSet::new();
+        }
+        let mut changed = now.private_version(&self.outputs).differences(&self.latest.private_version(&self.outputs));
+        if !self.clusters.contains(&Phase::Starting) {
+            changed.retain(|name| now.settings.contains_key(name) || self.latest.settings.contains_key(name));
+            changed.retain(|name| name_of(Path::new(name)) != ".env");
+        }
+        changed
+    }
+}
