@@ -22,7 +22,7 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
     let _heartbeat = heartbeat::start();
     let lab = match own_nodes::candidates(paths, given.as_slice(), args.backend) {
-        Some(located) => own_nodes::lab(paths, &located, args.backend, &Suggestion::new("probe").arg("quorum"))?,
+        Some(located) => own_nodes::lab_to_run(paths, &located, args.backend, &Suggestion::new("probe").arg("quorum"))?,
         None => None,
     };
     let (config, known_effects) = match lab {

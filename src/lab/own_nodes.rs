@@ -9,6 +9,7 @@ use labctl_core::input::text_of;
 use labctl_core::paths::list;
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located, NAME, Purpose};
+use labctl_run::sources::find_source;
 use labctl_text::list_of_choices;
 use tokio_util::sync::CancellationToken;
 
@@ -25,9 +26,30 @@ pub(crate) fn candidates(paths: &Paths, names: &[&str], backend: Option<BackendC
     Some(discovery::locate(Path::new(".")))
 }
 
-/// The Compose file whose nodes to use, or `None` if there is no sign of the user's nodes. `built_in` is the command that
-/// uses the built-in node regardless.
-pub(crate) fn lab(
+/// The Compose file whose nodes to use, or `None` if there is no code that could be the user's node. `built_in` is the
+/// command that uses the built-in node regardless.
+pub(crate) fn lab_to_run(
+    paths: &Paths,
+    located: &Located,
+    backend: Option<BackendChoice>,
+    built_in: &Suggestion,
+) -> anyhow::Result<Option<PathBuf>> {
+    let file = lab(paths, located, backend, built_in)?;
+    if file.is_none()
+        && let Some(source) = located.others.first().cloned().or_else(|| find_source(Path::new(".")))
+    {
+        bail!(
+            "cannot tell whose node to use: there is no {FILE} and no Compose file of a lab here, but there is {}\n\
+             to describe your own node, run `labctl init` in its directory\n\
+             to use labctl's built-in node, run `{built_in}`, or `labctl init --lab` to choose it permanently",
+            source.display()
+        );
+    }
+    Ok(file)
+}
+
+/// The only lab that was located. Fails if there are several, or if a parent directory describes the user's nodes.
+fn lab(
     paths: &Paths,
     located: &Located,
     backend: Option<BackendChoice>,
@@ -37,13 +59,13 @@ pub(crate) fn lab(
         check_backend(file, backend)?;
         return Ok(Some(file.clone()));
     }
-    match describe_sign(paths, located) {
-        Some(sign) => bail!("{sign}\nto use labctl's built-in node instead, run `{built_in}`"),
+    match describe_obstacle(paths, located) {
+        Some(obstacle) => bail!("{obstacle}\nto use labctl's built-in node instead, run `{built_in}`"),
         None => Ok(None),
     }
 }
 
-/// Like [`lab`], for a grade, which is of the built-in node only if the user has configured or named its experiment.
+/// Like [`lab_to_run`], for a grade, which is of the built-in node only if the user has configured or named its experiment.
 pub(crate) fn lab_to_check(paths: &Paths, names: &[&str], args: &Conformance) -> anyhow::Result<Option<PathBuf>> {
     let backend = args.backend;
     let Some(located) = candidates(paths, names, None) else { return Ok(None) };
@@ -61,8 +83,8 @@ pub(crate) fn lab_to_check(paths: &Paths, names: &[&str], args: &Conformance) ->
     )
 }
 
-/// Says what suggests that the user has nodes of their own, and how to use those.
-fn describe_sign(paths: &Paths, located: &Located) -> Option<String> {
+/// Says why the user's nodes cannot be used here, and how to use them.
+fn describe_obstacle(paths: &Paths, located: &Located) -> Option<String> {
     if !located.labs.is_empty() {
         let commands = list_of_choices(located.labs.iter().map(|file| init_command(file)));
         return Some(format!(
@@ -70,21 +92,12 @@ fn describe_sign(paths: &Paths, located: &Located) -> Option<String> {
             list(&located.labs)
         ));
     }
-    if let Some(parent) = parent_lab(paths).filter(|parent| defines_own_system(&parent.join(FILE))) {
-        return Some(format!(
-            "{} describes your nodes, but applies only in its own directory\nrun labctl in {}, or describe other nodes \
-             here with `labctl init`",
-            parent.join(FILE).display(),
-            parent.display()
-        ));
-    }
-    if located.possible.is_empty() {
-        return None;
-    }
+    let parent = parent_lab(paths).filter(|parent| defines_own_system(&parent.join(FILE)))?;
     Some(format!(
-        "the services of {} look like a leader and followers, but are not recognized as a lab\ndescribe them with {}",
-        list(&located.possible),
-        list_of_choices(located.possible.iter().map(|file| init_command(file)))
+        "{} describes your nodes, but applies only in its own directory\nrun labctl in {}, or describe other nodes here \
+         with `labctl init`",
+        parent.join(FILE).display(),
+        parent.display()
     ))
 }
 

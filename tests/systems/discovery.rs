@@ -49,11 +49,7 @@ fn a_students_directory_never_falls_back_to_the_built_in_node() {
     }
     fs::write(lab.path("compose.yaml"), "services: {web: {build: .}, db-primary: {}, db-replica: {}}").unwrap();
     let unrelated = lab.run(&["run", "all", "--dry-run"]);
-    assert!(
-        unrelated.stderr.contains("using the built-in experiments; run `labctl init --lab`"),
-        "{}",
-        unrelated.stderr
-    );
+    assert!(unrelated.code == Some(2) && unrelated.stderr.contains("`labctl init --lab`"), "{unrelated:?}");
 }
 
 #[test]

@@ -6,7 +6,6 @@ use anyhow::ensure;
 use labctl_core::config::{Config, Overrides};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Hints, Located, SAVE_ADVICE};
-use labctl_text::list_of_choices;
 use tokio_util::sync::CancellationToken;
 
 use crate::cli::{Exit, ExperimentSelection, Paths, Run};
@@ -15,7 +14,7 @@ use crate::lab::own_nodes;
 use crate::terminal::output::{note, say};
 
 /// The Compose files that the command may use instead of the configuration or the catalog.
-pub(super) fn candidates(paths: &Paths, args: &Run) -> Option<Located> {
+fn candidates(paths: &Paths, args: &Run) -> Option<Located> {
     let names: Vec<&str> = match &args.experiment {
         _ if args.list => return None,
         Some(ExperimentSelection::All) => return None,
@@ -26,29 +25,16 @@ pub(super) fn candidates(paths: &Paths, args: &Run) -> Option<Located> {
 }
 
 /// The Compose file whose nodes to measure, or `None` if the configuration or the catalog applies.
-pub(super) fn lab(paths: &Paths, candidates: Option<&Located>, args: &Run) -> anyhow::Result<Option<PathBuf>> {
-    let Some(candidates) = candidates else { return Ok(None) };
+pub(super) fn lab(paths: &Paths, args: &Run) -> anyhow::Result<Option<PathBuf>> {
+    let Some(candidates) = candidates(paths, args) else { return Ok(None) };
     let built_in = paths.suggest(Suggestion::new("run").arg("all").option("-e", "quorum"));
-    let Some(file) = own_nodes::lab(paths, candidates, args.backend, &built_in)? else { return Ok(None) };
+    let Some(file) = own_nodes::lab_to_run(paths, &candidates, args.backend, &built_in)? else { return Ok(None) };
     ensure!(
         Overrides::from(args.overrides).followers.is_none(),
         "{} determines the number of followers; change that file instead of using --followers",
         file.display()
     );
     Ok(Some(file))
-}
-
-/// Says whose node the command uses, if other applications are built nearby.
-pub(super) fn built_in_node(candidates: Option<&Located>) -> Option<String> {
-    let Located { labs, others: files, .. } = candidates?;
-    if !labs.is_empty() || files.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "this experiment measures labctl's built-in node, not the services of {}; to measure your own node, select its \
-         file with `labctl init --compose FILE`",
-        list_of_choices(files.iter().map(|file| file.display()))
-    ))
 }
 
 /// The output of `--dry-run`, which must not start the nodes.

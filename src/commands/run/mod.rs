@@ -47,8 +47,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let paths = &lab.paths;
     let activity = Activity::new("exiting");
     let _heartbeat = heartbeat::start();
-    let candidates = discovered::candidates(paths, args);
-    let compose_file = discovered::lab(paths, candidates.as_ref(), args)?;
+    let compose_file = discovered::lab(paths, args)?;
     let (config, cancel) = match &compose_file {
         Some(file) if args.dry_run => return Ok(discovered::describe(file)),
         Some(file) => {
@@ -80,11 +79,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let presentation = report::presentation(lab, &args.presentation)?;
     let default_plan = plans.iter().find(|plan| plan.name == config.default);
     let unused = [unused_compose::edit(paths, &plans), unused_compose::own_project(paths, default_plan)];
-    unused
-        .into_iter()
-        .flatten()
-        .chain(discovered::built_in_node(candidates.as_ref()))
-        .for_each(|line| lab.remark(line));
+    unused.into_iter().flatten().for_each(|line| lab.remark(line));
     if !args.no_report && default_plan.is_some() {
         // This refuses oversized notes early. The report reads them again, because they may be edited during the run.
         own_text::read(paths, &presentation)?;

@@ -15,33 +15,6 @@ pub(super) const NUMBERED_FOLLOWERS: &[&str] = &["f"];
 pub(super) const HELPERS: &[&str] = &["db", "test", "tests", "tester", "client", "proxy", "ui", "exporter"];
 /// Words of a service that is a database server, unless it has a quorum variable.
 pub(super) const DATABASES: &[&str] = &["db", "database", "pg", "postgres", "mysql", "mariadb", "mongo", "redis"];
-/// Words in the names and images of servers that are not a user's own node.
-pub(super) const PRODUCTS: &[&str] = &[
-    "cassandra",
-    "clickhouse",
-    "cockroach",
-    "elasticsearch",
-    "etcd",
-    "kafka",
-    "keydb",
-    "mariadb",
-    "mongo",
-    "mongodb",
-    "mssql",
-    "mysql",
-    "opensearch",
-    "patroni",
-    "percona",
-    "pgvector",
-    "postgis",
-    "postgres",
-    "postgresql",
-    "rabbitmq",
-    "redis",
-    "timescaledb",
-    "valkey",
-    "zookeeper",
-];
 /// Variables whose value is a role, and variables that are true on the leader.
 pub(super) const ROLE_VARIABLES: &[&str] = &["ROLE", "NODE_ROLE", "NODE_TYPE", "SERVER_ROLE", "SERVER_TYPE", "MODE"];
 pub(super) const LEADER_FLAGS: &[&str] = &["IS_LEADER", "LEADER"];

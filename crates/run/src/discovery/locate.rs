@@ -8,7 +8,6 @@ use super::conventions::{DATABASES, FOLLOWERS, IGNORED_FOLDERS, LEADERS, has_wor
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
 use super::services::{Nodes, Role, has_nodes, with_role};
-use super::signs::look_like_nodes;
 use super::variables::Variables;
 use crate::mapping::Compose;
 use labctl_clusters::{ProjectReader, Service, default_compose_file};
@@ -27,9 +26,7 @@ const ARCHIVE_ENDINGS: [&str; 8] = [".zip", ".tar", ".gz", ".tgz", ".xz", ".bz2"
 pub struct Located {
     /// The labs on the highest level that has any.
     pub labs: Vec<PathBuf>,
-    /// The Compose files whose services look like nodes, but are not recognized as labs.
-    pub possible: Vec<PathBuf>,
-    /// The remaining Compose files that build services.
+    /// The Compose files that are not recognized as labs.
     pub others: Vec<PathBuf>,
 }
 
@@ -38,9 +35,7 @@ enum Kind {
     Lab,
     /// Compose is missing or rejects the file, but the text names a leader and followers. Discovery reports the error.
     UnreadableLab,
-    PossibleLab,
-    Builds,
-    Unrelated,
+    Other,
 }
 
 /// The services and ports of the nodes, if their settings are enough to identify them.
@@ -84,11 +79,10 @@ impl Located {
             return Err(packed);
         }
         let missing = format!("cannot find a Compose file with a leader and followers in {}", folder.display());
-        let unrecognized = [self.possible, self.others].concat();
-        if unrecognized.is_empty() {
+        if self.others.is_empty() {
             return Err(Incomplete::new(missing, "add one, or write a mapping with `labctl init`"));
         }
-        let missing = format!("{missing}; not recognized as a lab: {}", list(&unrecognized));
+        let missing = format!("{missing}; not recognized as a lab: {}", list(&self.others));
         Err(Incomplete::new(missing, "if one of these is the lab, describe it with `labctl init --compose FILE`"))
     }
 }
@@ -137,9 +131,7 @@ fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located 
                 let file = file.strip_prefix(".").unwrap_or(file).to_owned();
                 if kind == best {
                     located.labs.push(file);
-                } else if kind == Kind::PossibleLab {
-                    located.possible.push(file);
-                } else if kind == Kind::Builds {
+                } else if kind == Kind::Other {
                     located.others.push(file);
                 }
             }
@@ -185,15 +177,8 @@ fn is_ignored(folder_name: &str) -> bool {
 fn classify(reader: Option<&ProjectReader>, file: &Path) -> Kind {
     match reader.and_then(|reader| reader.services(file, has_nodes).ok()) {
         Some(services) if is_lab(&services, file) => Kind::Lab,
-        Some(services) if look_like_nodes(&services) => Kind::PossibleLab,
-        Some(services) if services.iter().any(|service| service.is_built) => Kind::Builds,
-        Some(_) => Kind::Unrelated,
-        None => match text_of(file) {
-            text if uses_lab_terms(&text) => Kind::UnreadableLab,
-            text if Service::parse_all(&text).is_some_and(|services| look_like_nodes(&services)) => Kind::PossibleLab,
-            text if text.contains("build:") || text.contains("include:") => Kind::Builds,
-            _ => Kind::Unrelated,
-        },
+        None if uses_lab_terms(&text_of(file)) => Kind::UnreadableLab,
+        _ => Kind::Other,
     }
 }
 

@@ -19,7 +19,6 @@ mod ports;
 mod requests;
 mod search;
 mod services;
-mod signs;
 #[cfg(test)]
 mod tests;
 mod variables;
