@@ -3,6 +3,8 @@
 use std::process::Command;
 use std::{env, fs};
 
+use syn2 as _; // see `[build-dependencies]` in Cargo.toml
+
 /// The inputs of the binary. Changes to other files, such as `experiments.toml`, must not trigger a rebuild.
 const SOURCES: [&str; 8] =
     ["Cargo.lock", "Cargo.toml", "build.rs", "crates", "node/Cargo.toml", "node/src", "src", "templates"];

@@ -97,7 +97,7 @@ fn expectations_decide_the_exit_code() {
     lab.ok(&["run", "all", "-e", "versioned", "--no-report"]);
     assert!(lab.ok(&["check-consistency", "-e", "versioned"]).contains("consistent: all 6 follower values match"));
     lab.edit("experiments.toml", |text| text.replacen("order = \"version\"", "order = \"arrival\"", 1));
-    let run = lab.run(&["run", "all", "-e", "versioned", "--backend", "sim"]);
+    let run = lab.run(&["run", "all", "-e", "versioned", "--backend", "sim", "--no-report"]);
     assert_eq!(run.code, Some(1), "{run:?}");
     let ended = lab.run(&["check-consistency", "-e", "versioned"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");

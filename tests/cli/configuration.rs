@@ -85,7 +85,7 @@ fn delay_file_is_relative_to_the_config_and_saved_with_the_run() {
     let (_, rest) = report.split_once("```toml\n").unwrap();
     let (config, _) = rest.split_once("```").unwrap();
     std::fs::write(lab.path("experiments.toml"), config).unwrap();
-    lab.ok(&["run", "1", "--backend", "sim", "--data", "again"]);
+    lab.ok(&["run", "1", "--backend", "sim", "--data", "again", "--no-report"]);
     assert_eq!(lab.read("data/W1/writes.csv"), lab.read("again/W1/writes.csv"));
 }
 

@@ -28,8 +28,8 @@ pub(crate) fn encode(pixels: &[u8], width: usize, height: usize) -> Result<Vec<u
     let mut file = Vec::new();
     let mut encoder = png::Encoder::new(&mut file, width as u32, height as u32);
     encoder.set_color(png::ColorType::Rgb);
-    // `Fast` produces files twenty times as large.
-    encoder.set_compression(png::Compression::Balanced);
+    // The default level takes six times as long, for a third fewer bytes. `Compression::Fast` produces far larger files.
+    encoder.set_deflate_compression(png::DeflateCompression::Level(1));
     encoder.set_filter(png::Filter::NoFilter);
     encoder.write_header().and_then(|mut image| image.write_image_data(pixels))?;
     Ok(file)

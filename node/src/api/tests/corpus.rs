@@ -1,4 +1,4 @@
-//! Runs the edge cases in `tests/corpus`: raw request bodies and percent-encoded keys.
+//! Runs the edge cases in `tests/node/corpus`: raw request bodies and percent-encoded keys.
 //!
 //! Files named `good-*` must be accepted, and files named `bad-*` must be rejected.
 
@@ -13,7 +13,7 @@ use super::support::{follower, leader};
 
 /// Returns the name and contents of each file in a corpus directory.
 fn corpus(folder: &str) -> Vec<(String, Vec<u8>)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus").join(folder);
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(folder);
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     paths.map(|path| (path.file_name().unwrap().to_string_lossy().into_owned(), fs::read(&path).unwrap())).collect()
 }

@@ -1,5 +1,4 @@
 //! Nodes as child processes, over real sockets.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod http;
 mod ordered;

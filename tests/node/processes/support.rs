@@ -13,7 +13,7 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A labnode command whose environment contains only `vars`.
 pub(crate) fn command(vars: &[(&str, &str)]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_labnode"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_labnode-under-test"));
     command.env_clear().envs(vars.iter().copied()).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }

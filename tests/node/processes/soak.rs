@@ -1,7 +1,7 @@
 //! Sustained load without injected delay. To run it for half an hour:
 //!
 //! ```text
-//! LABNODE_SOAK_S=1800 cargo test --release -p labnode --test node -- --ignored --nocapture soak
+//! LABNODE_SOAK_S=1800 cargo test --release -p labnode-tests --test node -- --ignored --nocapture soak
 //! ```
 
 use std::sync::Arc;
