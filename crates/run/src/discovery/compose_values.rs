@@ -16,6 +16,8 @@ enum Setting {
     RequestTimeout,
 }
 
+const DELAYS: [Setting; 2] = [Setting::MinDelay, Setting::MaxDelay];
+
 /// Each placeholder, its setting, and how many of the setting's units its own unit has.
 const PLACEHOLDERS: [(&str, Setting, f64); 6] = [
     ("{min_delay_ms}", Setting::MinDelay, 1.0),
@@ -30,15 +32,15 @@ const PLACEHOLDERS: [(&str, Setting, f64); 6] = [
 struct Entry {
     setting: Setting,
     variable: String,
-    /// In the variable's unit.
-    value: f64,
+    /// In the variable's unit. There are several if the nodes have different delays.
+    values: Vec<f64>,
     scale: f64,
 }
 
 impl Entry {
-    /// The value in the setting's unit, without the noise of the multiplication.
-    fn scaled(&self) -> f64 {
-        (self.value * self.scale * 1e6).round() / 1e6
+    /// A value in the setting's unit, without the noise of the multiplication.
+    fn scaled(&self, value: f64) -> f64 {
+        (value * self.scale * 1e6).round() / 1e6
     }
 }
 
@@ -58,22 +60,35 @@ impl ComposeValues {
 
     pub(super) fn new(experiment: &Experiment, variables: &Variables) -> Self {
         let mapping: Value = experiment.system.settings.parse().unwrap_or_default();
-        let mut entries = Vec::new();
+        let mut mapped = Vec::new();
         for (variable, template) in mapping["environment"].as_object().into_iter().flatten() {
-            if let Some(&(_, setting, scale)) = PLACEHOLDERS.iter().find(|(placeholder, ..)| template == placeholder)
-                && let Some(value) = variables.number(variable)
-            {
-                entries.push(Entry { setting, variable: variable.clone(), value, scale });
+            if let Some(&(_, setting, scale)) = PLACEHOLDERS.iter().find(|(placeholder, ..)| template == placeholder) {
+                mapped.push((variable.as_str(), setting, scale));
             }
+        }
+        let delays: Vec<&str> =
+            mapped.iter().filter(|found| DELAYS.contains(&found.1)).map(|(variable, ..)| *variable).collect();
+        let mut entries = Vec::new();
+        for (variable, setting, scale) in mapped {
+            let values = match DELAYS.contains(&setting) {
+                true => variables.delay_values(variable, &delays),
+                false => Vec::from_iter(variables.number(variable)),
+            };
+            entries.push(Entry { setting, variable: variable.to_owned(), values, scale });
         }
         Self(entries)
     }
 
     fn get(&self, setting: Setting) -> Option<f64> {
-        self.0.iter().find(|entry| entry.setting == setting).map(Entry::scaled)
+        let mut entries = self.0.iter().filter(|entry| entry.setting == setting);
+        entries.find_map(|entry| Some(entry.scaled(*entry.values.first()?)))
     }
 
+    /// labctl gives all nodes the same delay, so it takes none from nodes that disagree.
     fn delay(&self) -> Option<Distribution> {
+        if self.0.iter().any(|entry| entry.values.len() > 1) {
+            return None;
+        }
         uniform_between(self.get(Setting::MinDelay).unwrap_or(0.0), self.get(Setting::MaxDelay)?).ok()
     }
 
@@ -113,11 +128,12 @@ impl ComposeValues {
     pub fn overridden(&self, configured: &Network, planned: &Network) -> Vec<String> {
         let mut overridden = Vec::new();
         for entry in &self.0 {
-            if let Some(value) = value_of(entry.setting, planned)
-                && value != entry.scaled()
-                && value_of(entry.setting, configured) == Some(value)
-            {
-                overridden.push(format!("{} = {} instead of {}", entry.variable, value / entry.scale, entry.value));
+            let Some(value) = value_of(entry.setting, planned) else { continue };
+            let replaced: Vec<String> =
+                entry.values.iter().filter(|own| entry.scaled(**own) != value).map(f64::to_string).collect();
+            if !replaced.is_empty() && value_of(entry.setting, configured) == Some(value) {
+                let replaced = replaced.join(" and ");
+                overridden.push(format!("{} = {} instead of {replaced}", entry.variable, value / entry.scale));
             }
         }
         overridden
@@ -147,12 +163,19 @@ mod tests {
     use labctl_core::config::SystemSettings;
 
     fn values(environment: &str) -> ComposeValues {
-        let services =
-            Service::parse_all(&format!("services: {{leader: {{environment: [W=1, {environment}]}}}}")).unwrap();
+        values_of_nodes(&[environment])
+    }
+
+    fn values_of_nodes(environments: &[&str]) -> ComposeValues {
+        let mut file = "services:".to_owned();
+        for (index, environment) in environments.iter().enumerate() {
+            file += &format!("\n  node{index}: {{environment: [W=1, {environment}]}}");
+        }
+        let services = Service::parse_all(&file).unwrap();
         let mut experiment = Experiment::default();
         let mapped = json!({ "MIN_LAG": "{min_delay_s}", "MAX_LAG": "{max_delay_s}", "LIMIT": "{request_timeout_s}" });
         experiment.system.settings = SystemSettings::of(&json!({ "environment": mapped }));
-        ComposeValues::new(&experiment, &Variables::new(&[&services[0]], Path::new("/nowhere/compose.yml")))
+        ComposeValues::new(&experiment, &Variables::new(&Vec::from_iter(&services), Path::new("/nowhere/compose.yml")))
     }
 
     #[test]
@@ -169,6 +192,36 @@ mod tests {
         values.restore_defaults(&mut chosen);
         assert_eq!(values.overridden(&chosen, &chosen), ["LIMIT = 5 instead of 30", "MAX_LAG = 0.3 instead of 0.07"]);
         assert_eq!(values.overridden(&network, &chosen), ["LIMIT = 5 instead of 30"]);
+    }
+
+    #[test]
+    fn a_node_without_a_delay_is_ignored_unless_no_node_has_one() {
+        let [zero, slow] = ["MIN_LAG=0, MAX_LAG=0", "MIN_LAG=0.1, MAX_LAG=0.73"];
+        for (nodes, expected) in [
+            ([zero, slow, slow], (100.0, 730.0)),
+            ([slow, zero, "MIN_LAG=0.10, MAX_LAG=0.730"], (100.0, 730.0)),
+            (["MIN_LAG=0", "A=1", slow], (100.0, 730.0)),
+            ([zero, zero, "A=1"], (0.0, 0.0)),
+        ] {
+            let values = values_of_nodes(&nodes);
+            let network = values.network();
+            assert_eq!(network.delay.as_uniform_ms(), Some(expected), "{nodes:?}");
+            assert_eq!(values.overridden(&network, &network), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn delays_that_disagree_are_replaced_by_the_assignments_and_named() {
+        for (second, expected) in [
+            ("MIN_LAG=0.6, MAX_LAG=0.93", "MAX_LAG = 1 instead of 0.05 and 0.93, MIN_LAG = 0 instead of 0.6"),
+            ("MIN_LAG=0.01, MAX_LAG=0.05", "MAX_LAG = 1 instead of 0.05, MIN_LAG = 0 instead of 0.01"),
+            ("MIN_LAG=0, MAX_LAG=1", "MAX_LAG = 1 instead of 0.05"),
+        ] {
+            let values = values_of_nodes(&["MIN_LAG=0, MAX_LAG=0", "MIN_LAG=0, MAX_LAG=0.05", second]);
+            let network = values.network();
+            assert_eq!(network, Network::default());
+            assert_eq!(values.overridden(&network, &network).join(", "), expected);
+        }
     }
 
     #[test]

@@ -121,8 +121,15 @@ impl Discovery<'_> {
         &self,
         mut description: Description,
         variables: &Variables,
+        warnings: &mut Vec<String>,
     ) -> Result<Description, Incomplete> {
-        let network = ComposeValues::new(&self.configure(&description)?.2, variables).network();
+        let values = ComposeValues::new(&self.configure(&description)?.2, variables);
+        let network = values.network();
+        let replaced = values.overridden(&network, &network).join(", ");
+        if !replaced.is_empty() {
+            warnings
+                .push(format!("the services' values disagree or are invalid, so the assignment's apply: {replaced}"));
+        }
         if let Some((min_ms, max_ms)) = network.delay.as_uniform_ms() {
             description.bounds_ms =
                 (Millis::try_from(min_ms).map_err(invalid)?, Millis::try_from(max_ms).map_err(invalid)?);

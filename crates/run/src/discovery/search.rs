@@ -174,11 +174,11 @@ impl Discovery<'_> {
         draft: &Draft,
         api: Api,
         effects: Effects,
-        warnings: Vec<String>,
+        mut warnings: Vec<String>,
     ) -> Result<Discovered, Incomplete> {
         let summary = describe_draft(draft).into_iter().chain(describe_api(&api)).collect();
         let description = Description { paths: Some(api), ..draft.description.clone() };
-        let description = self.with_file_values(description, &draft.variables)?;
+        let description = self.with_file_values(description, &draft.variables, &mut warnings)?;
         let (text, config, experiment) = self.configure(&description)?;
         Ok(Discovered {
             config,

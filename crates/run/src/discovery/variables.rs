@@ -20,7 +20,11 @@ type Scope = BTreeMap<String, String>;
 
 /// The variables that can configure the nodes. The first scope with a matching name decides.
 #[derive(Debug, Clone)]
-pub(super) struct Variables(Vec<Scope>);
+pub(super) struct Variables {
+    /// The nodes' environments, and then the sources that apply to all nodes.
+    scopes: Vec<Scope>,
+    node_count: usize,
+}
 
 /// The names in `${NAME}` and `${NAME:-default}`, with their defaults.
 fn interpolated(text: &str) -> Scope {
@@ -32,6 +36,10 @@ fn interpolated(text: &str) -> Scope {
         scope.insert(name.to_owned(), default.trim_start_matches('-').to_owned());
     }
     scope
+}
+
+fn number_in(scope: &Scope, name: &str) -> Option<f64> {
+    scope.get(name)?.trim().parse().ok().filter(|number: &f64| number.is_finite())
 }
 
 fn is_quorum(name: &str) -> bool {
@@ -55,21 +63,22 @@ fn unit_in(name: &str) -> Option<DelayUnit> {
 impl Variables {
     /// `nodes` starts with the leader, and `file` is their Compose file.
     pub(super) fn new(nodes: &[&Service], file: &Path) -> Self {
-        let mut variables = Self(nodes.iter().map(|service| service.environment.clone()).collect());
+        let scopes = nodes.iter().map(|service| service.environment.clone()).collect();
+        let mut variables = Self { scopes, node_count: nodes.len() };
         // A program that loads `.env` itself prefers a variable that is already set.
-        variables.0.push(dotenv(&text_of(&file.with_file_name(".env"))));
+        variables.scopes.push(dotenv(&text_of(&file.with_file_name(".env"))));
         let has_delays =
             [MINIMUM, MAXIMUM].iter().all(|bound| !variables.matching(|name| is_delay(name, bound)).is_empty());
         if !variables.has_quorum() || !has_delays {
             // Some versions of Compose cannot skip the interpolation of a port or a path.
             let merged = ProjectReader::offline().and_then(|reader| reader.uninterpolated(file));
-            variables.0.push(interpolated(&merged.unwrap_or_else(|| text_of(file))));
+            variables.scopes.push(interpolated(&merged.unwrap_or_else(|| text_of(file))));
         }
         variables
     }
 
     fn matching(&self, is_match: impl Fn(&str) -> bool) -> Vec<&str> {
-        for scope in &self.0 {
+        for scope in &self.scopes {
             let names: Vec<&str> = scope.keys().map(String::as_str).filter(|name| is_match(name)).collect();
             if !names.is_empty() {
                 return names;
@@ -79,7 +88,21 @@ impl Variables {
     }
 
     pub(super) fn number(&self, name: &str) -> Option<f64> {
-        self.0.iter().find_map(|scope| scope.get(name)?.trim().parse().ok()).filter(|number: &f64| number.is_finite())
+        self.scopes.iter().find_map(|scope| number_in(scope, name))
+    }
+
+    /// The distinct values of `name`, which is one of the variables `delays`, in ascending order. A node whose delays are
+    /// all 0 leaves the delay to the others, so it counts only if they have no value.
+    pub(super) fn delay_values(&self, name: &str, delays: &[&str]) -> Vec<f64> {
+        let mut values = Vec::new();
+        for node in &self.scopes[..self.node_count] {
+            if delays.iter().any(|delay| number_in(node, delay).is_some_and(|value| value != 0.0)) {
+                values.extend(number_in(node, name));
+            }
+        }
+        values.sort_by(f64::total_cmp);
+        values.dedup();
+        if values.is_empty() { Vec::from_iter(self.number(name)) } else { values }
     }
 
     /// The timeout variables. Their values remain the defaults.
@@ -112,7 +135,7 @@ impl Variables {
 
     /// Lists the leader's variables, but not their values, which may be secret.
     fn incomplete(&self, missing: String, flags: &str) -> Incomplete {
-        let names: Vec<&str> = self.0.iter().take(1).flat_map(Scope::keys).map(String::as_str).collect();
+        let names: Vec<&str> = self.scopes.iter().take(1).flat_map(Scope::keys).map(String::as_str).collect();
         let names = if names.is_empty() { "no variables".to_owned() } else { names.join(", ") };
         Incomplete::needs(missing, flags).after(&[format!("leader    has {names}")])
     }
@@ -151,7 +174,7 @@ impl Variables {
             }
         };
         let max = &variables.1;
-        let value = self.number(max);
+        let value = self.delay_values(max, &[max]).pop();
         let (unit, alternative) = match hints.delay_unit.or(unit_in(max)) {
             Some(unit) => (unit, None),
             None if value.is_some_and(|value| value > MAX_SECONDS) => (DelayUnit::Ms, None),
@@ -165,6 +188,15 @@ impl Variables {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_longest_delay_of_any_node_decides_the_unit() {
+        let file = "services: {a: {environment: [W=1, MIN_DELAY=0, MAX_DELAY=0]}, b: {environment: [MAX_DELAY=730]}}";
+        let services = Service::parse_all(file).unwrap();
+        let variables = Variables::new(&Vec::from_iter(&services), Path::new("/nowhere/compose.yml"));
+        let found = variables.delays(&Hints::default());
+        assert!(matches!(found, Ok((Delays::Own { unit: DelayUnit::Ms, .. }, None))));
+    }
 
     #[test]
     fn only_an_unambiguous_timeout_in_seconds_is_replaced() {
@@ -185,7 +217,7 @@ mod tests {
         ] {
             let services =
                 Service::parse_all(&format!("services: {{leader: {{environment: [{environment}]}}}}")).unwrap();
-            let found = Variables(vec![services[0].environment.clone()]).timeouts();
+            let found = Variables { scopes: vec![services[0].environment.clone()], node_count: 1 }.timeouts();
             assert_eq!(
                 (found.replication_variable.as_deref(), found.request_variable.as_deref()),
                 (replication, request)
