@@ -6,6 +6,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use labctl_clusters::{Cluster, ComposeCluster, Programs, images_built_from, remove_images};
+use labctl_core::config::Secrets;
 use labctl_test_support::docker::project_label;
 use tokio_util::sync::CancellationToken;
 
@@ -82,6 +83,21 @@ fn all_nodes_run_the_present_code_and_the_users_images_stay() {
         assert_eq!(sorted_lines(&docker(&listing)), before);
     }
     remove_images(images_built_from(&path("compose.yml")).iter().chain(&old_images));
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn the_credentials_that_a_node_inherits_from_a_base_image_are_masked() {
+    build_base_image();
+    let (folder, name) = (tempfile::tempdir().unwrap(), format!("users-tokens-{}", std::process::id()));
+    let path = |file: &str| folder.path().join(file);
+    fs::write(path("compose.yml"), BUILDS.replace("NAME", &name)).unwrap();
+    fs::write(path(".env"), format!("COMPOSE_PROJECT_NAME={name}\n")).unwrap();
+    fs::write(path("base.Dockerfile"), "FROM labctl-test-lab\nENV API_TOKEN=Qi7inherited STYLE=Qi7ordinary\n").unwrap();
+    fs::write(path("Dockerfile"), "ARG BASE\nFROM ${BASE}\n").unwrap();
+    prepared(Programs::default(), project(folder.path())).unwrap();
+    remove_images(images_built_from(&path("compose.yml")).iter());
+    assert_eq!(Secrets::of_projects().redact("Qi7inherited Qi7ordinary"), "*** Qi7ordinary");
 }
 
 #[test]

@@ -3,12 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use serde_json::{Value, json};
-
 use super::user::config::ProjectReader;
 use super::user::file::ResolvedFile;
-use super::user::hosts::words;
-use super::user::images::{BUILD_PROJECT, user_file_images};
+use super::user::images::{BUILD_PROJECT, image_settings, user_file_images};
 use super::user::services::Service;
 use crate::Isolation;
 use crate::{ClusterError, Notify};
@@ -41,15 +38,8 @@ impl ProjectReader {
         let file = ResolvedFile::read(docker, &project, BUILD_PROJECT, &variables, Isolation::Full, cancel)?;
         let images = user_file_images(docker, &file, &variables, notify, cancel)?;
         for service in services.iter_mut().filter(|service| nodes.contains(&service.name)) {
-            let Some(id) = images.get(&service.name).map(|image| &image.id) else { continue };
-            let config = docker.query().args(["image", "inspect", "--format", "{{json .Config}}", id]).read(cancel)?;
-            let config: Value = serde_json::from_str(&config).unwrap_or_default();
-            let settings = json!({
-                "environment": config["Env"],
-                "expose": words(&config["ExposedPorts"]),
-                "command": [config["Entrypoint"], config["Cmd"]],
-            });
-            service.image_settings = Some(Box::new(Service::new(&service.name, &settings)));
+            let Some(image) = images.get(&service.name) else { continue };
+            service.image_settings = Some(Box::new(image_settings(docker, &image.id, cancel)?));
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::Manifest;
 use super::inputs::{DifferingInput, find_differences};
 use crate::config::{BackendChoice, Declaration, Experiment, MAX_SEED};
+use crate::input::is_secret_name;
 use crate::model::{Distribution, sha256};
 
 /// The number of differing settings that a message names.
@@ -53,7 +54,7 @@ impl Conditions {
         Self {
             seed: experiment.seed,
             // Serialization cannot fail, because the configuration was parsed from TOML or JSON.
-            config: serde_json::to_string(&relevant).unwrap_or_default(),
+            config: with_one_placeholder(&serde_json::to_string(&relevant).unwrap_or_default()),
             backend: backend.to_owned(),
             node_sha256,
         }
@@ -152,6 +153,16 @@ impl Conditions {
     }
 }
 
+/// The runs of labctl 0.6 have `{masked:NAME}` for some of the credentials that are now saved as `{env:NAME}`.
+fn with_one_placeholder(config: &str) -> String {
+    let names = config.split("{masked:").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+    let mut unified = config.to_owned();
+    for name in names.filter(|name| is_secret_name(name)) {
+        unified = unified.replace(&format!("{{masked:{name}}}"), &format!("{{env:{name}}}"));
+    }
+    unified
+}
+
 /// Replaces `min_delay_ms` and `max_delay_ms` by the `delay` table that every other distribution has.
 fn replace_delay_bounds(config: &mut Value) {
     if let Some(network) = config.get_mut("network").and_then(Value::as_object_mut)
@@ -200,6 +211,17 @@ mod tests {
         let line = ours.difference(&theirs);
         assert!(line.ends_with(", backend sim instead of process, and a difference in 2 more settings"), "{line}");
         assert_eq!(ours.differences(&theirs).len(), 6);
+    }
+
+    #[test]
+    fn a_credential_that_an_earlier_release_only_masked_is_no_difference() {
+        let [saved, own] = ["{masked:DBPASS}", "4711"].map(|value| {
+            let mut experiment = Experiment::default();
+            experiment.system.settings =
+                crate::config::SystemSettings::of(&json!({ "environment": { "DBPASS": value } }));
+            experiment
+        });
+        assert_eq!(Conditions::setting_difference(&saved, &own), None);
     }
 
     #[test]

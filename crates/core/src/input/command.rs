@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use super::harmless::{is_path, is_prose, may_name_credential};
+use super::credentials::is_secret_name;
+use super::harmless::{is_path, is_prose};
 
 /// Programs and subcommands that start a node.
 const LAUNCHERS: [&str; 18] = [
@@ -61,7 +62,7 @@ fn is_part_of_launch(name: &str, value: &str) -> bool {
     let is_module = name == "-m" || [":app", ":application"].iter().any(|ending| value.ends_with(ending));
     let is_operator = !value.contains(char::is_alphanumeric);
     let is_known = is_operator || is_path(value) || LAUNCHERS.contains(&value) || is_module && is_prose(value);
-    is_known && !may_name_credential(name)
+    is_known && !is_secret_name(name)
 }
 
 #[cfg(test)]

@@ -22,14 +22,13 @@ pub(crate) struct Credential {
 }
 
 /// The credentials in a well-formed `text`, in order. `label` is the name of the header, variable or option.
-/// `is_secret` tests whether a name is that of a credential.
-pub(crate) fn credentials(is_secret: fn(&str) -> bool, label: &str, text: &str) -> Vec<Credential> {
+pub(crate) fn credentials(label: &str, text: &str) -> Vec<Credential> {
     let mut found = Vec::new();
-    if is_secret(label) {
+    if is_secret_name(label) {
         found.push(Credential { name: label.to_owned(), range: after_scheme(text, 0)..text.len() });
     } else {
         found.extend(url_passwords(text));
-        found.extend(named_values(is_secret, text).filter(|value| !value.is_ambiguous).map(|value| value.credential));
+        found.extend(named_values(text).filter(|value| !value.is_ambiguous).map(|value| value.credential));
     }
     found.retain(|credential| !is_switch(&text[credential.range.clone()]));
     found.sort_by_key(|credential| credential.range.start);
@@ -41,9 +40,7 @@ pub(crate) fn credentials(is_secret: fn(&str) -> bool, label: &str, text: &str) 
 /// The input may be malformed, so the end of a password is uncertain. The mask covers too much rather than too little.
 pub fn without_passwords(line: &str) -> String {
     let mut masked = line.to_owned();
-    if let Some(value) =
-        named_values(is_secret_name, line).find(|value| !is_switch(&line[value.credential.range.clone()]))
-    {
+    if let Some(value) = named_values(line).find(|value| !is_ordinary(&value.credential, line)) {
         masked.replace_range(value.start.., MASK);
     }
     if let Some(start) = line.find("://").map(|scheme_end| scheme_end + "://".len())
@@ -53,6 +50,13 @@ pub fn without_passwords(line: &str) -> String {
         masked.replace_range(start..end, MASK);
     }
     masked
+}
+
+/// Whether a value in a message is a switch or a key of the store, as in `key=a` and `"itemKey": "k1"`.
+fn is_ordinary(Credential { name, range }: &Credential, line: &str) -> bool {
+    let value = &line[range.clone()];
+    let is_workload_key = value.trim_end_matches(|c: char| c.is_ascii_digit()) == "k";
+    is_switch(value) || is_workload_key || name.eq_ignore_ascii_case("key")
 }
 
 pub(crate) fn is_switch(value: &str) -> bool {
@@ -81,14 +85,13 @@ struct NamedValue {
 }
 
 /// The values in `token=abc`, `--password 'a b'`, `"--token", "abc"`, `Authorization: Bearer abc` and `"secret": "abc"`.
-fn named_values(is_secret: fn(&str) -> bool, text: &str) -> impl Iterator<Item = NamedValue> {
+fn named_values(text: &str) -> impl Iterator<Item = NamedValue> {
     text.match_indices(['=', ':', ' ', ',']).filter_map(move |(index, separator)| {
         let follows_option = matches!(separator, " " | ",");
         let before = if follows_option { &text[..index] } else { text[..index].trim_end_matches(' ') };
         let before = before.trim_end_matches(QUOTES);
         let name = &before[before.trim_end_matches(|c: char| c.is_ascii_alphanumeric() || "_-".contains(c)).len()..];
-        let is_pwd = name.eq_ignore_ascii_case("pwd");
-        if follows_option && !name.starts_with("--") || !is_secret(name) && !is_pwd {
+        if follows_option && !name.starts_with("--") || !is_secret_name(name) {
             return None;
         }
         let after = &text[index + 1..];
@@ -104,10 +107,11 @@ fn named_values(is_secret: fn(&str) -> bool, text: &str) -> impl Iterator<Item =
             None => text[from..].find(|c: char| c.is_whitespace() || "&;\"'".contains(c)),
         };
         let is_address = separator == ":" && !after.starts_with([' ', '"', '\'']);
+        let is_directory = name.eq_ignore_ascii_case("pwd") && value.starts_with('/');
         let is_expression = value.starts_with(['.', '$', '(', '=']);
         let range = from..length.map_or(text.len(), |length| from + length);
         let credential = Credential { name: name.to_owned(), range };
-        Some(NamedValue { credential, start, is_ambiguous: is_pwd || is_address || is_expression })
+        Some(NamedValue { credential, start, is_ambiguous: is_directory || is_address || is_expression })
     })
 }
 
@@ -120,16 +124,19 @@ pub(super) fn after_scheme(text: &str, start: usize) -> usize {
     start
 }
 
-/// Whether the name of a header, variable or option suggests that its value is a credential.
+/// Whether the name of a header, variable or option marks its value as a credential.
 ///
-/// The end of the name decides, so `API_TOKEN` is a credential and `TOKEN_FILE` is not. A plain `key` is a key of the
-/// store.
+/// The end of the name decides, so `API_TOKEN` and `DBPASS` are credentials, and `TOKEN_FILE` is not.
 pub fn is_secret_name(name: &str) -> bool {
-    const ENDINGS: [&str; 13] = [
+    const ENDINGS: [&str; 18] = [
         "password",
+        "passwords",
         "passwd",
         "passphrase",
-        "requirepass",
+        "passcode",
+        "pass",
+        "pwd",
+        "pw",
         "secret",
         "secrets",
         "token",
@@ -139,33 +146,16 @@ pub fn is_secret_name(name: &str) -> bool {
         "credential",
         "credentials",
         "signature",
+        "key",
     ];
-    const KINDS_OF_KEY: [&str; 15] = [
-        "api",
-        "access",
-        "private",
-        "secret",
-        "signing",
-        "encryption",
-        "license",
-        "auth",
-        "master",
-        "admin",
-        "app",
-        "service",
-        "subscription",
-        "shared",
-        "session",
-    ];
-    /// These tokens identify a request or a position, and grant no access.
-    const OTHER_TOKENS: [&str; 5] = ["idempotency", "deduplication", "fencing", "continuation", "page"];
-    let name = name.to_ascii_lowercase().replace('-', "_");
-    let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_');
-    if OTHER_TOKENS.iter().any(|kind| name.trim_end_matches("token").trim_end_matches('_').ends_with(kind)) {
-        return false;
-    }
-    let key_kind = name.strip_suffix("key").map(|kind| kind.trim_end_matches('_'));
-    name == "pass"
-        || ["_pass", "_pwd", "_pw", "secret_key_base"].iter().chain(&ENDINGS).any(|ending| name.ends_with(ending))
-        || key_kind.is_some_and(|kind| KINDS_OF_KEY.iter().any(|known| kind.ends_with(known)))
+    /// These count only as whole words, because ordinary words such as `spin` end in them.
+    const WORDS: [&str; 9] = ["login", "creds", "pin", "salt", "pepper", "otp", "psk", "hmac", "jwt"];
+    /// These tokens and keys identify a request or a position, and grant no access. `WRITES_PER_KEY` is a count.
+    const OTHER_KINDS: [&str; 6] = ["idempotency", "deduplication", "fencing", "continuation", "page", "_per"];
+    let name = name.to_ascii_lowercase().replace(['-', '.'], "_");
+    let name = name.trim_end_matches(|c: char| !c.is_ascii_alphabetic()).trim_end_matches("_key_base");
+    let kind = name.trim_end_matches("token").trim_end_matches("key").trim_end_matches('_');
+    let last_word = name.rsplit('_').next().unwrap_or_default();
+    let is_listed = WORDS.contains(&last_word) || ENDINGS.iter().any(|ending| name.ends_with(ending));
+    is_listed && last_word != "bypass" && !OTHER_KINDS.iter().any(|other| kind.ends_with(other))
 }

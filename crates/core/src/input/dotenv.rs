@@ -1,26 +1,109 @@
 //! Reads `.env` files.
+//!
+//! The syntax is that of Compose: `export`, `=` or `:`, comments, quoted values of several lines, escapes and references.
+//! A line that is no assignment is skipped, so that it cannot hide the credentials after it. The `dotenvy` crate does not fit,
+//! because it rejects an unquoted value with spaces, and takes references from labctl's own environment.
 
 use std::collections::BTreeMap;
 
-/// The assignments in the text of a `.env` file.
+/// Node.js also accepts backticks.
+const QUOTES: [char; 3] = ['"', '\'', '`'];
+
+/// Linux passes no longer variable to a program. Without a limit, each line could double a value.
+const MAX_VALUE_BYTES: usize = 128 * 1024;
+
+/// The variables that the text of a `.env` file defines.
 pub fn dotenv(text: &str) -> BTreeMap<String, String> {
     let mut variables = BTreeMap::new();
-    for line in text.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
-        if let Some((name, value)) = line.trim_start_matches("export ").split_once('=') {
-            variables.insert(name.trim().to_owned(), unquoted(value).to_owned());
-        }
+    for (name, [.., value]) in dotenv_readings(text) {
+        variables.insert(name.to_owned(), value);
     }
     variables
 }
 
-/// As in Compose, a comment starts only after a space, and not inside quotes.
-fn unquoted(value: &str) -> &str {
-    for quote in ['"', '\''] {
-        if let Some(inner) = value.trim_start().strip_prefix(quote) {
-            return inner.split(quote).next().unwrap_or_default();
-        }
+/// Each assignment with its value as it is written, with escapes resolved, and with references resolved as well. A node's
+/// own library may stop at any of these steps.
+pub(crate) fn dotenv_readings(mut text: &str) -> Vec<(&str, [String; 3])> {
+    let mut assignments = Vec::new();
+    let mut variables = BTreeMap::new();
+    while !text.is_empty() {
+        let (line, next_lines) = text.split_once('\n').unwrap_or((text, ""));
+        let Some((left, right)) = line.split_once(['=', ':']).filter(|(left, _)| !left.contains('#')) else {
+            text = next_lines;
+            continue;
+        };
+        let name = left.split_whitespace().next_back().unwrap_or_default();
+        let start = line.len() - right.trim_start().len();
+        let (quote, written, rest) = quoted(&text[start..]).unwrap_or((' ', without_comment(right), next_lines));
+        let value = match quote {
+            '"' | ' ' => with_variables(&unescaped(&written.replace("\\$", "$$"), quote), |name| variables.get(name)),
+            _ => unescaped(written, quote),
+        };
+        variables.insert(name, value.clone());
+        assignments.push((name, [written.to_owned(), unescaped(written, quote), value]));
+        text = rest;
     }
-    value.split(" #").next().unwrap_or_default().trim()
+    assignments
+}
+
+/// If `text` starts with a quote that is closed, returns the quote, the text inside and the text after it.
+fn quoted(text: &str) -> Option<(char, &str, &str)> {
+    let quote = text.chars().next().filter(|first| QUOTES.contains(first))?;
+    let mut is_escaped = false;
+    for (position, character) in text.char_indices().skip(1) {
+        if character == quote && !is_escaped {
+            return Some((quote, &text[1..position], &text[position + 1..]));
+        }
+        is_escaped = character == '\\' && !is_escaped;
+    }
+    None
+}
+
+/// A comment starts only after white space.
+fn without_comment(value: &str) -> &str {
+    let comment = value.match_indices('#').find(|(position, _)| value[..*position].ends_with(char::is_whitespace));
+    value[..comment.map_or(value.len(), |(position, _)| position)].trim()
+}
+
+fn unescaped(written: &str, quote: char) -> String {
+    match quote {
+        '"' => {
+            let parts =
+                written.split("\\\\").map(|part| part.replace("\\n", "\n").replace("\\r", "\r").replace("\\t", "\t"));
+            Vec::from_iter(parts).join("\\").replace("\\\"", "\"")
+        }
+        '\'' => written.replace("\\'", "'"),
+        _ => written.to_owned(),
+    }
+}
+
+/// Expands `$NAME`, `${NAME}` and `${NAME:-default}`. An unknown variable is empty, and `$$` is a dollar sign.
+pub fn with_variables<'a>(text: &str, lookup: impl Fn(&str) -> Option<&'a String>) -> String {
+    let mut expanded = String::new();
+    let mut rest = text;
+    while let Some((before, after)) = rest.split_once('$') {
+        expanded += before;
+        let (reference, left) = match after.strip_prefix('{') {
+            Some(inner) => inner.split_once('}').unwrap_or((inner, "")),
+            None => after.split_at(after.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(after.len())),
+        };
+        if reference.is_empty() {
+            expanded.push('$');
+            rest = left.strip_prefix('$').unwrap_or(left);
+            continue;
+        }
+        let (name, operation) = reference.split_at(reference.find([':', '-', '+', '?']).unwrap_or(reference.len()));
+        let value = lookup(name).filter(|value| !value.is_empty() || !operation.starts_with(':'));
+        expanded += match (operation.trim_start_matches(':').split_at_checked(1), value) {
+            (Some(("-", text)), None) | (Some(("+", text)), Some(_)) => text,
+            _ => value.map_or("", String::as_str),
+        };
+        if expanded.len() > MAX_VALUE_BYTES {
+            return text.to_owned();
+        }
+        rest = left;
+    }
+    expanded + rest
 }
 
 #[cfg(test)]
@@ -28,8 +111,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_may_contain_a_number_sign() {
-        let variables = dotenv("# A=0\r\nA=a#b # c\r\nexport B = 'a #b' # c\r\nC= # none\r\n");
-        assert_eq!(Vec::from_iter(variables.values()), ["a#b", "a #b", ""]);
+    fn every_form_of_a_value_is_read() {
+        for (line, expected) in [
+            ("A=a#b # c", "a#b"),
+            ("A=a b\t# c", "a b"),
+            ("A= # none", ""),
+            ("export\tA = 'a #b' # c: d", "a #b"),
+            ("A: http://a", "http://a"),
+            ("A=\"one\nB=two\n\"", "one\nB=two\n"),
+            ("A=`one\n'two'`", "one\n'two'"),
+            (r#"A="a\"b\\n\n\$FIRST \\""#, "a\"b\\n\n$FIRST \\"),
+            (r"A='a\'b\n$FIRST'", r"a'b\n$FIRST"),
+            ("A=$FIRST-${FIRST}${NONE:-d}${NONE-e}${FIRST:+f}${FIRST:?g}$NONE$$", "x-xdefx$"),
+            ("A=\"open", "\"open"),
+            ("A=old\nno assignment\nA=é", "é"),
+        ] {
+            let variables = dotenv(&format!("# B=0\r\nFIRST=x\r\n{line}\r\nLAST=1"));
+            assert_eq!(Vec::from_iter(variables.keys()), ["A", "FIRST", "LAST"], "{line}");
+            assert_eq!(variables["A"], expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn references_cannot_exhaust_the_memory() {
+        let variables = dotenv(&format!("A=x\n{}", "A=$A$A\n".repeat(100)));
+        assert!(variables["A"].len() <= MAX_VALUE_BYTES);
     }
 }

@@ -43,9 +43,6 @@ const UNITS: [&str; 12] = ["", "ns", "us", "ms", "s", "m", "h", "%", "k", "kb", 
 /// The last words of names whose values are hosts or roles.
 const HOST_WORDS: [&str; 7] = ["host", "hostname", "addr", "address", "addresses", "peer", "role"];
 
-/// Words that mark a credential even if another word follows, as in `DB_PASSWORD_PROD`.
-const QUALIFIED: [&str; 6] = ["password", "passwd", "pass", "pin", "secret", "token"];
-
 /// Headers whose values HTTP defines.
 const HEADERS: [&str; 6] = ["accept", "accept-encoding", "cache-control", "connection", "content-type", "user-agent"];
 
@@ -61,8 +58,9 @@ pub(crate) fn is_harmless(name: &str, value: &str, services: &[&str]) -> bool {
     if value.strip_prefix('$').is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')) {
         return true;
     }
-    let mut words = name.rsplit(['_', '-']).skip(1);
-    if may_name_credential(name) || words.any(|word| QUALIFIED.iter().any(|known| known.eq_ignore_ascii_case(word))) {
+    // A credential may have a qualifier, as in `DB_PASSWORD_PROD`, but `KEY_COUNT` is about the keys of the store.
+    let mut words = name.rsplit(['_', '-']).skip(1).filter(|word| !word.eq_ignore_ascii_case("key"));
+    if is_secret_name(name) || words.any(is_secret_name) {
         return false;
     }
     if HEADERS.iter().any(|header| header.eq_ignore_ascii_case(name)) {
@@ -76,17 +74,6 @@ pub(crate) fn is_harmless(name: &str, value: &str, services: &[&str]) -> bool {
             || is_address(item)
             || names_hosts(name) && is_host(item)
     })
-}
-
-/// Whether a name marks a credential, so that even a number is masked. Unlike [`is_secret_name`], this accepts names that
-/// often have another meaning, such as `SORT_KEY`.
-pub(crate) fn may_name_credential(name: &str) -> bool {
-    const ENDINGS: [&str; 5] = ["key", "pass", "passcode", "pwd", "pw"];
-    const WORDS: [&str; 10] = ["login", "creds", "pin", "salt", "pepper", "otp", "psk", "hmac", "jwt", "passwords"];
-    let lowercase = name.to_ascii_lowercase();
-    let stem = lowercase.trim_end_matches(|c: char| !c.is_ascii_alphabetic());
-    let last_word = stem.rsplit(['_', '-', '.']).next().unwrap_or_default();
-    is_secret_name(name) || WORDS.contains(&last_word) || ENDINGS.iter().any(|ending| stem.ends_with(ending))
 }
 
 /// Whether a text consists of words and numbers, as in `semi-sync`, `Europe/Berlin` or `python:3.12-slim`.
@@ -200,6 +187,8 @@ mod tests {
             "QUORUM=$WRITE_QUORUM",
             "MAX_DELAY=1000ms",
             "NUM_KEYS=10",
+            "KEY_COUNT=10",
+            "WRITES_PER_KEY=10",
             "IS_LEADER=True",
             "KIND=follower-2",
             "ROLE=writer",
@@ -229,6 +218,7 @@ mod tests {
             "ANYTHING=swordfish",
             "DBPASS=123456",
             "ADMIN_PIN=1234",
+            "KEY=1234",
             "JWT_KEY=leader",
             "SIGNER=${SIGNER:-swordfish}",
             "SIGNER=${A}swordfish",

@@ -5,6 +5,8 @@ use std::path::{Component, Path, PathBuf};
 
 use super::template::Template;
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::Secrets;
+use labctl_core::input::with_variables;
 
 /// The program of a Dockerfile, as a local process.
 #[derive(Debug, Default, PartialEq)]
@@ -30,13 +32,14 @@ struct Stage {
 }
 
 impl ImageProgram {
-    /// Parses a Dockerfile. Fails if its last stage has neither `CMD` nor `ENTRYPOINT`.
+    /// Parses a Dockerfile, and remembers the credentials among its variables. Fails if its last stage has neither `CMD` nor `ENTRYPOINT`.
     pub(super) fn read(text: &str) -> Result<Self, String> {
         let mut stage = Stage { workdir: PathBuf::from("/"), ..Stage::default() };
         for line in instructions(text) {
             let (instruction, rest) = line.split_once(char::is_whitespace).unwrap_or((&line, ""));
             stage.apply(&instruction.to_ascii_uppercase(), rest.trim());
         }
+        Secrets::inherited(&stage.variables).remember();
         let words: Vec<String> = stage.entrypoint.iter().chain(&stage.command).cloned().collect();
         if words.is_empty() {
             return Err(
@@ -101,20 +104,7 @@ impl Stage {
 
     /// Expands `$PORT`, `${PORT}` and `${PORT:-8000}` from variables and build arguments.
     fn expanded(&self, text: &str) -> String {
-        let mut expanded = String::new();
-        let mut rest = text;
-        while let Some((before, after)) = rest.split_once('$') {
-            expanded += before;
-            let (name, left) = match after.strip_prefix('{') {
-                Some(inner) => inner.split_once('}').unwrap_or((inner, "")),
-                None => after.split_at(after.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(after.len())),
-            };
-            let (name, default) = name.split_once(":-").unwrap_or((name, ""));
-            let value = self.variables.get(name).or_else(|| self.arguments.get(name));
-            expanded += value.map_or(default, String::as_str);
-            rest = left;
-        }
-        expanded + rest
+        with_variables(text, |name| self.variables.get(name).or_else(|| self.arguments.get(name)))
     }
 
     /// The directory in the build context that is copied to `WORKDIR`.
@@ -285,6 +275,12 @@ mod tests {
         ] {
             assert_eq!(with_address(text, &["80"]).to_string(), expected);
         }
+    }
+
+    #[test]
+    fn the_credentials_of_a_dockerfile_are_remembered() {
+        read("FROM a\nARG T=Qd7fromArg\nENV API_TOKEN=$T STYLE=Qd7ordinary\nCMD a");
+        assert_eq!(Secrets::of_projects().redact("Qd7fromArg Qd7ordinary"), "*** Qd7ordinary");
     }
 
     #[test]

@@ -9,7 +9,7 @@ use super::literals::literals;
 use super::texts::{Text, texts};
 use super::variables::{placeholders, variable_name};
 use super::{Secrets, unescaped, unused_name};
-use crate::input::{MASK, credentials, hidden_arguments, is_harmless, is_prose, may_name_credential};
+use crate::input::{MASK, hidden_arguments, is_harmless, is_prose, is_secret_name};
 use crate::model::sha256;
 
 /// A part of a setting that a placeholder has replaced.
@@ -63,8 +63,7 @@ fn replace_placeholders<'a>(text: &str, replacement: impl Fn(&str) -> Option<&'a
     replaced
 }
 
-/// Masks the values of variables, headers and commands that are not known to be harmless, and the parameters of requests
-/// whose names suggest a credential.
+/// Masks the values of variables, headers and commands that are not known to be harmless.
 pub(in crate::config) fn mask_unknown(settings: &mut Map<String, Value>) -> Vec<Masked> {
     let mut masked = Vec::new();
     let mut names = BTreeMap::new();
@@ -100,19 +99,6 @@ fn hidden_parts(setting: &[Text<'_>]) -> Vec<(usize, String, Range<usize>)> {
         ["environment", name] | [_, "headers", name] if !is_shown(name, setting[0].text) => {
             parts.push((0, name.to_owned(), 0..setting[0].text.len()));
         }
-        [_, "request" | "text" | "json" | "form", ..] if keys[0] != "environment" => {
-            for (index, Text { label, text, .. }) in setting.iter().enumerate() {
-                let mut end = 0;
-                for found in credentials(may_name_credential, label, text) {
-                    let value = &text[found.range.clone()];
-                    let is_stored_key = found.name == "key" && is_prose(value);
-                    if found.range.start >= end && placeholders(value).is_empty() && !is_stored_key {
-                        end = found.range.end;
-                        parts.push((index, found.name, found.range));
-                    }
-                }
-            }
-        }
         _ => {}
     }
     parts
@@ -124,14 +110,16 @@ fn is_shown(name: &str, template: &str) -> bool {
         replace_placeholders(template, |name| if name.contains(':') { None } else { Some("") }) != template;
     let words = replace_placeholders(template, |_| Some("-"));
     let value = replace_placeholders(template, |name| Some(if name.contains(':') { MASK } else { "2" }));
-    is_harmless(name, &value, &[]) || is_described && is_prose(&words) && !may_name_credential(name)
+    is_harmless(name, &value, &[]) || is_described && is_prose(&words) && !is_secret_name(name)
 }
 
 /// Replaces the placeholders of `values` by what was written.
 pub(in crate::config) fn restore(settings: &mut Map<String, Value>, values: &[Masked]) {
     for Text { text, .. } in texts(settings) {
         *text = replace_placeholders(text, |name| {
-            let value = values.iter().find(|value| value.placeholder.trim_matches(['{', '}']) == name)?;
+            // The runs of labctl 0.6 have masks in place of some credentials.
+            let spellings = [format!("{{{name}}}"), format!("{{{name}}}").replace("{masked:", "{env:")];
+            let value = spellings.iter().find_map(|text| values.iter().find(|value| value.placeholder == *text))?;
             Some(&value.written)
         });
     }

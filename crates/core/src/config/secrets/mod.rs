@@ -26,14 +26,15 @@ pub use self::redaction::Secrets;
 use self::texts::{Text, texts};
 pub use self::variables::{VariableError, variable_name};
 pub(super) use self::variables::{expand, ordinary_references, references};
-use crate::input::{credentials, is_secret_name};
+use crate::input::credentials;
 use crate::model::sha256;
 
 /// Replaces each credential by `{env:NAME}`.
 pub(super) fn mask_credentials(settings: &mut Map<String, Value>) -> Vec<Masked> {
     let mut masked = Vec::new();
     let mut names = BTreeMap::new();
-    let mut taken: Vec<String> = references(settings).into_iter().collect();
+    // Every shell sets `PWD`, and a variable that is set takes precedence over the written value.
+    let mut taken: Vec<String> = references(settings).into_iter().chain(["PWD".to_owned()]).collect();
     let mut texts = texts(settings);
     // A credential that is also one of the nodes' variables gets the name of that variable.
     texts.sort_by_key(|text| text.keys[0] != "environment");
@@ -56,7 +57,7 @@ fn unescaped(written: &str) -> String {
 
 /// A hash that changes with the value of a variable, except for any password inside it.
 pub(super) fn hash_without_passwords(name: &str, value: &str) -> String {
-    let passwords = credentials(is_secret_name, name, value);
+    let passwords = credentials(name, value);
     let mut bytes = Vec::new();
     for (position, byte) in value.bytes().enumerate() {
         if !passwords.iter().any(|password| password.range.contains(&position)) {

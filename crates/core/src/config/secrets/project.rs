@@ -3,11 +3,12 @@
 //! They become known only when Compose resolves the project, but any later message, log or grade may quote them. The process
 //! therefore remembers them in one place, so that no path to the output can miss them.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use super::Secrets;
-use crate::input::{dotenv, hidden_arguments, is_harmless, text_of};
+use crate::input::{credentials, dotenv_readings, hidden_arguments, is_harmless, is_secret_name, text_of};
 
 static OF_PROJECTS: Mutex<Secrets> = Mutex::new(Secrets::new());
 
@@ -21,9 +22,26 @@ impl Secrets {
 
     /// Adds the variables of a `.env` file, if it exists.
     pub fn add_env_file(&mut self, file: &Path, services: &[&str]) {
-        for (name, value) in dotenv(&text_of(file)) {
-            self.add_variable(&name, &value, services);
+        let text = text_of(file);
+        // Libraries disagree on where a quoted value ends, so each line is also read by itself.
+        for (name, readings) in text.lines().chain([text.as_str()]).flat_map(dotenv_readings) {
+            readings.iter().for_each(|value| self.add_variable(name, value, services));
         }
+    }
+
+    /// The credentials in the environment of an image or Dockerfile. Its other values, such as `PATH`, are mostly those of a
+    /// public base image.
+    pub fn inherited(environment: &BTreeMap<String, String>) -> Self {
+        let mut secrets = Self::new();
+        for (name, value) in environment {
+            if name.split('_').any(is_secret_name) {
+                secrets.add_variable(name, value, &[]);
+            }
+            for credential in credentials(name, value) {
+                secrets.add_credential(&credential.name, &value[credential.range]);
+            }
+        }
+        secrets
     }
 
     /// Adds the arguments of a command that are not known to be harmless.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::spellings::Spellings;
-use crate::input::{MASK, credentials, is_path, is_prose, is_secret_name, is_switch, may_name_credential};
+use crate::input::{MASK, credentials, is_path, is_prose, is_secret_name, is_switch};
 
 /// The shortest value that is replaced wherever it occurs.
 const MIN_DISTINCTIVE_BYTES: usize = 6;
@@ -53,10 +53,10 @@ impl Secrets {
 
     /// Adds a value that the user keeps out of the configuration, but that need not be a credential.
     pub(in crate::config) fn add_private(&mut self, name: &str, value: &str) {
-        for credential in credentials(is_secret_name, name, value) {
+        for credential in credentials(name, value) {
             self.add_credential(&credential.name, &value[credential.range]);
         }
-        if may_name_credential(name) || value.trim().contains('\n') {
+        if is_secret_name(name) || value.trim().contains('\n') {
             self.add_credential(name, value);
         } else {
             self.add(name, value, is_distinctive(value), false);
@@ -66,7 +66,7 @@ impl Secrets {
     /// Adds a value that is not known to be harmless. Paths and words are also used in labctl's own messages.
     pub(super) fn add_unknown(&mut self, name: &str, value: &str) {
         let is_ordinary = is_path(value) || is_prose(value) && value.len() < MIN_PASSPHRASE_BYTES;
-        if is_ordinary && !may_name_credential(name) {
+        if is_ordinary && !is_secret_name(name) {
             self.add(name, value, false, false);
         } else {
             self.add_private(name, value);

@@ -28,6 +28,17 @@ fn credentials_become_references() {
         ("x-api-key", "abc", "{env:X_API_KEY}"),
         ("Cookie", "session=abc; theme=dark", "{env:COOKIE}"),
         ("PGPASSWORD", "a b", "{env:PGPASSWORD}"),
+        ("DBPASS", "4711", "{env:DBPASS}"),
+        ("JWT_KEY", "1234", "{env:JWT_KEY}"),
+        ("ADMIN_PIN", "1234", "{env:ADMIN_PIN}"),
+        ("SALT", "abc", "{env:SALT}"),
+        ("SECRET_KEY_BASE", "abc", "{env:SECRET_KEY_BASE}"),
+        ("key", "aB3|xY9qZ77k", "{env:KEY}"),
+        ("request", "GET /?key=aB3,xY9qZ77k", "GET /?key={env:KEY}"),
+        ("x-key", "abc", "{env:X_KEY}"),
+        ("pwd", "abc", "{env:PWD_2}"),
+        ("request", "PUT /?key={key}&my_key=abc", "PUT /?key={key}&my_key={env:MY_KEY}"),
+        ("request", "GET /?key=AIza7x", "GET /?key={env:KEY}"),
         ("clientSecret", "abc", "{env:CLIENTSECRET}"),
         ("NODE_TOKEN", "abcdef-{name}", "{env:NODE_TOKEN}{name}"),
         ("DATABASE_URL", "postgres://me:p@s/s@db/app", "postgres://me:{env:PASSWORD}@db/app"),
@@ -47,7 +58,9 @@ fn no_masked_value_can_be_guessed_from_the_configurations_hash() {
         experiment.system.settings = SystemSettings::of(&json!({ "environment": { name: value } }));
         crate::data::config_sha256(&experiment).unwrap()
     };
-    assert_eq!(hash("PASSWORD", "one"), hash("PASSWORD", "two"));
+    for name in ["PASSWORD", "DBPASS", "JWT_KEY", "ADMIN_PIN"] {
+        assert_eq!(hash(name, "4711"), hash(name, "4712"));
+    }
     assert_eq!(hash("MODE", "one"), hash("MODE", "two"));
     assert_ne!(hash("WORKERS", "1"), hash("WORKERS", "2"));
 }
@@ -57,10 +70,13 @@ fn other_values_are_no_credentials() {
     let settings = json!({
         "environment": {
             "AUTH": "off", "TOKEN_FILE": "/run/token", "KEY": "k", "AUTHOR": "me", "BYPASS": "cache", "PASSWORD": "",
-            "PEER": "http://auth:8080/a", "TOKEN": "{env:MINE}", "PWD": "/home", "NUM_TOKENS": "16",
+            "PEER": "http://auth:8080/a", "TOKEN": "{env:MINE}", "A": "PWD=/home", "NUM_TOKENS": "16",
             "API_AUTH": "disabled", "idempotency-token": "write-{write}", "IMAGE": "my/auth:latest",
+            "WRITES_PER_KEY": "10",
         },
         "write": { "json": { "key": "{key}", "token": "{value}" }, "ok": "{token: .token} | .token==1" },
+        "read": { "json": { "recordKey": "account-{key}" } },
+        "dump": { "entries": "{key: split(\"=\")[0]}, {key: tostring, value: 1}" },
         "start": { "command": ["node", "--auth", "--port", "{port}"] },
     });
     assert!(mask_credentials(&mut settings.as_object().unwrap().clone()).is_empty());
@@ -70,16 +86,16 @@ fn other_values_are_no_credentials() {
 fn values_that_are_not_known_to_be_harmless_are_masked_and_restored() {
     let marked = r#"{
         "environment": {
-            "MODE": "«fast»", "JWT_KEY": "«1234»", "ID": "«Qx7f3k-»{name}", "BRACES": "«a{{b}}»", "WORKERS": "4",
+            "MODE": "«fast»", "DB_PASS_PROD": "«1234»", "ID": "«Qx7f3k-»{name}", "BRACES": "«a{{b}}»", "WORKERS": "4",
             "NAME": "kv-{index}", "DATA": "{folder}/kv.db", "DELAY": "0.0{index}", "SELF": "http://{host}:{port}",
             "DB": "postgres://me:{env:PASSWORD}@db/app", "DSN": "«host=db password=»{env:MINE}"
         },
         "session": ["python3", "adapter.py", "«first»"],
         "start": { "command": ["sh", "-c", "exec ./node --port {port} --signer=«Qx7f3k»"] },
         "write": {
-            "request": "PUT /?key={key}&op=set&my_key=«abc»",
-            "headers": { "x-key": "«abc»", "x-write-id": "{write}", "content-type": "text/plain" },
-            "json": { "key": "user-{key}", "op": "put_value", "pin": "«1234»" }
+            "request": "PUT /?key={key}&op=set",
+            "headers": { "x-tenant": "«abc»", "x-write-id": "{write}", "content-type": "text/plain" },
+            "json": { "key": "user-{key}", "op": "put_value" }
         },
         "ready": { "request": "GET /?key=ping" }
     }"#;
@@ -93,6 +109,38 @@ fn values_that_are_not_known_to_be_harmless_are_masked_and_restored() {
     assert_matches!(recipe.resolved(), Err(VariableError::Masked { .. }));
     recipe.restore_from(&SystemSettings::of(&settings));
     assert_eq!(recipe.parse::<Value>().unwrap(), settings);
+}
+
+#[test]
+fn a_mask_that_an_earlier_release_gave_to_a_credential_is_restored() {
+    let [saved, own] = ["{masked:DBPASS}", "4711"].map(|value| json!({ "environment": { "DBPASS": value } }));
+    assert_eq!(masked(&saved), saved);
+    let mut recipe = SystemSettings::of(&saved);
+    recipe.restore_from(&SystemSettings::of(&own));
+    assert_eq!(recipe.parse::<Value>().unwrap(), own);
+}
+
+#[test]
+fn only_the_credentials_of_an_inherited_environment_are_redacted() {
+    let text = "API_TOKEN=Qx1aaa\nDBPASS=4711\nAPI_KEY_PROD=Qx2aaa\nDB=pg://me:Qx3aaa@db\nOPTIONS=-Ddb.password=Qx4aaa\n\
+                PATH=/usr/local/bin:/bin\nMODE=semi_sync\nKEY_COUNT=100\nAUTH=off";
+    let secrets = Secrets::inherited(&crate::input::dotenv(text));
+    assert_eq!(secrets.redact_output("Qx1aaa 4711 Qx2aaa Qx3aaa Qx4aaa"), ["***"; 5].join(" "));
+    let ordinary = &text[text.find("PATH").unwrap()..];
+    assert_eq!(secrets.redact_output(ordinary), ordinary);
+}
+
+#[test]
+fn every_reading_of_an_env_file_is_redacted() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let text = "A=\"-----BEGIN KEY-----\nQx1aaa\n-----END KEY-----\"\nB=Qx2aaa\t# note\nC=\"Qx3\\\"a$aa\"\nD=${B}Qx4\nB=Qx5aaa";
+    std::fs::write(&file, text).unwrap();
+    let mut secrets = Secrets::new();
+    secrets.add_env_file(file.path(), &[]);
+    std::fs::write(&file, "DIRECTORY='C:\\lab\\'\nDB_PASSWORD='Qx6aaa'").unwrap();
+    secrets.add_env_file(file.path(), &[]);
+    assert_eq!(secrets.redact("Qx6aaa"), "***");
+    assert_eq!(secrets.redact("Qx1aaa Qx2aaa Qx3\"a$aa Qx2aaaQx4 Qx5aaa"), ["***"; 5].join(" "));
 }
 
 #[test]
@@ -206,6 +254,7 @@ fn quoted_lines_use_the_same_detector() {
         (r#"command = ["node", "--token", "abc", "{prot}"]"#, r#"command = ["node", "--token", ***"#),
         ("node --password abc", "node --password ***"),
         (r#"{ AUTH = "disabled", TOKEN = "abc" }"#, r#"{ AUTH = "disabled", TOKEN = ***"#),
+        (r#"{"key": "a", "itemKey": "k1"} DBPASS=4711"#, r#"{"key": "a", "itemKey": "k1"} DBPASS=***"#),
         (r#"["--auth", "--port"]"#, r#"["--auth", "--port"]"#),
     ] {
         assert_eq!(without_passwords(line), expected);

@@ -70,7 +70,7 @@ pub(in crate::config) fn ordinary_references(settings: &Map<String, Value>) -> B
     let mut names = references(settings);
     names.retain(|name| !is_secret_name(name));
     for Text { label, text, .. } in texts(&mut settings.clone()) {
-        for credential in credentials(is_secret_name, &label, text) {
+        for credential in credentials(&label, text) {
             for (_, name) in references_in(&text[credential.range]) {
                 names.remove(&name);
             }

@@ -32,12 +32,15 @@ pub use self::temporary::TemporaryImages;
 pub(crate) use self::temporary::remove_recorded_images;
 use super::config::own_config;
 use super::file::ResolvedFile;
+use super::hosts::words;
 use super::inputs::build_context;
+use super::services::Service;
 use crate::compose::project::Project;
 use crate::compose::pull::{fetch, fetch_for_platform};
 use crate::docker::Docker;
 use crate::{ClusterError, Notify};
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::config::Secrets;
 use labctl_core::model::{ImageSource, ImageSpec};
 use labctl_text::shown_path;
 
@@ -47,7 +50,8 @@ pub(in crate::compose) struct ServiceImage {
     pub(in crate::compose) external_name: Option<String>,
 }
 
-/// Returns the image of each service that runs. `variables` are those with which `file` was resolved.
+/// Returns the image of each service that runs, and remembers the credentials in those images. `variables` are those
+/// with which `file` was resolved.
 ///
 /// # Errors
 /// If a build or pull fails. The message ends with the builder's output.
@@ -75,7 +79,7 @@ pub(in crate::compose) fn user_file_images(
     let rounds = plan.rounds(sources.values().flatten().copied().collect())?;
     build_all(docker, file, &plan, &rounds, notify, cancel)?;
 
-    let mut images = BTreeMap::new();
+    let mut images: BTreeMap<String, ServiceImage> = BTreeMap::new();
     for (name, source) in sources {
         let service: &Value = &config["services"][name];
         let built = source.map(|source| image_name(&file.file, source));
@@ -88,10 +92,29 @@ pub(in crate::compose) fn user_file_images(
             }
             _ => fetch(docker, &spec, notify, cancel)?,
         };
+        if !images.values().any(|known| known.id == id) {
+            Secrets::inherited(&image_settings(docker, &id, cancel)?.environment).remember();
+        }
         let external_name = if source.is_none() { Some(spec.image) } else { None };
         images.insert(name.to_owned(), ServiceImage { id, external_name });
     }
     Ok(images)
+}
+
+/// The variables, ports and command that a container inherits from an image.
+pub(in crate::compose) fn image_settings(
+    docker: &Docker,
+    id: &str,
+    cancel: &CancellationToken,
+) -> Result<Service, ClusterError> {
+    let config = docker.query().args(["image", "inspect", "--format", "{{json .Config}}", id]).read(cancel)?;
+    let config: Value = serde_json::from_str(&config).unwrap_or_default();
+    let settings = json!({
+        "environment": config["Env"],
+        "expose": words(&config["ExposedPorts"]),
+        "command": [config["Entrypoint"], config["Cmd"]],
+    });
+    Ok(Service::new(id, &settings))
 }
 
 fn build_all(
