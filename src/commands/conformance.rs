@@ -169,6 +169,11 @@ async fn check_each(
     GradeFiles::check_outputs(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
     for assignment in assignments {
+        let setup = folder.map(|folder| assignment.setup(folder, args.mapping.as_deref()));
+        if let (Some(folder), Some(setup), [_]) = (folder, &setup, assignments) {
+            let command = assignment.command(Some(folder), args.mapping.as_deref()).to_string();
+            GradeFiles::check_mapping(outputs, folder, setup, &command)?;
+        }
         let code = folder.or_else(|| own_code(assignment));
         let checkout = code.map(|code| assignment.checkout(code, folder, args.mapping.as_deref()));
         let candidate = match (lab, args.mapping.as_deref()) {
@@ -181,6 +186,7 @@ async fn check_each(
         };
         let sources = checkout.as_ref().map(|checkout| checkout.sources.clone()).unwrap_or_default();
         let mut grade = grader.grade(&candidate, &sources, jobs(args.jobs)).await?;
+        grade.setup = setup;
         if let Some(checkout) = &checkout {
             grade.set_version(checkout);
         }

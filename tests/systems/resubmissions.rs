@@ -53,6 +53,24 @@ fn a_total_never_combines_two_versions() {
 
 #[test]
 #[ignore = "slow"]
+fn resume_grades_again_after_the_teacher_changes_the_mapping() {
+    let lab = course();
+    let resume = format!("--class subs --resume --only replication {OUTPUTS}");
+    conformance(&lab, &resume);
+    assert!(!conformance(&lab, &resume).stderr.contains("[1/"));
+    lab.edit("experiments.toml", |text| text.replace("./missing", "./absent"));
+    assert!(conformance(&lab, &resume).stderr.contains("[2/2]"));
+    assert!(!conformance(&lab, &resume).stderr.contains("[1/"));
+
+    fs::copy(lab.path("experiments.toml"), lab.path("subs/anna/own.toml")).unwrap();
+    let record = lab.read("class.json");
+    let refused = conformance(&lab, &format!("--in subs/anna --mapping own.toml --only replication {OUTPUTS}"));
+    assert!(refused.code == Some(2) && refused.stderr.contains("--in subs/anna --write json="), "{refused:?}");
+    assert_eq!(lab.read("class.json"), record);
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_regrading_prints_the_total_of_all_checks() {
     let lab = course();
     let first = conformance(&lab, &format!("--class subs --jobs 1 {CHECKS} {OUTPUTS}"));

@@ -74,12 +74,8 @@ impl Assignment<'_> {
     /// If `folder` is not a directory, or the assignment would run other software instead of the code in `folder`.
     pub fn candidate(&self, folder: Option<&Path>, mapping: Option<&str>) -> anyhow::Result<Candidate> {
         let mut candidate = self.unprepared(folder, mapping)?;
-        let root = |system: &SystemConfig| match (folder, mapping) {
-            (Some(folder), Some(name)) if self.lacks_mapping() => self.mapping_root(folder, name),
-            (Some(folder), _) => project_root(folder, system),
-            (None, _) => self.experiment.system.settings.folder().to_owned(),
-        };
-        let loaded = mapping.and_then(|mapping| self.mapping(mapping, &root(&self.experiment.system)));
+        let loaded = mapping
+            .and_then(|mapping| self.mapping(mapping, &self.root(folder, Some(mapping), &self.experiment.system)));
         if let Some(folder) = folder {
             ensure!(folder.is_dir(), "--in {}: no such directory", folder.display());
             if loaded.is_none() || !self.lacks_mapping() {
@@ -101,13 +97,22 @@ impl Assignment<'_> {
         if experiment.system.kind.as_str() == "http" && counts_leader(&experiment.system) {
             notes.push("checked with counts_leader = true, although the lab's W counts only followers".to_owned());
         }
-        let root = root(&experiment.system);
+        let root = self.root(folder, mapping, &experiment.system);
         experiment.system.settings.set_folder(root);
         if candidate.is_built_in() {
             ensure!(mapping.is_none(), "--mapping {}: no such file or system", mapping.unwrap_or_default());
             candidate.notes.push("this is the grade of labctl's built-in node".to_owned());
         }
         Ok(candidate)
+    }
+
+    /// The directory to which the paths in `system` are relative.
+    pub(crate) fn root(&self, folder: Option<&Path>, mapping: Option<&str>, system: &SystemConfig) -> PathBuf {
+        match (folder, mapping) {
+            (Some(folder), Some(name)) if self.lacks_mapping() => self.mapping_root(folder, name),
+            (Some(folder), _) => project_root(folder, system),
+            (None, _) => self.experiment.system.settings.folder().to_owned(),
+        }
     }
 
     /// A candidate with the assignment's settings, whose system does not refer to the submission yet.
@@ -197,7 +202,7 @@ impl Assignment<'_> {
     }
 
     /// The command that checks one submission.
-    pub(crate) fn command(&self, folder: Option<&Path>, mapping: Option<&str>) -> Suggestion {
+    pub fn command(&self, folder: Option<&Path>, mapping: Option<&str>) -> Suggestion {
         let mut command = Suggestion::new("conformance")
             .arg(self.label)
             .path_unless("--config", self.config_path, "experiments.toml")

@@ -15,6 +15,7 @@ use labctl_core::model::file_list;
 use labctl_text::count;
 use serde::{Deserialize, Serialize};
 
+use crate::setup::Setup;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 use crate::version::{Checkout, Difference, Version, is_url};
 
@@ -44,6 +45,9 @@ pub struct Grade {
     /// The version of the submission that the verdicts describe.
     #[serde(flatten)]
     pub(crate) version: Version,
+    /// The mapping and the settings of the verdicts. labctl 0.6 and earlier recorded none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setup: Option<Setup>,
     /// The checks whose verdict comes from a release that recorded no version.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) unversioned: BTreeSet<CheckName>,
@@ -84,6 +88,7 @@ impl From<NodeReport> for Grade {
             source: None,
             unlisted: false,
             version: Version::default(),
+            setup: None,
             unversioned: BTreeSet::new(),
             changed_files: BTreeSet::new(),
             earlier_versions: Vec::new(),
@@ -206,6 +211,13 @@ impl Grade {
         self.reopen_all();
     }
 
+    /// Requests new verdicts for all checks if they are known to come from another mapping or other settings.
+    pub(crate) fn reopen_for(&mut self, setup: &Setup) {
+        if self.setup.as_ref().is_some_and(|recorded| recorded != setup) {
+            self.reopen_all();
+        }
+    }
+
     pub(crate) fn reopen_all(&mut self) {
         for check in self.report.checks.clone() {
             self.reopen(&check);
@@ -222,12 +234,16 @@ impl Grade {
             }
             difference => self.reopen_after(difference),
         }
+        if let Some(setup) = &newer.setup {
+            self.reopen_for(setup);
+        }
         if has_verdicts {
             self.notes = newer.notes;
         }
         // The mapping and the version belong to the verdicts, so an attempt without any does not replace them.
         if has_verdicts || !self.has_verdicts() {
             self.discovered = newer.discovered;
+            self.setup = newer.setup;
             if self.version.fingerprint.is_none() && newer.version.fingerprint.is_some() {
                 let judged = self.report.checks.iter().filter(|check| !check.is_not_judged());
                 self.unversioned.extend(judged.map(|check| check.check));

@@ -106,6 +106,13 @@ pub(super) fn pair(entries: &[Grade], earlier: Vec<Grade>) -> (Vec<Option<Grade>
     (paired, earlier.into_iter().flatten().collect())
 }
 
+/// The grades with verdicts that a check of `folder` would update, if the record belongs to a class.
+pub(crate) fn recorded_in(mut record: Vec<Grade>, folder: &Path) -> Vec<Grade> {
+    let (is_class, origin) = (recover_sources(&mut record), Origin::at(&folder.display().to_string()));
+    record.retain(|grade| is_class && grade.has_verdicts() && Origin::of(grade).is_now(&origin, grade));
+    record
+}
+
 /// Merges the result of checking one submission into the record of its class, and returns the positions that changed. A
 /// submission that the class does not have is added as unlisted.
 pub(crate) fn merge_into_class(class: &mut Vec<Grade>, checked: Grade) -> Vec<usize> {

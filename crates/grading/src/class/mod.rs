@@ -25,7 +25,7 @@ use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
 use self::book::{Book, carry_over};
-pub(crate) use self::identity::{merge_into_class, recover_sources};
+pub(crate) use self::identity::{merge_into_class, recorded_in, recover_sources};
 use self::passes::{Passes, Task};
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
@@ -160,14 +160,15 @@ impl Class<'_> {
         (grades, tasks)
     }
 
-    /// Reopens the checks of a submission whose code has changed. A submission that cannot be fetched keeps its grade.
+    /// Reopens the checks of a submission whose code, mapping or settings have changed. A submission that cannot be fetched keeps its grade.
     async fn detect_resubmission(&self, submission: &Submission, grade: &mut Grade) {
         if grade.version.fingerprint.is_none() {
             return;
         }
         match self.fetch(&submission.source, self.grader.cancel).await {
             Ok((folder, _clone)) => {
-                grade.reopen_after(grade.version.compare(&self.checkout(submission, &folder).version()))
+                grade.reopen_after(grade.version.compare(&self.checkout(submission, &folder).version()));
+                grade.reopen_for(&block_in_place(|| self.assignment.setup(&folder, submission.mapping.as_deref())));
             }
             Err(_) if self.grader.cancel.is_cancelled() => {}
             Err(error) => (self.grader.notify)(&format!(

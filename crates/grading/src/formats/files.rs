@@ -9,19 +9,21 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use labctl_clusters::ClusterError;
 use labctl_core::config::Marking;
 use labctl_core::data::{DataError, Lock};
 use labctl_core::input::read_file;
 use labctl_core::output::{self, StagedFile, is_stream};
+use labctl_core::programs::shell_word;
 
 use super::record::{self, MAX_FILE_BYTES, read_grades};
 use super::{Kind, OutputFile, locks};
 use crate::checks::not_judged;
-use crate::class::{merge_into_class, recover_sources};
+use crate::class::{merge_into_class, recorded_in, recover_sources};
 use crate::grade::{Grade, PENDING};
 use crate::grader::Grader;
+use crate::setup::Setup;
 
 const LOCK_POLL: Duration = Duration::from_millis(100);
 
@@ -167,6 +169,36 @@ impl<'a> GradeFiles<'a> {
         let grades = files.merge(earlier, &nodes, folder);
         for Rendered { path, .. } in files.render(&grades) {
             check_path(&path, !is_stream(&path) && files.needs_copy(&path, &saved_content(&path)?))?;
+        }
+        Ok(())
+    }
+
+    /// Tests whether the submission in `folder` may be graded again with `setup`, which results from `command`.
+    ///
+    /// # Errors
+    /// If its grade in the record of a class took the mapping from another place.
+    pub fn check_mapping(outputs: &[OutputFile], folder: &Path, setup: &Setup, command: &str) -> anyhow::Result<()> {
+        let record = outputs.iter().find(|output| output.is_record());
+        let earlier = record.and_then(|record| read_grades(record.path()).ok()).unwrap_or_default();
+        for Grade { report, setup: recorded, .. } in recorded_in(earlier, folder) {
+            let (place, is_same) = match &recorded {
+                Some(recorded) => (recorded.mapping.as_str(), recorded.mapping == setup.mapping),
+                None => ("--mapping", command.contains(" --mapping ") || !report.repeat.contains(" --mapping ")),
+            };
+            let requests = outputs.iter().map(|output| format!("{}={}", output.format.name, output.path));
+            let options: String = requests.map(|request| format!(" --write {}", shell_word(&request))).collect();
+            // After a change of the configuration, the recorded command is the one that is being refused.
+            let mut repeat = String::new();
+            if report.repeat != command {
+                repeat = format!("; to repeat that grade, run `{}{options}`", report.repeat);
+            }
+            ensure!(
+                is_same,
+                "the recorded grade of {} took its mapping from {place}, but this command would take it from {}; to \
+                 change the mapping, use --class with --resume{repeat}",
+                report.node,
+                setup.mapping,
+            );
         }
         Ok(())
     }
