@@ -50,7 +50,7 @@ fn a_limit_between_the_bounds_of_percentiles_is_inconclusive() {
 
 #[test]
 fn a_histogram_decides_by_all_of_its_buckets() {
-    let gap = histogram(&[("0.005", 985), ("0.05", 985), ("0.1", 997), ("0.25", 1000), ("+Inf", 1000)]);
+    let gap = histogram(&[("0.005", 980), ("0.05", 980), ("0.1", 997), ("0.25", 1000), ("+Inf", 1000)]);
     let small = histogram(&[("0.001", 50), ("0.1", 99), ("0.2", 100), ("+Inf", 100)]);
     for (input, limit_ms, verdict) in
         [(&gap, 48, "fails"), (&gap, 60, "not judged"), (&gap, 100, "passes"), (&small, 20, "not judged")]

@@ -78,7 +78,7 @@ fn a_p99_limit_is_inconclusive_with_too_few_pings() {
     let result = lab.run(&["advise", "--ping", "pings.txt", "--p99", "20ms"]);
     assert_eq!(result.code, Some(4), "{result:?}");
     assert!(result.stdout.starts_with("No W is known to meet your limits.\n"), "{}", result.stdout);
-    assert!(result.stdout.contains("a p99 needs 299 samples, but db2 has 5"), "{}", result.stdout);
+    assert!(result.stdout.contains("db2 has too few samples (5)"), "{}", result.stdout);
 }
 
 #[test]

@@ -9,6 +9,9 @@ use crate::question::{Basis, Question};
 use crate::replica::Replica;
 use crate::runs;
 
+const WITHIN_POLLING_ERROR: &str =
+    "the limit is within the polling error; measure from a machine closer to the primary";
+
 /// The consequences of one write quorum.
 #[derive(Debug, Clone, PartialEq)]
 pub struct QuorumRow {
@@ -135,15 +138,13 @@ impl<'a> Evaluator<'a> {
         {
             return latency;
         }
-        let lowest = Sampled::new(&bounds).latency(quorum as usize);
+        let lowest = Sampled::new(&bounds).latency(quorum as usize, limits);
         for (estimate, lowest, limit) in
             [(&mut latency.median, lowest.median, limits.median_ms), (&mut latency.p99, lowest.p99, limits.p99_ms)]
         {
             if limit.is_some_and(|limit| (lowest.lower_ms..estimate.lower_ms).contains(&limit.get())) {
                 estimate.lower_ms = lowest.lower_ms;
-                estimate.uncertainty.get_or_insert_with(|| {
-                    "the limit is within the polling error; measure from a machine closer to the primary".to_owned()
-                });
+                estimate.uncertainty = Some(WITHIN_POLLING_ERROR.to_owned());
             }
         }
         latency
@@ -193,11 +194,14 @@ impl<'a> Evaluator<'a> {
         let (store, available, total) = (self.question.store, group.replicas.len(), self.all.replicas.len());
         let awaited = if store.is_some_and(|store| store.waits_for_all) { available } else { quorum as usize };
         let round_trips = store.map_or(1, |store| store.max_round_trips);
+        let limits = &self.question.limits;
         match &self.question.basis {
             _ if quorum == 0 => WriteLatency::from_quantiles(|_| Estimate::exact(0.0)),
             _ if quorum as usize > available => WriteLatency::from_quantiles(|_| Estimate::exact(f64::INFINITY)),
-            Basis::RoundTrips => group.samples.latency(awaited).with_round_trips(round_trips),
-            Basis::Model(experiment) => predict(experiment, &group.replicas, awaited).with_round_trips(round_trips),
+            Basis::RoundTrips => group.samples.latency(awaited, limits).with_round_trips(round_trips, limits),
+            Basis::Model(experiment) => {
+                predict(experiment, &group.replicas, awaited).with_round_trips(round_trips, limits)
+            }
             Basis::Runs(_) if available < total => {
                 WriteLatency::from_quantiles(|_| Estimate::unknown("not measured".to_owned()))
             }

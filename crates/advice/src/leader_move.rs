@@ -23,7 +23,8 @@ pub(crate) fn condition(question: &Question, voters: &[&Replica], row: &QuorumRo
     let store = question.store?;
     let remedy = store.leader_placement?;
     let awaited = if store.waits_for_all { voters.len() } else { row.quorum as usize };
-    let links: Vec<WriteLatency> = voters.iter().map(|voter| Sampled::new(&[voter]).latency(1)).collect();
+    let links: Vec<WriteLatency> =
+        voters.iter().map(|voter| Sampled::new(&[voter]).latency(1, &question.limits)).collect();
     let medians: Vec<f64> = links.iter().map(|link| link.median.lower_ms).collect();
     let p99s: Vec<f64> = links.iter().map(|link| link.p99.lower_ms).collect();
     // The nearest follower stands in for the current leader, so that the time for disk flushes is counted only once.

@@ -59,11 +59,12 @@ pub(crate) fn describe(latency: &WriteLatency) -> String {
 }
 
 pub(crate) fn format_estimate(estimate: &Estimate) -> String {
-    match (estimate.finite_ms(), estimate.lower_ms) {
-        (Some(ms), lower_ms) if lower_ms < ms => format!("{} to {}", in_three_digits(lower_ms), in_three_digits(ms)),
-        (Some(ms), _) => in_three_digits(ms),
-        (None, f64::INFINITY) => "timed out".to_owned(),
-        (None, 0.0) => "unknown".to_owned(),
-        (None, lower_ms) => format!("at least {}", in_three_digits(lower_ms)),
+    let [lower, upper] = [estimate.lower_ms, estimate.upper_ms].map(in_three_digits);
+    match (estimate.lower_ms, estimate.upper_ms) {
+        (f64::INFINITY, _) => "timed out".to_owned(),
+        (0.0, f64::INFINITY) => "unknown".to_owned(),
+        (_, f64::INFINITY) => format!("at least {lower}"),
+        _ if lower == upper => lower,
+        _ => format!("{lower} to {upper}"),
     }
 }

@@ -90,8 +90,8 @@ pub(crate) use latency::samples::LatencySamples;
 pub(crate) use latency::timeline::write_timelines;
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline};
 pub use limits::{
-    FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99,
-    LimitFacts, LimitKind, LimitVerdict, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
+    FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts, LimitKind,
+    LimitVerdict, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
 };
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,
@@ -120,5 +120,7 @@ pub use staleness::{
     VisibleAfter, is_enough, predicted_visible_ms,
 };
 pub use statistics::bounds::Bounds;
-pub use statistics::descriptive::{Dependence, Difference, Interval, Mean, Quantile, Sample, Series, quantile_ranks};
+pub use statistics::descriptive::{
+    Dependence, Difference, Interval, Mean, Quantile, Sample, Series, one_sided_ranks, quantile_ranks,
+};
 pub use statistics::proportion::{Probability, chance};

@@ -1,5 +1,6 @@
 //! A latency together with its uncertainty.
 
+use labctl_core::config::Expect;
 use labctl_core::model::Millis;
 use labctl_metrics::RoundTime;
 
@@ -9,7 +10,7 @@ const MAX_RATIO_FOR_FIGURE: f64 = 2.0;
 /// One latency quantile in milliseconds. An infinite value means that too many probes were lost.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Estimate {
-    /// The middle of the bounds if they are close, and otherwise `None`. No verdict depends on it.
+    /// The figure of the recorded probes, or `None` if they leave it open. No verdict depends on it.
     pub ms: Option<f64>,
     pub lower_ms: f64,
     pub upper_ms: f64,
@@ -35,6 +36,11 @@ impl Estimate {
     /// The estimate, if it is known and finite.
     pub fn finite_ms(&self) -> Option<f64> {
         self.ms.filter(|ms| ms.is_finite())
+    }
+
+    /// Whether the bounds are too far apart to be read as one figure.
+    pub(crate) fn is_wide(&self) -> bool {
+        self.upper_ms >= MAX_RATIO_FOR_FIGURE * self.lower_ms
     }
 
     /// Whether the network is known to meet the limit, or only the store's number of round trips per write is in doubt.
@@ -63,14 +69,16 @@ impl WriteLatency {
     }
 
     /// Widens the upper bounds for a store that may need several round trips per write.
-    pub(crate) fn with_round_trips(mut self, max: u32) -> Self {
+    pub(crate) fn with_round_trips(mut self, max: u32, limits: &Expect) -> Self {
         if max > 1 {
-            for estimate in [&mut self.median, &mut self.p99] {
+            for (estimate, limit) in [(&mut self.median, limits.median_ms), (&mut self.p99, limits.p99_ms)] {
                 estimate.upper_ms *= f64::from(max);
                 let cause = format!("a write can take up to {max} round trips");
                 estimate.uncertainty = Some(match &estimate.uncertainty {
-                    Some(other) => format!("{cause}, and {other}"),
-                    None => format!("{cause}; measure the store with `labctl run`"),
+                    Some(other) if limit.is_some_and(|limit| !estimate.can_be_confirmed(limit, max)) => {
+                        format!("{cause}, and {other}")
+                    }
+                    _ => format!("{cause}; measure the store with `labctl run`"),
                 });
             }
         }

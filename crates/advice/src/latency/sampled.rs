@@ -2,17 +2,19 @@
 //!
 //! Links often stall together, so probes that were sent together stay together: each round counts as one write, whose
 //! latency is the W-th smallest of its round trips. If the rounds are unknown, only the bounds of `bounds.rs` hold.
+//!
+//! The probes are only a sample of the network, so the bounds of a quantile are taken at the ranks that it stays within
+//! with 95% confidence. Of 1,200 rounds, a p99 is at most the 7th slowest, and at least the 19th slowest.
 
-use labctl_metrics::{LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99, quantile_ranks};
+use labctl_core::config::Expect;
+use labctl_core::model::Millis;
+use labctl_metrics::one_sided_ranks;
 
 use super::bounds::Links;
 use super::curve::Curve;
 use super::estimate::{Estimate, WriteLatency, round_to_nanoseconds};
 use crate::gap::Gap;
 use crate::replica::{Delay, Probe, Replica};
-
-/// The median of fewer samples can be in either tail of the true distribution, so its bounds are a confidence interval.
-const SMALL_SAMPLE: u64 = 30;
 
 /// The round trips to a set of followers.
 pub(crate) struct Sampled<'a> {
@@ -59,48 +61,48 @@ impl<'a> Sampled<'a> {
         !self.rounds.lower_ms.is_empty()
     }
 
-    /// The time of the follower that completes `quorum`, in each round.
-    fn deciding(&self, rounds_ms: &[f64], quorum: usize) -> Vec<f64> {
-        rounds_ms.chunks(self.replicas.len()).map(|round| round[quorum - 1]).collect()
+    /// The `p` quantile of the time of the follower that completes `quorum`, or `None` if there are no rounds.
+    fn deciding(&self, rounds_ms: &[f64], quorum: usize, p: f64) -> Option<f64> {
+        let mut times_ms: Vec<f64> = rounds_ms.chunks(self.replicas.len()).map(|round| round[quorum - 1]).collect();
+        let index = ((times_ms.len() as f64 * p).ceil() as usize).checked_sub(1)?;
+        Some(round_to_nanoseconds(*times_ms.select_nth_unstable_by(index, f64::total_cmp).1))
     }
 
-    /// The latency of waiting for `quorum` followers, which must be between 1 and the number of followers.
-    pub(crate) fn latency(&self, quorum: usize) -> WriteLatency {
+    /// The latency of waiting for `quorum` followers, which must be between 1 and the number of followers. The `limits`
+    /// only select the uncertainty that is explained.
+    pub(crate) fn latency(&self, quorum: usize, limits: &Expect) -> WriteLatency {
         WriteLatency {
-            median: self.estimate(quorum, 0.5, "median", LEAST_SAMPLES_FOR_MEDIAN),
-            p99: self.estimate(quorum, 0.99, "p99", LEAST_SAMPLES_FOR_P99),
+            median: self.estimate(quorum, 0.5, limits.median_ms),
+            p99: self.estimate(quorum, 0.99, limits.p99_ms),
         }
     }
 
-    fn estimate(&self, quorum: usize, p: f64, statistic: &str, least_samples: u64) -> Estimate {
+    fn estimate(&self, quorum: usize, p: f64, limit: Option<Millis>) -> Estimate {
+        let recorded = self.of_sample(quorum, p);
         let counts = self.replicas.iter().filter_map(|replica| Some((replica.delay.samples()?, replica)));
-        match counts.min_by_key(|(samples, _)| *samples) {
-            Some((samples, Replica { label, remedy, .. })) if samples < least_samples => {
-                // A small sample cannot show that the tail is fast, but it can show that the tail is slow.
-                let p = quantile_ranks(samples as usize, p).0.map(|rank| (rank - 1) as f64 / samples as f64);
-                let lower_ms = p.map_or(0.0, |p| self.bounds(quorum, p).0);
-                let reason =
-                    format!("a {statistic} needs {least_samples} samples, but {label} has {samples}; {remedy}");
-                Estimate::between(lower_ms, f64::INFINITY, reason)
-            }
-            Some((samples, Replica { label, remedy, .. })) if samples < SMALL_SAMPLE => {
-                let mut estimate = self.of_sample(quorum, p);
-                let (lower_ms, upper_ms) = self.confidence_bounds(quorum, p, samples as usize);
-                if lower_ms < upper_ms {
-                    estimate.uncertainty.get_or_insert_with(|| format!("{label} has only {samples} samples; {remedy}"));
-                }
-                Estimate { lower_ms, upper_ms, ..estimate }
-            }
-            _ => self.of_sample(quorum, p),
+        let Some((samples, replica)) = counts.min_by_key(|(samples, _)| *samples) else { return recorded };
+
+        let (lower_rank, upper_rank) = one_sided_ranks(samples as usize, p);
+        let lower_ms = lower_rank.map_or(0.0, |rank| self.bounds_at(quorum, rank, samples).0);
+        let upper_ms = upper_rank.map_or(f64::INFINITY, |rank| self.bounds_at(quorum, rank, samples).1);
+        let is_open_by_chance = limit.map(Millis::get).is_some_and(|ms| {
+            (lower_ms..upper_ms).contains(&ms) && !(recorded.lower_ms..recorded.upper_ms).contains(&ms)
+        });
+        // More samples do not add points to a summary.
+        let needs_samples = !replica.delay.is_summary() && (recorded.uncertainty.is_none() || is_open_by_chance);
+        let reason =
+            if needs_samples || upper_rank.is_none() { too_few_samples(replica, samples) } else { self.uncertainty() };
+        Estimate {
+            ms: upper_rank.and(recorded.ms),
+            lower_ms,
+            upper_ms,
+            uncertainty: if lower_ms < upper_ms { Some(reason) } else { None },
         }
     }
 
-    /// Bounds that also allow for the sampling error of a small sample.
-    fn confidence_bounds(&self, quorum: usize, p: f64, samples: usize) -> (f64, f64) {
-        let (lower, upper) = quantile_ranks(samples, p);
-        let [lower, upper] =
-            [lower.unwrap_or(1), upper.unwrap_or(samples)].map(|rank| (rank - 1) as f64 / (samples - 1) as f64);
-        (self.bounds(quorum, lower).0, self.bounds(quorum, upper).1)
+    /// The bounds on the `rank`-th fastest of the `samples`. The middle of its share is safe from rounding errors.
+    fn bounds_at(&self, quorum: usize, rank: usize, samples: u64) -> (f64, f64) {
+        self.bounds(quorum, (rank as f64 - 0.5) / samples as f64)
     }
 
     /// The `p` quantile of the sample itself, however small it is.
@@ -116,9 +118,8 @@ impl<'a> Sampled<'a> {
             let ms = round_to_nanoseconds(Curve::new(delay).quantile_ms(p).unwrap_or(0.0));
             return (ms, ms);
         }
-        let lower_ms = quantile(self.deciding(&self.rounds.lower_ms, quorum), p);
-        let upper_ms = quantile(self.deciding(&self.rounds.upper_ms, quorum), p);
-        let (mut lower_ms, mut upper_ms) = (lower_ms.unwrap_or(0.0), upper_ms.unwrap_or(f64::INFINITY));
+        let mut lower_ms = self.deciding(&self.rounds.lower_ms, quorum, p).unwrap_or(0.0);
+        let mut upper_ms = self.deciding(&self.rounds.upper_ms, quorum, p).unwrap_or(f64::INFINITY);
         if let Some(links) = &self.links {
             let (lowest_ms, highest_ms) = links.bounds(quorum, p);
             lower_ms = lower_ms.max(round_to_nanoseconds(lowest_ms));
@@ -143,6 +144,10 @@ impl<'a> Sampled<'a> {
         };
         format!("{cause}; {}", self.replicas.first().map_or("", |replica| replica.remedy))
     }
+}
+
+fn too_few_samples(replica: &Replica, samples: u64) -> String {
+    format!("{} has too few samples ({samples}) for 95% confidence; {}", replica.label, replica.remedy)
 }
 
 /// All probes, sorted by round. Returns `None` unless every follower has probes that were sent together with those of the others.

@@ -66,6 +66,7 @@ fn latency(estimate: &Estimate) -> String {
     match (estimate.lower_ms, estimate.upper_ms) {
         (f64::INFINITY, _) => "lost".to_owned(),
         (0.0, f64::INFINITY) => "unknown".to_owned(),
+        (0.0, upper) if upper > 0.0 => format!("<={}", number(upper)),
         (lower, f64::INFINITY) => format!(">={}", number(lower)),
         (lower, upper) if number(lower) != number(upper) => format!("{}-{}", number(lower), number(upper)),
         (exact, _) => number(exact),

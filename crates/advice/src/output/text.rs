@@ -123,8 +123,11 @@ fn findings(row: &QuorumRow) -> Vec<(String, &str)> {
             LimitVerdict::Passes => {}
         }
     }
-    for reason in row.latency.median.uncertainty.iter().chain(&row.latency.p99.uncertainty) {
-        if findings.iter().all(|(_, other)| other != reason) {
+    for estimate in [&row.latency.median, &row.latency.p99] {
+        if let Some(reason) = &estimate.uncertainty
+            && estimate.is_wide()
+            && findings.iter().all(|(_, other)| other != reason)
+        {
             findings.push(("Latency is uncertain".to_owned(), reason));
         }
     }

@@ -49,6 +49,51 @@ fn a_few_samples_decide_a_median_only_if_they_agree() {
 }
 
 #[test]
+fn a_limit_is_decided_only_with_95_percent_confidence() {
+    // Each row has the most slow probes that pass and the fewest that fail, from the binomial distribution.
+    for (statistic, samples, most, fewest) in [("p99", 299, 0, 7), ("p99", 1200, 6, 19), ("median", 100, 41, 59)] {
+        for (slow, expected) in [(most, "passes"), (most + 1, "open"), (fewest - 1, "open"), (fewest, "fails")] {
+            let fast = samples - slow;
+            let probes = format!("a :{}{}", " 1".repeat(fast), " 90".repeat(slow));
+            let buckets = [("0.001", fast), ("0.08", fast), ("0.09", samples), ("+Inf", samples)]
+                .map(|(bound, count)| format!("rtt_bucket{{host=\"a\",le=\"{bound}\"}} {count}\n"));
+            let histogram = format!("{}smokeping_requests_total{{host=\"a\"}} {samples}", buckets.concat());
+            for input in [probes, histogram] {
+                let advice = if statistic == "p99" { with_p99(&[&input], 20.0) } else { with_median(&input, 20.0) };
+                assert_eq!(verdicts(&advice), expected, "{statistic}: {slow} of {samples}");
+            }
+        }
+    }
+    assert_eq!(verdicts(&with_p99(&[&format!("a :{}", " 1".repeat(298))], 20.0)), "open");
+}
+
+#[test]
+fn only_wide_bounds_are_explained_if_the_limits_are_decided() {
+    let spread: String = (0..1200).map(|probe| format!(" 1.{probe:04}")).collect();
+    assert_eq!(with_p99(&[&format!("a :{spread}")], 500.0).explanations(), [""; 0]);
+    let spiky = with_p99(&[&format!("a :{spread}{}", " 90".repeat(10))], 500.0);
+    assert!(spiky.explanations()[0].starts_with("Latency is uncertain at W=1: a has too few samples"));
+}
+
+#[test]
+fn more_samples_are_advised_only_if_they_can_help() {
+    let spread: String = (0..1200).map(|probe| format!(" 10.{probe:04}")).collect();
+    let stalls = format!("{spread}{}", " 90".repeat(120));
+    let [a, b] = ["a", "b"].map(|host| format!("{host} :{stalls}"));
+    assert!(with_p99(&[&a, &b], 500.0).explanations()[0].contains("stall together"));
+
+    let sockperf = "sockperf: Summary: Round trip is 1 usec\nsockperf: Total 100000 observations\n\
+                    sockperf: ---> percentile 99 = 1000\nsockperf: ---> <MAX> observation = 90000";
+    assert!(with_p99(&[sockperf], 20.0).explanations().concat().contains("a summary gives only bounds"));
+
+    let mut question = question(&[&format!("a :{spread}")]);
+    question.store = labctl_core::model::store::StoreModel::named("mongodb");
+    question.limits.p99_ms = Some(15.0.try_into().unwrap());
+    let text = advise(&question).unwrap().explanations().concat();
+    assert!(text.contains("`labctl run`") && !text.contains("samples"), "{text}");
+}
+
+#[test]
 fn separate_stalls_are_hidden_only_by_probes_that_were_sent_together() {
     let ms = |host: u32, round: u32| if round % 20 == host { 90 } else { 1 };
     let list =
@@ -117,7 +162,7 @@ fn range_query(series: &[(&str, &[f64])]) -> String {
 #[test]
 fn a_repeated_value_is_not_a_new_sample() {
     for (scrapes, failed, steps, expected) in
-        [(5, 0, 60, "open"), (5, 1, 60, "open"), (300, 0, 4, "passes"), (300, 2, 4, "passes"), (300, 9, 4, "fails")]
+        [(5, 0, 60, "open"), (9, 1, 60, "open"), (300, 0, 4, "passes"), (700, 2, 2, "passes"), (300, 9, 4, "fails")]
     {
         let ms = |scrape| if scrape < failed { 0.0 } else { 1.0 + f64::from(scrape) / 1000.0 };
         let times_ms: Vec<f64> = (0..scrapes * steps).map(|step| ms(step / steps)).collect();
@@ -182,9 +227,10 @@ fn the_verdict_names_what_it_does_not_claim() {
 
 #[test]
 fn a_probe_that_fping_gave_up_on_is_only_slower_than_the_others() {
-    let list = |unanswered| format!("a :{}{}\n", " 150".repeat(300 - unanswered), " -".repeat(unanswered));
-    let summary = |unanswered| format!("a : xmt/rcv/%loss = 300/{}/0%, min/avg/max = 150/150/150\n", 300 - unanswered);
-    for (unanswered, at_500_ms) in [(0, "passes"), (1, "passes"), (30, "open")] {
+    let list = |unanswered| format!("a :{}{}\n", " 150".repeat(1200 - unanswered), " -".repeat(unanswered));
+    let summary =
+        |unanswered| format!("a : xmt/rcv/%loss = 1200/{}/0%, min/avg/max = 150/150/150\n", 1200 - unanswered);
+    for (unanswered, at_500_ms) in [(0, "passes"), (6, "passes"), (120, "open")] {
         for input in [list(unanswered), summary(unanswered)] {
             assert_eq!([100.0, 500.0].map(|ms| verdicts(&with_p99(&[&input], ms))), ["fails", at_500_ms], "{input}");
         }

@@ -58,7 +58,7 @@ fn p99_verdicts(capture: &str, limits_ms: [f64; 2]) -> [String; 2] {
 #[test]
 fn a_stall_that_ends_is_a_delay() {
     let short: Standby = |at| if at % 500 < 100 { at / 500 * 500 + 102 } else { at + 2 };
-    let rare: Standby = |at| if (2_000..2_030).contains(&at) { 2_032 } else { at + 2 };
+    let rare: Standby = |at| if (2_000..2_025).contains(&at) { 2_027 } else { at + 2 };
     for (case, standbys, at_20_ms) in [
         ("quiet", [NEAR, NEAR], "passes passes"),
         ("one rare stall", [rare, rare], "passes passes"),

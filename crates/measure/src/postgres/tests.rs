@@ -381,7 +381,8 @@ fn both_saved_files_give_the_same_estimates_and_are_never_overwritten() {
     assert_eq!(Measurement::load(&directory).unwrap(), measurement);
 
     let from_csv = from_probe_files(&[ProbeFile::read(&directory.join("samples.csv")).unwrap()], &[], None).unwrap();
-    let rows = |question| labctl_advice::advise(&question).unwrap().rows;
+    // The remedies differ, because the table does not show that labctl measured it.
+    let rows = |question| labctl_advice::advise(&question).unwrap().to_json()["quorums"].take();
     assert_eq!(rows(from_csv), rows(measurement.question()));
 
     let file = directory.join(MEASUREMENT_FILE);

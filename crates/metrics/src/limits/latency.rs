@@ -8,9 +8,6 @@ use super::verdict::LimitVerdict;
 /// The smallest sample whose maximum exceeds the true p99 with 95% confidence: 0.99^299 < 0.05.
 pub const LEAST_SAMPLES_FOR_P99: u64 = 299;
 
-/// The smallest sample whose maximum exceeds the true median with 95% confidence: 0.5^5 < 0.05.
-pub const LEAST_SAMPLES_FOR_MEDIAN: u64 = 5;
-
 /// With at least this many rounds, the verdict is conclusive if all rounds are on the same side of the limit.
 pub const LEAST_ROUNDS: usize = 3;
 

@@ -10,5 +10,5 @@ mod verdict;
 
 pub use check::{LimitKind, judge};
 pub use facts::{FailureContext, LimitFacts, RoundTime};
-pub use latency::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_MEDIAN, LEAST_SAMPLES_FOR_P99, in_three_digits};
+pub use latency::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, in_three_digits};
 pub use verdict::{JudgedLimit, JudgedQuorums, LimitVerdict, QuorumChoice, decisive};

@@ -64,7 +64,8 @@ impl Tally {
         let file = ProbeFile { name: form.name.to_owned(), content: (form.record)(links, rng).into() };
         let question = from_probe_files(&[file], &[], None).unwrap();
         let sampled = Sampled::new(&question.voters());
-        let latencies: Vec<WriteLatency> = (1..=links.len()).map(|quorum| sampled.latency(quorum)).collect();
+        let latencies: Vec<WriteLatency> =
+            (1..=links.len()).map(|quorum| sampled.latency(quorum, &Expect::default())).collect();
         let target = rng.random_range(1..=links.len());
         let true_ms = STATISTICS.map(|p| truth.quantile_ms(target, p).min(1000.0));
         for factor in [rng.random_range(0.2..1.0), rng.random_range(1.0..2.0), 2.0] {

@@ -194,7 +194,15 @@ impl Mean {
 /// `None` if even the most extreme value would exclude more. See David and Nagaraja, "Order Statistics", 3rd edition
 /// (2003), section 7.1.
 pub fn quantile_ranks(n: usize, p: f64) -> (Option<usize>, Option<usize>) {
-    let tail = (1.0 - CONFIDENCE) / 2.0;
+    ranks_excluding((1.0 - CONFIDENCE) / 2.0, n, p)
+}
+
+/// Like [`quantile_ranks`], but each bound holds with 95% confidence by itself, as the verdict on a limit requires.
+pub fn one_sided_ranks(n: usize, p: f64) -> (Option<usize>, Option<usize>) {
+    ranks_excluding(1.0 - CONFIDENCE, n, p)
+}
+
+fn ranks_excluding(tail: f64, n: usize, p: f64) -> (Option<usize>, Option<usize>) {
     let Ok(count) = Binomial::new(p, n as u64) else {
         return (None, None);
     };
