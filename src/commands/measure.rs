@@ -55,7 +55,7 @@ fn measure(
     cancel: CancellationToken,
 ) -> anyhow::Result<Exit> {
     let sampler = Sampler::open(database, cancel).map_err(|error| connection_error(error, database.address()))?;
-    // Without a replica, a check can still fail, and blocked writes still need a remedy.
+    // Without a replica, a check can still fail, and blocked writes are still reported.
     if !args.check && sampler.measurement().cluster.policy.quorum == 0 {
         sampler.measurement().require_replica().with_context(|| database.address())?;
     }

@@ -70,8 +70,8 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     let url = primary.tls_url();
     measure(&lab, &format!("{url} --no-save --survive 1"), 3);
     let blocked = measure(&lab, &format!("{url} --no-save --survive 1 --check --wait 1 --format json"), 1);
-    assert_eq!(serde_json::from_str::<Value>(&blocked.stdout).unwrap()["current"]["blocked"], true);
-    assert!(blocked.stdout.contains("that a write waits for to 0."), "{}", blocked.stdout);
+    let blocked: Value = serde_json::from_str(&blocked.stdout).unwrap();
+    assert_eq!((&blocked["current"]["blocked"], &blocked["steps"]), (&true.into(), &Value::Null));
 
     let _replicas = [primary.add_replica(0), primary.add_replica(5)];
     for (arguments, code) in [

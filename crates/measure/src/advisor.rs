@@ -3,7 +3,7 @@
 use labctl_advice::{Advice, Question};
 use labctl_core::model::store::{Instructions, Step, Target};
 
-use crate::current::{Audit, working_replicas};
+use crate::current::Audit;
 use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
@@ -38,13 +38,6 @@ pub(crate) trait Advisor {
     /// Why there is no plan although some W meets the limits, if the verdict on the current setting does not say.
     fn objection(&self, _measurement: &Measurement, _question: &Question) -> Option<String> {
         None
-    }
-
-    /// The change that lets blocked writes continue and gives up the least durability, whatever the limits are.
-    fn unblock(&self, measurement: &Measurement, question: &Question) -> Option<Plan> {
-        let quorum = working_replicas(question, &measurement.cluster.policy.candidates).len() as u32;
-        let conditions = vec![format!("Lower the number of replicas that a write waits for to {quorum}.")];
-        Some(Plan { quorum, instructions: Instructions { conditions, ..Instructions::default() } })
     }
 
     /// The current setting, in the form of a recommendation.

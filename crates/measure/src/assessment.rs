@@ -4,7 +4,7 @@ use labctl_advice::{Advice, AdviceError, Question, advise};
 use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Instructions;
 use labctl_metrics::{LimitKind, LimitVerdict, QuorumChoice};
-use labctl_text::{capitalized, count};
+use labctl_text::capitalized;
 
 use crate::advisor::{Advisor, Plan, Undescribed};
 use crate::configuration::{Configuration, Store};
@@ -104,6 +104,9 @@ impl<'a> Assessment<'a> {
             plan = Some(Plan { quorum: current.row.quorum, instructions });
         } else if let Some(obstacle) = &audit.obstacle {
             advice.conditions = vec![obstacle.clone()];
+        } else if current.is_blocked {
+            // After a failover, blocked commits are what keeps the old primary from acknowledging writes.
+            advice.conditions.clear();
         } else {
             plan = advisor.plan(measurement, question, advice);
             if plan.is_none() && advice.quorum.is_some() && matches!(current.verdict(), Some(LimitVerdict::Fails(_))) {
@@ -118,18 +121,6 @@ impl<'a> Assessment<'a> {
             }
         }
         advice.quorum = plan.as_ref().map(|plan| plan.quorum);
-
-        // If the setting changed during the run, the one that blocked writes is gone.
-        let setting = &measurement.cluster.policy.setting;
-        if current.is_blocked && measurement.afterwards.iter().all(|end| end.policy.setting == *setting) {
-            plan = plan.or_else(|| advisor.unblock(measurement, question));
-            // The cluster needs its replicas back, and not new ones.
-            advice.conditions.clear();
-            if let Some(Plan { quorum, instructions }) = &mut plan {
-                instructions.conditions.insert(0, cost_of_unblocking(current.row.quorum, *quorum));
-                instructions.conditions.extend(audit.obstacle.clone());
-            }
-        }
         advice.instructions = plan.map(|plan| plan.instructions);
         if let Some(instructions) = &advice.instructions {
             advice.conditions.clone_from(&instructions.conditions);
@@ -206,19 +197,6 @@ fn best_latency(advice: &Advice, limits: &Expect) -> Option<String> {
         rows.find(|row| survival.is_none_or(|index| !matches!(row.limits[index].verdict, LimitVerdict::Fails(_))));
     let row = durable.or(advice.rows.first())?;
     Some(format!("Best achievable latency, at W={}: {}.", row.quorum, describe(&row.latency)))
-}
-
-fn cost_of_unblocking(old_quorum: u32, new_quorum: u32) -> String {
-    let cost = match new_quorum {
-        0 => ", but a commit then waits for no replica, so a failure of the primary can lose it".to_owned(),
-        lower if lower < old_quorum => format!(
-            ", but a commit then waits for {} instead of {old_quorum}, so the failure of {} more nodes can lose it",
-            count(lower.into(), "replica"),
-            lower + 1
-        ),
-        _ => String::new(),
-    };
-    format!("This unblocks writes{cost}.")
 }
 
 fn describe_change(start: &Cluster, end: &Cluster) -> Option<String> {

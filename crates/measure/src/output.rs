@@ -18,6 +18,9 @@ const MAX_ADVICE_LINES: usize = 26;
 /// The lines that remain after the findings, two headings of two lines, and the line that replaces the steps.
 const MAX_CONDITIONS: usize = MAX_ADVICE_LINES - MAX_FINDINGS - 5;
 
+const RESTORE_REPLICAS: &str = "Restore those replicas. Change the setting only if none of them was promoted, because \
+                                this server would then acknowledge writes that the new primary lacks.";
+
 impl Assessment<'_> {
     /// The verdict and the advice, without the evidence. Without a limit, the estimates take their place.
     pub fn summary(&self) -> String {
@@ -162,9 +165,6 @@ impl Assessment<'_> {
                 format!("Recommended: keep W={quorum}, with this change.")
             }
             (Some(quorum), _) => format!("Recommended: change to W={quorum}."),
-            _ if self.current.is_blocked && self.advice.instructions.is_some() => {
-                "If writes cannot wait for those replicas, make this change until they are back.".to_owned()
-            }
             (None, None) if self.current.verdict().is_none() => self.advice.sentence(),
             _ if self.current.is_blocked || self.audit.obstacle.is_some() => {
                 "No change can be recommended yet.".to_owned()
@@ -204,7 +204,7 @@ impl Assessment<'_> {
 
     fn violations(&self) -> Vec<String> {
         if self.current.is_blocked {
-            return vec!["Restore those replicas, or change the setting so that it does not wait for them.".to_owned()];
+            return vec![RESTORE_REPLICAS.to_owned()];
         }
         let lines = self.current.row.limits.iter().filter_map(|JudgedLimit { limit, verdict }| match verdict {
             LimitVerdict::Passes => None,

@@ -84,7 +84,7 @@ fn withdraw_recommendation(advice: &mut Advice, question: &Question) {
 /// Advice on a measured cluster starts from its configuration, as in `labctl measure`.
 fn reassess(paths: &Paths, args: &Advise, mut assessment: Assessment<'_>) -> anyhow::Result<Exit> {
     let exit = assessment_exit_code(&assessment);
-    // Without a working replica, a limit can still fail, and blocked writes still need a remedy.
+    // Without a working replica, a limit can still fail, and blocked writes are still reported.
     if exit != Exit::Expectation {
         assessment.measurement.require_replica().context("cannot use the saved measurement")?;
     }

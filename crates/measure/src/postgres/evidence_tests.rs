@@ -75,7 +75,7 @@ fn no_quorum_passes_after_an_interruption_or_a_change() {
     let blocked = Measurement { down: vec!["c".to_owned()], ..stopped };
     let assessment = assess(&blocked, &survive_one());
     assert_eq!(outcome(&assessment), "fails: none");
-    assert!(commands(&assessment)[0].contains("ANY 2 (a, b, c)"));
+    assert_eq!(commands(&assessment), ["", ""]);
 }
 
 #[test]

@@ -47,10 +47,6 @@ impl Advisor for Scope {
         self.managed_fallback(measurement, question)
     }
 
-    fn unblock(&self, measurement: &Measurement, question: &Question) -> Option<Plan> {
-        unblock(self, measurement, question)
-    }
-
     fn current_setting(&self, _measurement: &Measurement) -> String {
         self.description.settings.names_setting()
     }
@@ -119,36 +115,6 @@ fn instructions(before: &Description, after: &Description) -> Option<Instruction
         return Some(steps::for_server(before, after));
     }
     patroni::instructions(before, after).filter(|instructions| !instructions.apply.is_empty())
-}
-
-/// Keeps the highest quorum that the working standbys can reach.
-fn unblock(scope: &Scope, measurement: &Measurement, question: &Question) -> Option<Plan> {
-    let before = &scope.description;
-    let mut candidates = Vec::new();
-    if let Some(patroni) = &before.settings.patroni {
-        candidates = patroni::unblocked(before, patroni, measurement, question);
-    } else {
-        let lists = name_lists(scope, measurement, question);
-        for quorum in (1..=before.settings.list().quorum.min(before.senders.len() as u32)).rev() {
-            candidates.extend(lists.iter().map(|names| with_names(before, any_of(quorum, names))));
-        }
-        candidates.push(with_names(before, String::new()));
-    }
-    for after in candidates {
-        let audit = scope.with_description(after.clone()).audit(measurement, question);
-        let result = Current::new(measurement, question, &audit);
-        if !result.is_blocked
-            && let Some(mut instructions) = instructions(before, &after)
-        {
-            // This is not a setting that meets the limits.
-            let setting = instructions.setting.take()?;
-            if instructions.apply.is_empty() {
-                instructions.conditions.push(format!("Set {setting}."));
-            }
-            return Some(Plan { quorum: result.row.quorum, instructions });
-        }
-    }
-    None
 }
 
 fn make_commits_synchronous(settings: &mut ServerSettings) {

@@ -19,7 +19,7 @@ const LIST_STANDBYS: &str = "SELECT application_name, sync_state FROM pg_stat_re
 /// A parameter, its old setting, and its new value or `None` to remove it from `postgresql.auto.conf`.
 pub(super) type Change<'a> = (&'a str, &'a Setting, Option<&'a str>);
 
-/// The steps for a cluster without Patroni, or whose Patroni does not respond.
+/// The steps for a cluster without Patroni.
 pub(super) fn for_server(before: &Description, after: &Description) -> Instructions {
     let (old, new) = (&before.settings, &after.settings);
     let mut changes = Vec::new();
@@ -54,14 +54,8 @@ pub(super) fn for_server(before: &Description, after: &Description) -> Instructi
     }
     if !changes.is_empty() {
         alter_system(&mut instructions, old, &changes);
-        let caveat = match old.manager {
-            Some(_) => {
-                "ALTER SYSTEM overrides Patroni, which may then promote a standby that lacks commits. Undo it soon."
-            }
-            None => {
-                "ALTER SYSTEM is not replicated. Before promoting a standby, configure it too, with the other names."
-            }
-        };
+        let caveat =
+            "ALTER SYSTEM is not replicated. Before promoting a standby, configure it too, with the other names.";
         instructions.conditions.push(caveat.to_owned());
     }
     if old.standby_names != new.standby_names && new.list().quorum > 0 {

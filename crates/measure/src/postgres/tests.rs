@@ -247,18 +247,15 @@ fn only_known_facts_about_a_manager_decide() {
 }
 
 #[test]
-fn blocked_writes_get_the_highest_quorum_that_works() {
-    for (down, value, cost) in [
-        (&["c"][..], "ANY 2 (a, b, c)", "2 replicas instead of 3"),
-        (&["b", "c"], "ANY 1 (a, b, c)", "1 replica instead of 3"),
-        (&["a", "b", "c"], "", "no replica"),
-    ] {
-        let down = down.iter().map(ToString::to_string).collect();
-        let measurement = Measurement { down, ..named("ANY 3 (a, b, c)") };
-        let assessment = assess(&measurement, &Expect::default());
-        assert_eq!(commands(&assessment)[0], format!("ALTER SYSTEM SET synchronous_standby_names = '{value}';"));
-        assert_eq!(outcome(&assessment), "fails: none");
-        assert!(assessment.summary().contains(cost), "{}", assessment.summary());
+fn blocked_writes_get_no_steps_because_a_missing_standby_may_be_the_new_primary() {
+    for (names, down) in [("ANY 3 (a, b, c)", "c"), ("ANY 3 (a, b, c)", "abc"), ("ANY 2 (a, gone)", ""), ("gone", "")] {
+        let measurement = Measurement { down: down.chars().map(String::from).collect(), ..named(names) };
+        for limits in [Expect::default(), survive_one(), p99(50.0)] {
+            let assessment = assess(&measurement, &limits);
+            let text = assessment.to_text();
+            assert_eq!(outcome(&assessment), "fails: none");
+            assert!(text.contains("blocks writes") && text.contains("promoted") && !text.contains("ALTER"), "{text}");
+        }
     }
 }
 

@@ -192,7 +192,7 @@ fn a_pass_survives_any_failure_and_undo_restores_everything() {
     let first = variable("MEASURE_SEED", 0);
     let site = Site::default();
     let mut cluster = Cluster::start(&site);
-    let (mut kept, mut repaired) = (0, 0);
+    let (mut kept, mut repaired, mut blocked) = (0, 0, 0);
     for seed in first..first + cases {
         let case = draw(seed);
         println!("seed {seed}: {case:?}");
@@ -205,6 +205,10 @@ fn a_pass_survives_any_failure_and_undo_restores_everything() {
                 assert!(steps.apply.is_empty());
                 cluster.survive_each_failure();
                 kept += 1;
+            }
+            LimitVerdict::Fails(_) if assessment.current.is_blocked => {
+                assert!(steps.apply.is_empty());
+                blocked += 1;
             }
             LimitVerdict::Fails(_) => {
                 assert!(!steps.apply.is_empty(), "{}", assessment.to_text());
@@ -223,8 +227,8 @@ fn a_pass_survives_any_failure_and_undo_restores_everything() {
         }
         assert_eq!(cluster.settings(case.sees_files), before);
     }
-    println!("of {cases} configurations, {kept} passed, and {repaired} passed after Apply");
-    assert!(2 * (kept + repaired) > cases);
+    println!("of {cases} configurations, {kept} passed, {repaired} passed after Apply, and {blocked} blocked writes");
+    assert!(2 * (kept + repaired) > cases - blocked);
 }
 
 /// Whether an override applies to labctl's own session, which is the only excuse for a result other than a pass.

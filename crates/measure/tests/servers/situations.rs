@@ -12,7 +12,7 @@ const NAMES: &str = "synchronous_standby_names";
 pub(crate) fn check(primary: &Postgres<'_>) {
     the_catalog_reveals_slots_and_unlogged_tables(primary);
     apply_disconnects_only_the_sessions_with_the_override(primary);
-    the_printed_command_unblocks_a_commit(primary);
+    a_blocked_commit_gets_no_steps(primary);
     a_replica_outside_the_quorum_may_disconnect(primary);
 }
 
@@ -50,15 +50,18 @@ fn apply_disconnects_only_the_sessions_with_the_override(primary: &Postgres<'_>)
     }
 }
 
-fn the_printed_command_unblocks_a_commit(primary: &Postgres<'_>) {
+fn a_blocked_commit_gets_no_steps(primary: &Postgres<'_>) {
     primary.set(NAMES, "ANY 3 (a, b, gone)");
     primary.wait_for_sender("application_name = 'a' AND sync_state = 'quorum'");
-    let mut commit = primary.client("psql", "-Xqc").arg("CREATE TABLE unblocked ()").spawn().unwrap();
+    let mut commit = primary.client("psql", "-Xqc").arg("CREATE TABLE blocked ()").spawn().unwrap();
     wait_until("the blocked commit", || has_session(primary, "wait_event = 'SyncRep'"));
-    apply(primary);
-    wait_until("the commit", || commit.try_wait().unwrap().is_some());
-    assert!(commit.wait().unwrap().success());
+    let measurement = measure(&primary.url());
+    let assessment = survive_one(&measurement);
+    assert!(assessment.current.is_blocked && assessment.advice.instructions.is_none(), "{}", assessment.to_text());
     primary.set(NAMES, "ANY 1 (a, b)");
+    // A lower quorum releases a waiting commit only with a standby's next reply.
+    primary.sql("CREATE TABLE released ()");
+    assert!(commit.wait().unwrap().success());
 }
 
 fn a_replica_outside_the_quorum_may_disconnect(primary: &Postgres<'_>) {

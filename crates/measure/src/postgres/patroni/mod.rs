@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 pub(super) use self::api::{Api, Identity};
 pub(super) use self::audit::check;
-pub(super) use self::plan::{candidates, instructions, slow_choices, unblocked};
+pub(super) use self::plan::{candidates, instructions, slow_choices};
 
 const MODE: &str = "synchronous_mode";
 const STRICT: &str = "synchronous_mode_strict";

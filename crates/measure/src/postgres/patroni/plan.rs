@@ -7,7 +7,7 @@ use labctl_metrics::LimitVerdict;
 use labctl_text::{count, list_of_choices, listed};
 
 use super::audit::is_overridden;
-use super::{MODE, Mode, NODE_COUNT, Patroni, STRICT};
+use super::{MODE, Mode, NODE_COUNT, Patroni};
 use crate::advisor::step;
 use crate::latency::latency_row;
 use crate::measurement::Measurement;
@@ -38,19 +38,6 @@ pub(in crate::postgres) fn candidates(
         }
     }
     candidates
-}
-
-/// The cluster once Patroni waits only for the standbys that still work, and then once it waits for none.
-pub(in crate::postgres) fn unblocked(
-    description: &Description,
-    patroni: &Patroni,
-    measurement: &Measurement,
-    question: &Question,
-) -> Vec<Description> {
-    let mode = if patroni.mode == Mode::Off { Mode::Synchronous } else { patroni.mode };
-    let is_strict = patroni.is_strict && !question.replicas.is_empty();
-    let changes = [Patroni { mode, is_strict, ..patroni.clone() }, Patroni { mode: Mode::Off, ..patroni.clone() }];
-    changes.into_iter().filter_map(|changed| under(description, changed, measurement, question)).collect()
 }
 
 /// The sentence that names the standbys that Patroni may choose although they fail a latency limit, if there are any.
@@ -131,7 +118,6 @@ pub(in crate::postgres) fn instructions(before: &Description, after: &Descriptio
     let mut edits = Vec::new();
     for (key, value, differs) in [
         (MODE, mode.to_owned(), old.mode != new.mode),
-        (STRICT, new.is_strict.to_string(), old.is_strict != new.is_strict),
         (NODE_COUNT, new.node_count.to_string(), old.node_count != new.node_count),
     ] {
         if differs {
@@ -161,11 +147,6 @@ pub(in crate::postgres) fn instructions(before: &Description, after: &Descriptio
     if new.mode != Mode::Off && !new.is_strict && old.mode == Mode::Off {
         let caveat = "Without synchronous_mode_strict, Patroni lowers W if too few standbys remain.";
         instructions.conditions.push(caveat.to_owned());
-    }
-    if new.mode == Mode::Off && old.mode != Mode::Off {
-        let caveat =
-            format!("Patroni should replace a failed standby within {} s. Wait that long first.", old.reaction_s);
-        instructions.conditions.insert(0, caveat);
     }
     let members = new.members.iter().filter(|member| member.is_synchronous).count();
     if members > 0 && !instructions.apply.is_empty() {

@@ -171,25 +171,17 @@ fn a_standby_that_patroni_may_choose_in_the_primarys_zone_is_named() {
 }
 
 #[test]
-fn blocked_writes_get_a_step_whatever_patroni_reports() {
+fn blocked_writes_get_no_step_whatever_patroni_reports() {
     let on = json!({ "synchronous_mode": true });
     let strict = json!({ "synchronous_mode": true, "synchronous_mode_strict": true });
     let spares = json!({ "b": { "nosync": true }, "c": { "nosync": true } });
     let mut unreadable = responses(on.clone(), "a", &json!({}));
     unreadable.status = json!({});
-    for (responses, step, caveat) in [
-        (responses(strict, "", &spares), "--set synchronous_mode_strict=false", "manifest"),
-        (responses(on, "a", &json!({})), "--set synchronous_mode=false", "within 40 s. Wait"),
-        (unreadable, "'ANY 1 (a, b, c)';", "overrides Patroni"),
-    ] {
+    for responses in [responses(strict, "", &spares), responses(on, "a", &json!({})), unreadable] {
         let measurement = Measurement { down: vec!["a".to_owned()], ..managed("a", Source::File, &responses) };
         let assessment = assess(&measurement, &survive_one());
         assert!(!assessment.summary().contains("Latency is estimated"));
-        assert!(
-            commands(&assessment)[0].ends_with(step) && assessment.summary().contains(caveat),
-            "{}",
-            assessment.summary()
-        );
+        assert!(assessment.current.is_blocked && assessment.advice.instructions.is_none(), "{}", assessment.summary());
     }
 }
 
@@ -218,16 +210,6 @@ fn undo_restores_each_key_as_it_was_written() {
     let edit = "patronictl edit-config lab --force --set";
     let expected = [format!("{edit} synchronous_mode=quorum"), format!("{edit} 'synchronous_mode=\"on\"'")];
     assert_eq!(commands(&assess(&measurement, &p99(20.0))), expected);
-}
-
-#[test]
-fn strict_mode_without_a_standby_is_unblocked_by_leaving_it() {
-    let config = json!({ "synchronous_mode": true, "synchronous_mode_strict": true });
-    let mut measurement = managed("a", Source::File, &responses(config, "a", &json!({})));
-    measurement.down = ["a", "b", "c"].map(String::from).into();
-    let expected = ["false", "true"]
-        .map(|value| format!("patronictl edit-config lab --force --set synchronous_mode_strict={value}"));
-    assert_eq!(commands(&assess(&measurement, &survive_one())), expected);
 }
 
 #[test]
