@@ -4,8 +4,10 @@ use labctl_core::config::{Successor, Survive};
 use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, judge};
 use labctl_text::listed;
 
+use crate::gap::Gap;
 use crate::latency::{Estimate, Sampled, WriteLatency, predict, quantile};
 use crate::question::{Basis, Question};
+use crate::remedy::Remedy;
 use crate::replica::Replica;
 use crate::runs;
 
@@ -172,6 +174,7 @@ impl<'a> Evaluator<'a> {
     fn unresponsive_verdict(&self) -> LimitVerdict {
         for Replica { label, gap, remedy, .. } in &self.unresponsive {
             if let Some(gap) = gap.filter(|gap| gap.may_overstate_loss()) {
+                let remedy = if gap == Gap::LateReplies { Remedy::Ping } else { *remedy };
                 return LimitVerdict::NotJudged(format!("{}; {remedy}", gap.describe(label)));
             }
         }

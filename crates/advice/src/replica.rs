@@ -3,13 +3,7 @@
 use labctl_core::model::{LinkDelays, Millis};
 
 use crate::gap::Gap;
-
-/// How to decide a limit that a file of round trips leaves open.
-pub(crate) const RECORD_WITH_FPING: &str = "probe all followers together with `fping -C 300 -p 200 -t 2000 -q HOST...`";
-
-/// How to decide a limit that depends on the replies that fping discards.
-pub(crate) const RECORD_WITH_PING: &str =
-    "probe each follower with `ping -c 300 -i 0.2 HOST`, which records late replies";
+use crate::remedy::Remedy;
 
 /// One follower.
 #[derive(Debug, Clone)]
@@ -23,8 +17,7 @@ pub struct Replica {
     /// Whether the probes may have been sent at other times than those to the other followers.
     pub has_own_run: bool,
     pub gap: Option<Gap>,
-    /// How to get the evidence that decides an inconclusive limit.
-    pub remedy: &'static str,
+    pub remedy: Remedy,
 }
 
 impl Replica {
@@ -37,7 +30,7 @@ impl Replica {
             delay,
             has_own_run: false,
             gap: None,
-            remedy: "measure for longer",
+            remedy: Remedy::Longer,
         }
     }
 }

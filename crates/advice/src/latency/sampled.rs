@@ -14,7 +14,11 @@ use super::bounds::Links;
 use super::curve::Curve;
 use super::estimate::{Estimate, WriteLatency, round_to_nanoseconds};
 use crate::gap::Gap;
+use crate::remedy::{PROBES, Remedy};
 use crate::replica::{Delay, Probe, Replica};
+
+/// A loss rate that exceeds a quantile's tail by this much fails every limit in a new capture too.
+const CLEAR_LOSS_RATE: f64 = 0.02;
 
 /// The round trips to a set of followers.
 pub(crate) struct Sampled<'a> {
@@ -90,8 +94,11 @@ impl<'a> Sampled<'a> {
         });
         // More samples do not add points to a summary.
         let needs_samples = !replica.delay.is_summary() && (recorded.uncertainty.is_none() || is_open_by_chance);
-        let reason =
-            if needs_samples || upper_rank.is_none() { too_few_samples(replica, samples) } else { self.uncertainty() };
+        let reason = if needs_samples || upper_rank.is_none() {
+            too_few_samples(replica, samples)
+        } else {
+            self.uncertainty(quorum, p)
+        };
         Estimate {
             ms: upper_rank.and(recorded.ms),
             lower_ms,
@@ -108,7 +115,9 @@ impl<'a> Sampled<'a> {
     /// The `p` quantile of the sample itself, however small it is.
     pub(crate) fn of_sample(&self, quorum: usize, p: f64) -> Estimate {
         match self.bounds(quorum, p) {
-            (lower_ms, upper_ms) if lower_ms < upper_ms => Estimate::between(lower_ms, upper_ms, self.uncertainty()),
+            (lower_ms, upper_ms) if lower_ms < upper_ms => {
+                Estimate::between(lower_ms, upper_ms, self.uncertainty(quorum, p))
+            }
             (ms, _) => Estimate::exact(ms),
         }
     }
@@ -130,10 +139,15 @@ impl<'a> Sampled<'a> {
     }
 
     /// What the input leaves open, and how to decide it.
-    fn uncertainty(&self) -> String {
+    fn uncertainty(&self, quorum: usize, p: f64) -> String {
         let gaps = self.replicas.iter().filter_map(|replica| Some((replica.gap?, replica)));
         if let Some((gap, replica)) = gaps.min_by_key(|(gap, _)| !gap.hides_loss()) {
-            return format!("{}; {}", gap.describe(&replica.label), replica.remedy);
+            let remedy = match gap {
+                Gap::LateReplies if self.fails_by_one_loss(quorum, p) => Remedy::Ping,
+                Gap::LateReplies if self.has_rounds() => Remedy::Table,
+                _ => replica.remedy,
+            };
+            return format!("{}; {remedy}", gap.describe(&replica.label));
         }
         let cause = if self.replicas.iter().any(|replica| replica.delay.is_summary()) {
             "a summary gives only bounds"
@@ -142,11 +156,21 @@ impl<'a> Sampled<'a> {
         } else {
             "the input does not show whether the followers stall together"
         };
-        format!("{cause}; {}", self.replicas.first().map_or("", |replica| replica.remedy))
+        format!("{cause}; {}", self.replicas.first().map_or(Remedy::Longer, |replica| replica.remedy))
+    }
+
+    /// Whether one follower's unanswered probes would fail any limit, however they coincide with the others.
+    fn fails_by_one_loss(&self, quorum: usize, p: f64) -> bool {
+        quorum == self.replicas.len()
+            && self.replicas.iter().any(|replica| replica.delay.loss_rate() > 1.0 - p + CLEAR_LOSS_RATE)
     }
 }
 
 fn too_few_samples(replica: &Replica, samples: u64) -> String {
+    if samples >= PROBES {
+        // The follower with the fewest samples need not be the one whose slow probes leave the limit open.
+        return format!("{samples} samples are too few for 95% confidence; {}", Remedy::Longer);
+    }
     format!("{} has too few samples ({samples}) for 95% confidence; {}", replica.label, replica.remedy)
 }
 

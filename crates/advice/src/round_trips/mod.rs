@@ -91,7 +91,7 @@ fn read_json(documents: &[document::JsonDocument]) -> Result<Option<Reading>, Ro
 
 fn check_content(content: &[u8]) -> Result<(), RoundTripsProblem> {
     if content.len() as u64 > MAX_FILE_BYTES {
-        return refuse(1, "the file is larger than the limit of 64 MiB; a minute of pings is enough");
+        return refuse(1, "the file is larger than the limit of 64 MiB; two minutes of pings are enough");
     }
     if content.starts_with(b"RRD\0") {
         return refuse(

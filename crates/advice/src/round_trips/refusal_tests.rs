@@ -24,7 +24,7 @@ fn unrecognized_files() {
     }
     let rrd = "line 1: this is an RRD file, as used by SmokePing; export it as a CSV file with the header `host,rtt_s`";
     assert_eq!(refused("RRD\x000003"), rrd);
-    let big = "line 1: the file is larger than the limit of 64 MiB; a minute of pings is enough";
+    let big = "line 1: the file is larger than the limit of 64 MiB; two minutes of pings are enough";
     assert_eq!(refused(vec![b'1'; MAX_FILE_BYTES as usize + 1]), big);
     let pointer = "version https://git-lfs.github.com/spec/v1\noid sha256:4d7a\nsize 12\n";
     assert!(refused(pointer).contains("`git lfs pull`"));

@@ -1,10 +1,12 @@
 //! Each thing that an input can leave open, beside an input that settles it.
 
+use std::assert_matches;
+
 use labctl_metrics::LimitVerdict;
 use serde_json::{Value, json};
 
 use super::{ProbeFile, from_probe_files};
-use crate::{Advice, Question, advise};
+use crate::{Advice, Question, Remedy, advise};
 
 fn question(files: &[&str]) -> Question {
     let file = |content: &&str| ProbeFile { name: "in".to_owned(), content: content.as_bytes().to_vec() };
@@ -23,7 +25,7 @@ pub(super) fn with_median(input: &str, limit_ms: f64) -> Advice {
     advise(&question).unwrap()
 }
 
-/// The verdict on the first limit at each W. An inconclusive verdict must name a command.
+/// The verdict on the first limit at each W. An inconclusive verdict must name a remedy.
 pub(super) fn verdicts(advice: &Advice) -> String {
     let mut words = Vec::new();
     for row in &advice.rows {
@@ -31,8 +33,8 @@ pub(super) fn verdicts(advice: &Advice) -> String {
             LimitVerdict::Passes => "passes",
             LimitVerdict::Fails(_) => "fails",
             LimitVerdict::NotJudged(reason) => {
-                let commands = ["`fping -C 300", "`ping -c 300", "`labctl measure"];
-                assert!(commands.iter().any(|command| reason.contains(command)), "{reason}");
+                let remedies = [Remedy::Longer, Remedy::Fping, Remedy::Ping, Remedy::Table, Remedy::Measure];
+                assert!(remedies.iter().any(|remedy| reason.ends_with(&remedy.to_string())), "{reason}");
                 "open"
             }
         });
@@ -72,7 +74,7 @@ fn only_wide_bounds_are_explained_if_the_limits_are_decided() {
     let spread: String = (0..1200).map(|probe| format!(" 1.{probe:04}")).collect();
     assert_eq!(with_p99(&[&format!("a :{spread}")], 500.0).explanations(), [""; 0]);
     let spiky = with_p99(&[&format!("a :{spread}{}", " 90".repeat(10))], 500.0);
-    assert!(spiky.explanations()[0].starts_with("Latency is uncertain at W=1: a has too few samples"));
+    assert!(spiky.explanations()[0].starts_with("Latency is uncertain at W=1: 1210 samples are too few"));
 }
 
 #[test]
@@ -244,5 +246,31 @@ fn a_follower_that_may_only_be_slow_is_not_called_down() {
         let mut question = question(&[input]);
         question.limits.survive = Some("1".parse().unwrap());
         assert_eq!(verdicts(&advise(&question).unwrap()), expected, "{input}");
+    }
+}
+
+#[test]
+fn the_remedy_for_lost_probes_never_leads_back_to_fping() {
+    // Three followers each lose this many of 1,200 probes, in different rounds.
+    for (lost, remedy) in [(3, Remedy::Longer), (8, Remedy::Table), (60, Remedy::Ping)] {
+        let [mut fping, mut ping] = [String::new(), String::new()];
+        let mut table = "host,round,rtt_ms\n".to_owned();
+        for host in 1..=3 {
+            fping += &format!("\n192.0.2.{host} :");
+            for round in 1..=1200 {
+                let ms = if (100 * host..100 * host + lost).contains(&round) { "-" } else { "1" };
+                fping += &format!(" {ms}");
+                table += &format!("192.0.2.{host},{round},{ms}\n");
+                if ms != "-" {
+                    ping += &format!("64 bytes from 192.0.2.{host}: icmp_seq={round} ttl=9 time=1 ms\n");
+                }
+            }
+        }
+        let verdict = &with_p99(&[&fping], 20.0).rows[2].limits[0].verdict;
+        assert_matches!(verdict, LimitVerdict::NotJudged(reason) if reason.ends_with(&remedy.to_string()));
+        if remedy != Remedy::Longer {
+            let next = if remedy == Remedy::Ping { ping } else { table };
+            assert_matches!(with_p99(&[&next], 20.0).rows[2].limits[0].verdict, LimitVerdict::Fails(_));
+        }
     }
 }

@@ -8,7 +8,8 @@ use labctl_core::model::{Distribution, Followers, LinkDelays, LinkOrder, NodeId}
 use crate::gap::Scope;
 use crate::guarantee;
 use crate::question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
-use crate::replica::{Delay, RECORD_WITH_FPING, Replica, Summary};
+use crate::remedy::Remedy;
+use crate::replica::{Delay, Replica, Summary};
 use crate::round_trips::region_round_trips;
 use crate::runs::MeasuredRun;
 use crate::workload;
@@ -63,7 +64,7 @@ pub fn from_regions(arguments: &[String]) -> Result<Question, AdviceError> {
         let first = 1 + question.replicas.iter().filter(|replica| replica.zone == zone).count();
         let replica = |number| Replica {
             zone: zone.clone(),
-            remedy: RECORD_WITH_FPING,
+            remedy: Remedy::Fping,
             ..Replica::new(format!("{region}-{number}"), delay.clone())
         };
         question.replicas.extend((first..first + count).map(replica));

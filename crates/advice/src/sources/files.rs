@@ -6,16 +6,14 @@ use std::path::Path;
 use labctl_core::input::{excerpt, read_file};
 
 use super::followers;
-use crate::gap::{Gap, Scope};
+use crate::gap::Scope;
 use crate::question::{AdviceError, Question};
-use crate::replica::{Delay, RECORD_WITH_FPING, RECORD_WITH_PING, Replica, Summary};
+use crate::remedy::Remedy;
+use crate::replica::{Delay, Replica, Summary};
 use crate::round_trips::{self, Host, MAX_FILE_BYTES, RoundTimes};
 
 /// Separates the two regions in the host names of a cloudping table.
 const ARROW: &str = " -> ";
-
-/// How to decide a limit that snapshots of `pg_stat_replication` leave open.
-const MEASURE: &str = "time real commits with `labctl measure URL`";
 
 /// The name and content of a file of round trips.
 #[derive(Debug, Clone)]
@@ -105,10 +103,6 @@ fn replica(
             )));
         }
     };
-    let remedy = match gap {
-        _ if is_standby => MEASURE,
-        Some(Gap::LateReplies) => RECORD_WITH_PING,
-        _ => RECORD_WITH_FPING,
-    };
+    let remedy = if is_standby { Remedy::Measure } else { Remedy::Fping };
     Ok(Replica { server_name: standby_name, has_own_run, gap, remedy, ..Replica::new(measured.name, delay) })
 }
