@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use clap::builder::ArgPredicate;
 use clap::{ArgGroup, Args, value_parser};
 use labctl_core::config::{Successor, Survive};
 use labctl_core::model::Millis;
@@ -44,8 +45,9 @@ pub(crate) struct Measure {
     /// Number of replicas that your application passes to WAIT (Redis and Valkey)
     #[arg(long, value_name = "N")]
     pub wait: Option<u32>,
-    /// How long to measure, such as 30s or 5m; at most 1h
+    /// How long to measure, such as 30s or 5m; at most 1h. With --p99, the default is 120s
     #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "60s")]
+    #[arg(default_value_if("p99", ArgPredicate::IsPresent, "120s"))]
     pub duration: Duration,
     /// Maximum writes per second, from 1 to 100
     #[arg(long, value_name = "N", default_value_t = 10)]

@@ -23,6 +23,8 @@ fn errors_and_dry_runs_do_not_print_the_password() {
     let (lab, url) = (Lab::new(""), format!("redis://probe:{PASSWORD}@127.0.0.1:{}", free_port()));
     for (arguments, code, expected) in [
         ("URL --dry-run", 0, "AUTH ***"),
+        ("URL --dry-run --median 9ms", 0, "10 per second for 60 s"),
+        ("URL --dry-run --p99 9ms", 0, "10 per second for 120 s"),
         ("URL", 3, "cannot connect"),
         ("URL --rate 101", 2, "from 1 to 100"),
         ("URL --duration 2h", 2, "at most 3600s"),
@@ -111,6 +113,7 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     let measured: Value = serde_json::from_str(&ended.stdout).unwrap();
     let advised = lab.run(&["advise", measured["data"].as_str().unwrap(), "--survive=1", "--format=json"]);
     assert_eq!(advised.code, Some(4), "{advised:?}");
+    assert!(Measurement::load(&lab.path(measured["data"].as_str().unwrap())).unwrap().seed.is_some());
     let advised: Value = serde_json::from_str(&advised.stdout).unwrap();
     assert_eq!((&advised["quorums"], &advised["setting"]), (&measured["quorums"], &measured["setting"]));
     let other = lab.run(&["advise", measured["data"].as_str().unwrap(), "--survive=1", "--store=valkey"]);

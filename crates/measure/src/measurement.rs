@@ -34,6 +34,9 @@ pub struct Measurement {
     /// The cluster at the end of a complete run.
     #[serde(default)]
     pub afterwards: Option<Cluster>,
+    /// The seed of the intervals between the writes. Earlier versions used equal intervals.
+    #[serde(default)]
+    pub seed: Option<u32>,
 }
 
 /// A primary and its replicas at the start of a run.

@@ -1,10 +1,12 @@
-//! The measurement loop: write on a fixed schedule, and poll in between until every replica has acknowledged.
+//! The measurement loop: write on a schedule that is drawn in advance, and poll in between until every replica has acknowledged.
 //!
 //! The loop blocks its thread, because Tokio's timer cannot sleep for less than a millisecond.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use labctl_core::model::named_stream;
+use rand::RngExt as _;
 use tokio_util::sync::CancellationToken;
 
 use crate::client::{Client, Database, Positions};
@@ -19,11 +21,16 @@ pub const MAX_DURATION: Duration = Duration::from_secs(3600);
 /// A replica that replayed promptly before the run gets this long afterwards, so that a brief lag is not taken for a delay.
 const REPLAY_GRACE: Duration = Duration::from_secs(10);
 
+/// Each interval is up to this factor longer than the rate allows. With equal intervals, every write could meet the same
+/// phase of a timer, such as the 100 ms period of a container's CPU limit.
+const MAX_STRETCH: f64 = 1.1;
+
 /// How long and how often to write.
 #[derive(Debug, Clone, Copy)]
 pub struct Schedule {
     duration: Duration,
     rate: u32,
+    seed: u32,
 }
 
 impl Schedule {
@@ -36,17 +43,23 @@ impl Schedule {
         if !(1..=MAX_RATE).contains(&rate) {
             return Err(Error::Invalid(format!("--rate must be from 1 to {MAX_RATE} writes per second")));
         }
-        Ok(Self { duration, rate })
+        Ok(Self { duration, rate, seed: jiff::Timestamp::now().subsec_nanosecond().unsigned_abs() })
     }
 
     fn interval(self) -> Duration {
         Duration::from_secs(1) / self.rate
     }
 
-    /// The number of writes that are due after `elapsed`.
-    fn writes_due(self, elapsed: Duration) -> u32 {
-        let elapsed = elapsed.min(self.duration - Duration::from_nanos(1));
-        (elapsed.as_nanos() / self.interval().as_nanos()) as u32 + 1
+    /// When each write is due, counted from the start of the run.
+    pub fn due_times(self) -> Vec<Duration> {
+        let mut rng = named_stream(self.seed.into(), "measure: intervals");
+        let mut times = Vec::new();
+        let mut due = Duration::ZERO;
+        while due < self.duration {
+            times.push(due);
+            due += self.interval().mul_f64(rng.random_range(1.0..MAX_STRETCH));
+        }
+        times
     }
 
     /// Lists every statement that a run would send, and how often.
@@ -95,6 +108,7 @@ impl Sampler {
         if self.measurement.require_replica().is_err() {
             schedule.duration = schedule.interval();
         }
+        self.measurement.seed = Some(schedule.seed);
         let result = self.observe(schedule, progress);
         self.measurement.stopped_early = result.as_ref().err().map(Error::to_string);
         (self.measurement, result)
@@ -103,8 +117,9 @@ impl Sampler {
     fn observe(&mut self, schedule: Schedule, progress: impl FnMut(Duration, usize)) -> Result<(), Error> {
         self.measurement.lagging = self.find_lagging(schedule, ACK_TIMEOUT)?;
 
-        let mut timeline = Timeline::new(schedule.interval(), self.measurement.cluster.standbys.len());
-        let result = self.sample(schedule, &mut timeline, progress);
+        let due_times = schedule.due_times();
+        let mut timeline = Timeline::new(due_times.clone(), self.measurement.cluster.standbys.len());
+        let result = self.sample(&due_times, &mut timeline, progress);
         (self.measurement.rounds, self.measurement.earliest_ms) = timeline.rounds();
         let standbys = self.measurement.cluster.standbys.iter().enumerate();
         let stalled = standbys.filter(|(index, _)| timeline.is_stalled(*index));
@@ -118,20 +133,20 @@ impl Sampler {
 
     fn sample(
         &mut self,
-        schedule: Schedule,
+        due_times: &[Duration],
         timeline: &mut Timeline,
         mut progress: impl FnMut(Duration, usize),
     ) -> Result<(), Error> {
-        let (started, total) = (Instant::now(), schedule.writes_due(schedule.duration));
+        let started = Instant::now();
         let (mut slot, mut completed) = (0, 0);
         loop {
-            let next_write = (slot < total).then(|| schedule.interval() * slot);
-            let next_poll = timeline.next_poll().filter(|_| slot < total || !timeline.has_timed_out());
+            let next_write = due_times.get(slot).copied();
+            let next_poll = timeline.next_poll().filter(|_| next_write.is_some() || !timeline.has_timed_out());
             let Some(next) = next_write.into_iter().chain(next_poll).min() else { return Ok(()) };
             sleep(next.saturating_sub(started.elapsed()).min(ACK_TIMEOUT / 2));
 
             let sent = started.elapsed();
-            let due = schedule.writes_due(sent);
+            let due = due_times.partition_point(|due| *due <= sent);
             let (exchange, response) = if due > slot {
                 let write = self.client.write()?;
                 let exchange = Exchange { sent, committed: write.committed_at - started, answered: started.elapsed() };
@@ -191,6 +206,37 @@ impl Sampler {
             }
             // A standby reports its replay position when it acknowledges the next write.
             self.client.write()?;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn due_times(seconds: u64, rate: u32, seed: u32) -> Vec<Duration> {
+        Schedule { duration: Duration::from_secs(seconds), rate, seed }.due_times()
+    }
+
+    #[test]
+    fn the_rate_is_a_maximum_and_the_seed_decides_the_times() {
+        for rate in [1, 10, MAX_RATE] {
+            let times = due_times(120, rate, 1);
+            assert!(times.array_windows().all(|[earlier, later]| *later - *earlier >= Duration::from_secs(1) / rate));
+            assert!(times.len() as u32 > 113 * rate);
+            assert!(times == due_times(120, rate, 1) && times != due_times(120, rate, 2));
+        }
+    }
+
+    #[test]
+    fn the_writes_meet_every_phase_of_a_timer() {
+        for (rate, period_ms) in [(10, 100), (10, 1000), (5, 100), (1, 100), (20, 50), (MAX_RATE, 10)] {
+            let times = due_times(u64::from(1200 / rate), rate, 1);
+            for quarter in 0..4 {
+                let is_within = |due: &&Duration| due.as_micros() / (250 * period_ms) % 4 == quarter;
+                let share = times.iter().filter(is_within).count() as f64 / times.len() as f64;
+                assert!((0.2..0.3).contains(&share), "{rate} per second, {period_ms} ms: {share}");
+            }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The observations of a run, and their conversion to samples. Times are counted from the start of the run.
 //!
-//! Writes follow a fixed schedule and do not wait for earlier acknowledgements, so a stalled replica delays every write
+//! Writes follow a schedule and do not wait for earlier acknowledgements, so a stalled replica delays every write
 //! that falls due during the stall. A stalled primary blocks the only connection instead. The writes that fall due
 //! meanwhile are not sent in a burst: each counts with its waiting time plus the latency of the next real write.
 
@@ -26,13 +26,13 @@ struct SentWrite {
     position: u64,
     exchange: Exchange,
     /// The places in the schedule that fell due since the previous write.
-    slots: Range<u32>,
+    slots: Range<usize>,
     /// The request that occupied the connection before this write.
     preceding: Exchange,
 }
 
 pub(crate) struct Timeline {
-    interval: Duration,
+    due_times: Vec<Duration>,
     writes: Vec<SentWrite>,
     /// For each standby and each write that it has acknowledged, the interval in which the acknowledgement arrived.
     acknowledgements: Vec<Vec<Range<Duration>>>,
@@ -40,12 +40,17 @@ pub(crate) struct Timeline {
 }
 
 impl Timeline {
-    pub(crate) fn new(interval: Duration, standbys: usize) -> Self {
-        Self { interval, writes: Vec::new(), acknowledgements: vec![Vec::new(); standbys], latest: Exchange::default() }
+    pub(crate) fn new(due_times: Vec<Duration>, standbys: usize) -> Self {
+        Self {
+            due_times,
+            writes: Vec::new(),
+            acknowledgements: vec![Vec::new(); standbys],
+            latest: Exchange::default(),
+        }
     }
 
     /// Records a write that stands for `slots`. Its response must then be recorded with [`Self::add_poll`].
-    pub(crate) fn add_write(&mut self, position: u64, exchange: Exchange, slots: Range<u32>) {
+    pub(crate) fn add_write(&mut self, position: u64, exchange: Exchange, slots: Range<usize>) {
         self.writes.push(SentWrite { position, exchange, slots, preceding: self.latest });
     }
 
@@ -95,7 +100,7 @@ impl Timeline {
         let mut samples = Vec::new();
         for (index, write) in self.writes[..self.completed()].iter().enumerate() {
             for slot in write.slots.clone() {
-                let due = self.interval * slot;
+                let due = self.due_times[slot];
                 let local_wait = write.preceding.committed.saturating_sub(due + usual_commit);
                 let wait = write.preceding.answered.saturating_sub(due + usual_answer).max(local_wait);
                 if !wait.is_zero() || slot + 1 == write.slots.end {
@@ -136,15 +141,17 @@ mod tests {
     /// Simulates 100 writes at 10 per second. `primary` gives the response time of a request, and each of `replicas`
     /// gives the time at which a write is acknowledged, both from the time of sending in milliseconds.
     fn simulate(primary: fn(u32) -> u32, replicas: &[fn(u32) -> u32]) -> Vec<Round> {
-        let mut timeline = Timeline::new(Duration::from_millis(100), replicas.len());
+        let mut timeline =
+            Timeline::new((0..100).map(|slot| Duration::from_millis(100 * slot)).collect(), replicas.len());
         let (mut now, mut slot, mut writes) = (0, 0, Vec::new());
         while slot < 100 || timeline.next_poll().is_some() {
             let [sent, answered] = [now, primary(now)].map(|ms| Duration::from_millis(ms.into()));
             let exchange = Exchange { sent, committed: answered, answered };
             if slot < 100 && now >= slot * 100 {
+                let due = (now / 100 + 1).min(100);
                 writes.push(now);
-                timeline.add_write(writes.len() as u64, exchange, slot..now / 100 + 1);
-                slot = now / 100 + 1;
+                timeline.add_write(writes.len() as u64, exchange, slot as usize..due as usize);
+                slot = due;
             }
             now = primary(now);
             let positions = replicas.iter().map(|replica| writes.partition_point(|sent| replica(*sent) <= now) as u64);
