@@ -2,7 +2,7 @@
 
 use labctl_core::config::{Successor, Survive, Workload};
 use labctl_core::model::LinkOrder;
-use labctl_core::model::store::Rules;
+use labctl_core::model::store::{Rules, StoreModel};
 use labctl_metrics::in_three_digits;
 use labctl_text::{count, listed};
 
@@ -25,6 +25,20 @@ pub fn conditions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> 
     let slow_leader = leader_move::condition(question, voters, row);
     let zone_outage = remote_zone_outage(question, voters, row);
     [slow_leader, selection, failover(question, row), zone_outage, degraded].into_iter().flatten().collect()
+}
+
+/// The limit that the quorum of `row` puts on the updates of one table row. It accompanies every printed setting.
+pub fn row_lock_limit(store: Option<&StoreModel>, row: &QuorumRow) -> Option<String> {
+    if row.quorum == 0 || !store?.holds_row_locks {
+        return None;
+    }
+    let rate = 1000.0 / row.latency.median.ms.unwrap_or(row.latency.median.lower_ms);
+    let limit = if rate.is_normal() {
+        format!("about {rate:.*} updates per second", usize::from(rate < 10.0))
+    } else {
+        "one update per commit latency".to_owned()
+    };
+    Some(format!("Commits hold row locks while they wait, so one row accepts at most {limit}."))
 }
 
 fn failover(question: &Question, row: &QuorumRow) -> Option<String> {

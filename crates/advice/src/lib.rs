@@ -28,7 +28,7 @@ pub mod sources;
 mod tests;
 mod workload;
 
-pub use caveats::conditions;
+pub use caveats::{conditions, row_lock_limit};
 pub use evaluate::{QuorumRow, evaluate};
 pub use experiment::{experiment_outline, experiment_toml};
 pub use gap::{Gap, Scope};

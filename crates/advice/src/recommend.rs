@@ -59,6 +59,14 @@ impl Advice {
         self.instructions.as_ref()?.setting.as_deref()
     }
 
+    /// The recommended setting with a `caveat` in place of its steps.
+    pub fn setting_without_steps(&self, caveat: &str) -> Instructions {
+        let mut conditions = vec![caveat.to_owned()];
+        let row = self.rows.iter().find(|row| Some(row.quorum) == self.quorum);
+        conditions.extend(row.and_then(|row| caveats::row_lock_limit(self.store, row)));
+        Instructions { setting: self.setting().map(str::to_owned), conditions, ..Instructions::default() }
+    }
+
     /// Makes the limit at `index` inconclusive for every W that passes it. The recommendation is left to the caller.
     pub fn withdraw_passes(&mut self, index: usize, reason: &str) {
         let rows = self.rows.iter_mut().map(|row| &mut row.limits);
@@ -138,13 +146,15 @@ fn instructions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Op
     };
     let names: Option<Vec<String>> = voters.iter().map(|voter| voter.server_name.clone().filter(is_unique)).collect();
     let round_trips = voters.iter().map(|voter| Curve::new(&voter.delay).max_ms());
-    question.store?.instructions(&SettingRequest {
+    let mut instructions = question.store?.instructions(&SettingRequest {
         quorum: row.quorum,
         followers: row.followers,
         names: names.as_deref(),
         slowest_ms: round_trips.chain(row.latency.p99.finite_ms()).fold(0.0, f64::max),
         typical_ms: voters.iter().filter_map(|voter| Curve::new(&voter.delay).quantile_ms(0.5)).fold(0.0, f64::max),
-    })
+    })?;
+    instructions.conditions.extend(caveats::row_lock_limit(question.store, row));
+    Some(instructions)
 }
 
 /// Only the restriction on the followers matters without a limit on latency.

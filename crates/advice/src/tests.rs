@@ -275,3 +275,14 @@ fn mongodb_counts_only_members_that_vote_and_hold_data() {
     let advice = with_p99(cluster("mongodb", [1.0; 2].map(steady)), 10.0);
     assert!(advice.conditions[0].starts_with("All 3 counted members must vote and hold data"));
 }
+
+#[test]
+fn a_setting_for_postgres_states_its_limit_on_updates_of_one_row() {
+    for (store, ms, expected) in
+        [("postgres", 25.0, Some("40")), ("postgres", 400.0, Some("2.5")), ("redis", 25.0, None)]
+    {
+        let text = with_p99(cluster(store, [steady(ms)]), 500.0).recommendation();
+        let rest = text.split_once("one row accepts at most about ").map(|(_, rest)| rest);
+        assert_eq!(rest.and_then(|rest| rest.split(' ').next()), expected, "{text}");
+    }
+}

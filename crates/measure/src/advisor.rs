@@ -59,11 +59,8 @@ impl Advisor for Undescribed {
     }
 
     fn plan(&self, _measurement: &Measurement, _question: &Question, advice: &Advice) -> Option<Plan> {
-        let instructions = Instructions {
-            setting: advice.setting().map(str::to_owned),
-            conditions: vec!["Measure again to get steps that fit the cluster's configuration.".to_owned()],
-            ..Instructions::default()
-        };
+        let instructions =
+            advice.setting_without_steps("Measure again to get steps that fit the cluster's configuration.");
         Some(Plan { quorum: advice.quorum?, instructions })
     }
 

@@ -1,5 +1,6 @@
 //! Formats an [`Assessment`] as text or JSON, with the verdict first.
 
+use labctl_advice::row_lock_limit;
 use labctl_core::config::Survive;
 use labctl_metrics::{JudgedLimit, LimitKind, LimitVerdict, QuorumChoice, in_three_digits};
 use labctl_text::{count, listed};
@@ -216,6 +217,9 @@ impl Assessment<'_> {
 
     fn warnings(&self) -> Vec<String> {
         let mut lines = Vec::new();
+        if !self.current.is_blocked {
+            lines.extend(row_lock_limit(self.advice.store, &self.current.row));
+        }
         let policy = &self.audit.policy;
         if let Some(reason) = &policy.unmeasured
             && self.current.row.limits.iter().all(|limit| limit.verdict != LimitVerdict::NotJudged(reason.clone()))

@@ -90,9 +90,7 @@ pub(super) fn cluster(address: String, catalog: &Catalog, description: Descripti
         standbys,
         excluded,
         policy: policy(&description),
-        notes: vec![
-            "Lock waits are not included: writers of the same row queue behind each other's commits.".to_owned(),
-        ],
+        notes: Vec::new(),
         configuration: Some(Configuration(Store::Postgres(Box::new(description)))),
     }
 }

@@ -86,3 +86,18 @@ fn a_complete_measurement_of_any_version_gets_advice() {
         assert_eq!(outcome(&assessment), LOWERED);
     }
 }
+
+#[test]
+fn every_printed_setting_comes_with_its_limit_on_updates_of_one_row() {
+    // The standbys acknowledge after 2, 10 and 30 ms.
+    for (measurement, expected) in [
+        (with_level("ANY 2 (a, b, c)", "on"), &["100"][..]),
+        (with_level("", "on"), &["500"]),
+        (with_level(ALL, "on"), &["33", "500"]),
+        (undescribed(with_level(ALL, "on")), &["33", "500"]),
+    ] {
+        let summary = assess(&measurement, &survive_one()).summary();
+        let rests = summary.split("one row accepts at most about ").skip(1);
+        assert_eq!(Vec::from_iter(rests.filter_map(|rest| rest.split(' ').next())), expected, "{summary}");
+    }
+}

@@ -2,7 +2,7 @@
 //!
 //! Each candidate is a changed copy of the description, and must pass the same audit as the current setting.
 
-use labctl_advice::{Advice, Question, conditions};
+use labctl_advice::{Advice, Question, conditions, row_lock_limit};
 use labctl_core::model::store::Instructions;
 
 use super::audit::Scope;
@@ -69,6 +69,7 @@ fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &
             return None;
         }
         let mut instructions = instructions(before, &after)?;
+        instructions.conditions.extend(row_lock_limit(question.store, &result.row));
         if result.row.quorum > 0 && audit.fallback == Fallback::None {
             let voters = working_replicas(question, &audit.policy.candidates);
             instructions.conditions.extend(conditions(question, &voters, &result.row));
@@ -176,7 +177,5 @@ fn without_names(question: &Question, advice: &Advice) -> Option<Plan> {
     }
     let caveat =
         "The present names do not allow this W. Check the clients that they match, and measure again for the steps.";
-    let instructions =
-        Instructions { setting: general.setting, conditions: vec![caveat.to_owned()], ..Instructions::default() };
-    Some(Plan { quorum, instructions })
+    Some(Plan { quorum, instructions: advice.setting_without_steps(caveat) })
 }

@@ -27,6 +27,8 @@ pub struct StoreModel {
     pub needs_names: bool,
     /// Whether the store documents that it can lose acknowledged writes at any W.
     pub best_effort: bool,
+    /// Whether a commit keeps its row locks while it waits for the quorum.
+    pub holds_row_locks: bool,
     /// Whether labctl's tests apply the instructions to a real server.
     pub tested: bool,
     /// The kind of system that runs the store with a separate delay per follower, if there is one.
@@ -68,6 +70,7 @@ impl StoreModel {
             selects_followers: false,
             needs_names: false,
             best_effort: false,
+            holds_row_locks: false,
             tested: false,
             system: Some(name),
             majority_option: None,

@@ -14,6 +14,7 @@ pub(super) const POSTGRES: StoreModel = StoreModel {
                 after any restarted standby has replayed its WAL",
     selects_followers: true,
     needs_names: true,
+    holds_row_locks: true,
     tested: true,
     term: |quorum, _| {
         Some(if quorum == 0 { "synchronous_standby_names = ''".to_owned() } else { format!("ANY {quorum} (...)") })
