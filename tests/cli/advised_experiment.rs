@@ -93,6 +93,14 @@ fn limits_are_omitted_unless_the_round_trips_confirm_them() {
 }
 
 #[test]
+fn the_experiment_keeps_its_limits_for_the_only_w_that_a_run_can_decide() {
+    // MongoDB may take two round trips, so only a run can decide 15 ms at W=1. W=2 fails in any case.
+    let (lab, _) = written(&format!("a :{}\nb :{}", " 10".repeat(9), " 90".repeat(9)), "--median 15ms --store mongodb");
+    let experiment = experiment(&lab);
+    assert_eq!((experiment["quorums"].to_string().as_str(), experiment.get("expect").is_some()), ("[1]", true));
+}
+
+#[test]
 fn the_delays_that_are_assumed_for_a_summary_are_named() {
     assert!(!written("a : 1 2 3", "").1.contains("experiment assumes"));
     let (lab, output) = written(EXTREMES, "");

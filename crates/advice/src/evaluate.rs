@@ -37,6 +37,10 @@ impl QuorumRow {
     pub fn meets_limits(&self) -> bool {
         !self.limits.is_empty() && decisive(&self.limits).is_none()
     }
+
+    pub(crate) fn fails_a_limit(&self) -> bool {
+        self.limits.iter().any(|limit| matches!(limit.verdict, LimitVerdict::Fails(_)))
+    }
 }
 
 /// Evaluates a given setting, in which a write waits for `quorum` of the `voters`. Any quorum is allowed, including 0.

@@ -15,6 +15,7 @@ use labctl_systems::default_capabilities;
 use labctl_text::{count, listed};
 use serde::Serialize;
 
+use crate::evaluate::QuorumRow;
 use crate::latency::Curve;
 use crate::question::{AdviceError, Basis, Question};
 use crate::recommend::Advice;
@@ -26,8 +27,8 @@ type WriteResult = Result<(), Box<dyn std::error::Error>>;
 const NO_LIMITS: &str = "The experiment has no limits, because your round trips do not confirm a latency limit, and a run cannot replace that evidence.";
 
 /// Returns a complete configuration file with the question's delays and limits. Its default experiment runs the
-/// recommended W, or every W if none is recommended. In that case, it has no limits if measured round trips do not confirm
-/// a latency limit.
+/// recommended W, or else the W that a run can decide. If there are none, it runs every W, and has no limits if measured
+/// round trips do not confirm a latency limit.
 ///
 /// # Errors
 /// If a delay cannot be represented in TOML.
@@ -83,16 +84,26 @@ pub(crate) fn experiment_caveats(question: &Question) -> Vec<String> {
     lines
 }
 
-/// Whether the experiment could pass a limit that the round trips do not, because it lacks their stalls, losses and
-/// uncertainty. The other limits are then omitted too, because they alone would recommend a W.
-fn omits_limits(question: &Question, advice: &Advice) -> bool {
-    let Expect { median_ms, p99_ms, .. } = question.limits;
+/// Whether a run may judge the latency of this W. It lacks the stalls, losses and uncertainty of measured round trips,
+/// so it could pass a limit that they do not.
+fn can_confirm(question: &Question, row: &QuorumRow) -> bool {
     let round_trips = question.store.map_or(1, |store| store.max_round_trips);
-    let mut estimates =
-        advice.rows.iter().flat_map(|row| [(&row.latency.median, median_ms), (&row.latency.p99, p99_ms)]);
-    advice.quorum.is_none()
-        && matches!(question.basis, Basis::RoundTrips)
-        && estimates.any(|(estimate, limit)| limit.is_some_and(|limit| !estimate.can_be_confirmed(limit, round_trips)))
+    let limits = [(&row.latency.median, question.limits.median_ms), (&row.latency.p99, question.limits.p99_ms)];
+    !matches!(question.basis, Basis::RoundTrips)
+        || limits
+            .iter()
+            .all(|(estimate, limit)| limit.is_none_or(|limit| estimate.can_be_confirmed(limit, round_trips)))
+}
+
+/// The W that fail no limit, and whose latency a run may judge.
+fn decidable(question: &Question, advice: &Advice) -> Vec<u32> {
+    let rows = advice.rows.iter().filter(|row| !row.fails_a_limit() && can_confirm(question, row));
+    rows.map(|row| row.quorum).collect()
+}
+
+/// The limits on failures are omitted with those on latency, because they alone would recommend a W.
+fn omits_limits(question: &Question, advice: &Advice) -> bool {
+    decidable(question, advice).is_empty() && !advice.rows.iter().all(|row| can_confirm(question, row))
 }
 
 /// Why the experiment cannot check the question's `survive` limit, if there is one.
@@ -132,10 +143,12 @@ fn lossless_timeout_s(question: &Question) -> Option<f64> {
 }
 
 fn quorums(question: &Question, advice: &Advice) -> Vec<u32> {
+    let decidable = decidable(question, advice);
     match advice.quorum {
         _ if question.rules() == Rules::InSyncSet => vec![question.voters().len() as u32],
         Some(quorum) => vec![quorum],
-        None => advice.rows.iter().map(|row| row.quorum).collect(),
+        None if decidable.is_empty() => advice.rows.iter().map(|row| row.quorum).collect(),
+        None => decidable,
     }
 }
 
