@@ -6,6 +6,7 @@ use crate::advised_latency::{advise, bucket_lines, verdicts};
 
 const SMOKEPING: &str = "smokeping_response_duration_seconds_bucket";
 const REQUESTS: &str = "smokeping_requests_total";
+const SEND_ERRORS: &str = "smokeping_send_errors_total";
 const ETCD: &str = "etcd_network_peer_round_trip_time_seconds_bucket";
 
 /// A response with the buckets of 950 fast probes, and with further `counters` of the same host. An empty name is omitted.
@@ -33,6 +34,8 @@ fn requests_without_a_response_are_lost() {
         format!("{}{REQUESTS}{{host=\"a\"}} 1000", text(SMOKEPING)),
         instant_query(SMOKEPING, &[(REQUESTS, 1000)]),
         instant_query(SMOKEPING, &[(REQUESTS, 1000), count]),
+        format!("{}{REQUESTS}{{host=\"a\"}} 950\n{SEND_ERRORS}{{host=\"a\"}} 50", text(SMOKEPING)),
+        instant_query(SMOKEPING, &[(REQUESTS, 951), (SEND_ERRORS, 49)]),
     ] {
         let advice = advise(&input, "--p99 500ms");
         assert_eq!(advice["followers"][0]["lost"], 50, "{input}");
@@ -47,6 +50,8 @@ fn a_histogram_that_cannot_show_its_loss_confirms_no_limit() {
         (with_requests.clone(), None),
         (instant_query("", &[("", 950)]), None),
         (instant_query(SMOKEPING, &[(REQUESTS, 950)]), None),
+        (instant_query(SMOKEPING, &[(REQUESTS, 950), (SEND_ERRORS, 0)]), None),
+        (instant_query(SMOKEPING, &[(SEND_ERRORS, 0)]), Some("does not count the requests")),
         (instant_query("", &[(REQUESTS, 90_000)]), Some("applies a function")),
         (instant_query("", &[("", 100)]), Some("different periods")),
         (text(SMOKEPING), Some("does not count the requests")),

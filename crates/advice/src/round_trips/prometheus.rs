@@ -21,7 +21,7 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         let is_bucket = name.ends_with("_bucket") && line.contains("le=\"");
         if is_bucket && !is_round_trip(name) {
             other = other.or(Some((number, name.trim_end_matches("_bucket"))));
-        } else if is_bucket || name == REQUESTS {
+        } else if is_bucket || [REQUESTS, SEND_ERRORS].contains(&name) {
             let message = "malformed Prometheus metric; save the program's output unchanged";
             let (_, mut labels, value) = sample(line).ok_or_else(|| RoundTripsProblem::new(number, message))?;
             labels.insert(NAME.to_owned(), name.to_owned());
@@ -71,14 +71,16 @@ const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a
 /// The counter of the probes that smokeping_prober has sent.
 const REQUESTS: &str = "smokeping_requests_total";
 
+/// The counter of the probes that it could not send. They are lost, but are not among its requests.
+const SEND_ERRORS: &str = "smokeping_send_errors_total";
+
 /// The label with the name of the metric.
 const NAME: &str = "__name__";
 
 /// The shortest time between probes that is allowed for. smokeping_prober's default is one second.
 const SHORTEST_INTERVAL_S: f64 = 0.01;
 
-const HISTOGRAM_QUERY: &str =
-    "run the single query `smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
+const HISTOGRAM_QUERY: &str = "run the query `{__name__=~\"smokeping_(.*_bucket|requests_total|send_errors_total)\"}`";
 
 const ONLY_LAST_STEP: &str = "only the last step of the range query is used; for a `sum` of counters, that step covers the \
      time since the exporter started";
@@ -116,7 +118,7 @@ fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(
     for series in response.data.into_iter().flat_map(|data| data.result) {
         // Functions such as `sum` and `increase` remove the name.
         let name = series.metric.get(NAME).cloned();
-        if let Some(name) = name.as_deref().filter(|name| *name != REQUESTS) {
+        if let Some(name) = name.as_deref().filter(|name| ![REQUESTS, SEND_ERRORS].contains(name)) {
             if !is_round_trip(name) {
                 return refuse(document.line, no_round_trips_in(Some(name.trim_end_matches("_bucket"))));
             }
@@ -211,6 +213,7 @@ fn is_from_etcd(name: Option<&str>, labels: &Labels) -> bool {
 
 /// The sum of a host's series, such as one per address. Buckets are counters, so only the last sample of a series is
 /// used.
+#[derive(Default)]
 struct Histogram {
     host: String,
     line: usize,
@@ -218,6 +221,7 @@ struct Histogram {
     /// Keyed by the bits of the upper bound, which sort like the non-negative numbers that they encode.
     buckets: BTreeMap<u64, BTreeMap<Labels, f64>>,
     requests: BTreeMap<Labels, f64>,
+    send_errors: BTreeMap<Labels, f64>,
 }
 
 impl Histograms {
@@ -225,20 +229,20 @@ impl Histograms {
         self.histograms.iter().all(|histogram| histogram.buckets.is_empty())
     }
 
-    /// Adds a bucket, or the number of requests if there is no label `le`.
+    /// Adds a bucket, or a counter of probes if there is no label `le`.
     fn add(&mut self, name: Option<&str>, labels: Labels, count: f64, line: usize) -> Result<(), RoundTripsProblem> {
         check_size(self.histograms.len(), 0, line)?;
         let host = host_of(&labels, line)?;
         let index = *self.indexes.entry(host.to_owned()).or_insert(self.histograms.len());
         if index == self.histograms.len() {
-            let (buckets, requests) = (BTreeMap::new(), BTreeMap::new());
             let is_from_etcd = is_from_etcd(name, &labels);
-            self.histograms.push(Histogram { host: host.to_owned(), line, is_from_etcd, buckets, requests });
+            self.histograms.push(Histogram { host: host.to_owned(), line, is_from_etcd, ..Histogram::default() });
         }
         let histogram = &mut self.histograms[index];
         let series = match labels.get("le").map(|bound| bound.parse::<f64>()) {
             Some(Ok(bound)) if bound >= 0.0 => histogram.buckets.entry(bound.abs().to_bits()).or_default(),
             Some(_) => return refuse(line, "the label `le` must be a number of seconds, or +Inf"),
+            None if name == Some(SEND_ERRORS) => &mut histogram.send_errors,
             None => &mut histogram.requests,
         };
         series.insert(labels, count);
@@ -250,7 +254,7 @@ impl Histograms {
         for histogram in self.histograms.iter().filter(|histogram| !histogram.buckets.is_empty()) {
             hosts.add(histogram.to_host()?, histogram.line)?;
             let host = hosts.host(&histogram.host, histogram.line)?;
-            host.doubtful = histogram.doubtful(host.measured.lost);
+            host.doubtful = histogram.doubtful(histogram.unanswered());
             if let Some(gap) = histogram.gap(host.doubtful) {
                 host.add_gap(gap);
             }
@@ -286,8 +290,7 @@ impl Histogram {
 
     /// Whether a function was applied to only the buckets or only the requests, or the responses outnumber the requests.
     fn may_mix_periods(&self) -> bool {
-        let answered = self.buckets.last_key_value().map_or(0.0, |(_, series)| series.values().sum());
-        let surplus = whole(answered - self.requests.values().sum::<f64>());
+        let surplus = whole(self.answered() - self.requests.values().sum::<f64>());
         surplus > self.max_in_flight()
             || self.requests.keys().any(|labels| labels.contains_key(NAME) != self.is_named())
     }
@@ -323,7 +326,7 @@ impl Histogram {
             _ => return Err(problem("has no bucket with le=\"+Inf\"; save all of its buckets")),
         };
         if total == 0.0 {
-            return Ok(MeasuredHost::with_each(&self.host, Vec::new(), self.lost(total)));
+            return Ok(MeasuredHost::with_each(&self.host, Vec::new(), self.lost()));
         }
         let mut before = 0.0;
         for (bound, series) in &self.buckets {
@@ -342,10 +345,19 @@ impl Histogram {
             before = count;
         }
         let host = MeasuredHost::with_quantiles(&self.host, quantiles);
-        Ok(MeasuredHost { answered: whole(total), lost: self.lost(total), has_counts: true, ..host })
+        Ok(MeasuredHost { answered: whole(total), lost: self.lost(), has_counts: true, ..host })
     }
 
-    fn lost(&self, answered: f64) -> u64 {
-        if self.may_mix_periods() { 0 } else { whole(self.requests.values().sum::<f64>() - answered) }
+    fn answered(&self) -> f64 {
+        self.buckets.last_key_value().map_or(0.0, |(_, series)| series.values().sum())
+    }
+
+    fn unanswered(&self) -> u64 {
+        if self.may_mix_periods() { 0 } else { whole(self.requests.values().sum::<f64>() - self.answered()) }
+    }
+
+    fn lost(&self) -> u64 {
+        let unsent = if self.is_named() { whole(self.send_errors.values().sum()) } else { 0 };
+        self.unanswered().saturating_add(unsent)
     }
 }

@@ -93,8 +93,8 @@ fn programs_that_measure_something_else() {
         (
             "http_request_duration_seconds_bucket{le=\"0.1\"} 4",
             "`http_request_duration_seconds` is not a known round-trip metric; ask for \
-             `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range, or run the single query \
-             `smokeping_response_duration_seconds_bucket or smokeping_requests_total`",
+             `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range, or run the query \
+             `{__name__=~\"smokeping_(.*_bucket|requests_total|send_errors_total)\"}`",
         ),
     ] {
         assert_eq!(refused(text), format!("line 1: {message}"));
@@ -199,7 +199,7 @@ fn unusable_prometheus_and_cloudping_responses() {
     let answer = |result: &str| format!("{{\"status\":\"success\",\"data\":{{\"result\":[{result}]}}}}");
     let buckets =
         |last: &str| format!("a_rtt_bucket{{host=\"a\",le=\"0.1\"}} 4\na_rtt_bucket{{host=\"a\",le=\"{last}\n");
-    let more = "or run the single query `smokeping_response_duration_seconds_bucket or smokeping_requests_total`";
+    let more = "or run the query `{__name__=~\"smokeping_(.*_bucket|requests_total|send_errors_total)\"}`";
     for (text, message) in [
         (answer(""), format!("the query result is empty; {QUERY}")),
         (
