@@ -7,7 +7,7 @@ use labctl_metrics::in_three_digits;
 use labctl_text::{count, listed};
 
 use crate::evaluate::{QuorumRow, nearest};
-use crate::gap::{Gap, Scope};
+use crate::gap::Scope;
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
 use crate::workload::{self, RATE_PER_S};
@@ -72,8 +72,6 @@ fn degraded_latency(question: &Question, row: &QuorumRow, nearest: &str) -> Opti
     };
     let limits =
         [("p99", &latency.p99, question.limits.p99_ms), ("median", &latency.median, question.limits.median_ms)];
-    let mut gaps = question.replicas.iter().filter_map(|replica| replica.gap);
-    let has_doubtful_loss = gaps.any(|gap| gap.may_overstate_loss() || gap == Gap::InFlight);
     let mut possible = None;
     for (name, estimate, limit) in limits {
         let Some(limit) = limit else { continue };
@@ -81,7 +79,8 @@ fn degraded_latency(question: &Question, row: &QuorumRow, nearest: &str) -> Opti
             let value = estimate.finite_ms().map(|ms| format!(" ({})", in_three_digits(ms))).unwrap_or_default();
             return Some(format!("While {nearest} is down, the {name}{value} exceeds your limit."));
         }
-        if has_doubtful_loss && estimate.upper_ms > limit.get() {
+        // Saved runs do not estimate this latency.
+        if estimate.upper_ms > limit.get() && question.runs().is_empty() {
             possible.get_or_insert_with(|| format!("While {nearest} is down, the {name} may exceed your limit."));
         }
     }

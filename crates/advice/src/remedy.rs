@@ -23,6 +23,8 @@ pub enum Remedy {
     /// For the probes of fping, which may have been lost or only late.
     Table,
     Measure,
+    /// For published times, whose reader may have no machines to probe.
+    Assume,
 }
 
 impl fmt::Display for Remedy {
@@ -39,6 +41,7 @@ impl fmt::Display for Remedy {
                 formatter,
                 "if its timeout exceeds your limit, list them in a table `host,round,rtt_ms`, where `-` means lost"
             ),
+            Self::Assume => write!(formatter, "assume a distribution for each follower with --delay"),
             Self::Measure => write!(formatter, "time real commits with `labctl measure URL`"),
         }
     }

@@ -82,7 +82,7 @@ impl Probe {
 }
 
 /// Quantiles that a tool reported instead of individual probes.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Summary {
     /// Ascending pairs of a fraction of the successful probes and the time within which they returned.
     pub quantiles: Vec<(f64, f64)>,
@@ -91,6 +91,8 @@ pub struct Summary {
     pub lost: u64,
     /// How many of the `lost` probes may have had a response that the tool did not count.
     pub doubtful: u64,
+    /// The only lower bound on the round trips, if the quantiles also include other work.
+    pub floor_ms: Option<f64>,
 }
 
 impl Summary {
@@ -153,7 +155,11 @@ impl Delay {
                     }
                 }
             }
-            Self::Summary(summary) => summary.quantiles.iter_mut().for_each(|(_, ms)| *ms += extra.get()),
+            Self::Summary(summary) => {
+                for ms in summary.quantiles.iter_mut().map(|(_, ms)| ms).chain(&mut summary.floor_ms) {
+                    *ms += extra.get();
+                }
+            }
             Self::Link(link) => link.write = link.write.clone().plus(extra),
         }
     }

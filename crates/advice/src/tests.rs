@@ -145,7 +145,7 @@ fn the_cost_of_losing_the_nearest_follower_is_reported() {
 fn a_minimum_or_maximum_decides_a_limit() {
     let choice = |samples, lost, limit_ms| {
         let summary =
-            Summary { quantiles: vec![(0.0, 100.0), (1.0, 130.0)], samples: Some(samples), lost, doubtful: 0 };
+            Summary { quantiles: vec![(0.0, 100.0), (1.0, 130.0)], samples: Some(samples), lost, ..Summary::default() };
         with_p99(cluster("", [Delay::Summary(summary)]), limit_ms).choice().unwrap()
     };
     assert_eq!(choice(300, 0, 130.0), QuorumChoice::Passing { least: 1, most: 1 });
@@ -156,7 +156,7 @@ fn a_minimum_or_maximum_decides_a_limit() {
 #[test]
 fn summaries_give_bounds_that_hold_for_any_dependence() {
     let quantiles = (0..=100).map(|ms| (f64::from(ms) / 100.0, f64::from(ms))).collect();
-    let uniform = Delay::Summary(Summary { quantiles, samples: None, lost: 0, doubtful: 0 });
+    let uniform = Delay::Summary(Summary { quantiles, ..Summary::default() });
     let rows = advise(&cluster("", vec![uniform; 3])).unwrap().rows;
     let medians: Vec<_> =
         rows.iter().map(|row| &row.latency.median).map(|ms| (ms.lower_ms, ms.ms, ms.upper_ms)).collect();
@@ -284,5 +284,37 @@ fn a_setting_for_postgres_states_its_limit_on_updates_of_one_row() {
         let text = with_p99(cluster(store, [steady(ms)]), 500.0).recommendation();
         let rest = text.split_once("one row accepts at most about ").map(|(_, rest)| rest);
         assert_eq!(rest.and_then(|rest| rest.split(' ').next()), expected, "{text}");
+    }
+}
+
+fn with_regions(regions: &str, median_ms: f64) -> Advice {
+    let mut question = sources::from_regions(&regions.split(',').map(str::to_owned).collect::<Vec<_>>()).unwrap();
+    question.limits.median_ms = Some(median_ms.try_into().unwrap());
+    advise(&question).unwrap()
+}
+
+#[test]
+fn published_times_fail_only_a_limit_that_a_name_lookup_cannot_explain() {
+    let passes = QuorumChoice::Passing { least: 1, most: 1 };
+    for (regions, limit_ms, expected) in [
+        ("us-east-1:1", 0.5, QuorumChoice::NotJudged),
+        ("us-east-1:1", 6.0, passes),
+        ("us-east-1:0,eu-west-1:1", 50.0, QuorumChoice::AllFail),
+        ("us-east-1:0,eu-west-1:3", 50.0, QuorumChoice::AllFail),
+        ("us-east-1:0,eu-west-1:1", 67.0, QuorumChoice::NotJudged),
+        ("us-east-1:0,eu-west-1:1", 70.0, passes),
+    ] {
+        let advice = with_regions(regions, limit_ms);
+        assert_eq!(advice.choice(), Some(expected), "{regions} {limit_ms}");
+        assert!(!advice.to_text().contains("ping "), "{}", advice.to_text());
+    }
+}
+
+#[test]
+fn a_planned_fallback_that_is_or_may_be_too_slow_is_reported() {
+    for (limit_ms, expected) in [(20.0, "ms) exceeds your limit."), (65.0, "may exceed your limit."), (90.0, "")] {
+        let conditions = with_regions("us-east-1:1,eu-west-1:2", limit_ms).conditions.concat();
+        assert!(conditions.ends_with(expected), "{conditions}");
+        assert_eq!(conditions.contains("While us-east-1-1 is down"), !expected.is_empty(), "{conditions}");
     }
 }

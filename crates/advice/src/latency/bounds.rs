@@ -61,6 +61,9 @@ impl Link {
             previous_ms = ms;
         }
         fastest.push((previous_ms, best_rate));
+        if let Some(floor_ms) = summary.floor_ms {
+            fastest = vec![(floor_ms, 1.0)];
+        }
         Self { slowest: Steps(slowest), fastest: Steps(fastest) }
     }
 }

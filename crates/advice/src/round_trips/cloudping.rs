@@ -12,15 +12,15 @@ use labctl_core::input::excerpt;
 /// Measured by CloudPing (cloudping.co) over the year to mid-2025. `regions.NOTICE` gives the origin and the terms.
 const REGIONS: &str = include_str!("regions.csv");
 
-/// The median and p90 round trip between two regions, as pairs of a fraction and milliseconds.
+/// The median and p90 round trip between two regions, in milliseconds.
 ///
 /// # Errors
 /// If a region is unknown. The message lists the known regions.
-pub(crate) fn region_round_trips(from: &str, to: &str) -> Result<Vec<(f64, f64)>, String> {
+pub(crate) fn region_round_trips(from: &str, to: &str) -> Result<[f64; 2], String> {
     let rows = || REGIONS.lines().skip(1).map(|line| line.split(',').collect::<Vec<_>>());
     let found = rows().find(|row| row[..2] == [from, to]);
-    let times = found.and_then(|row| Some((row.get(2)?.parse().ok()?, row.get(3)?.parse().ok()?)));
-    times.map(|(median, p90)| vec![(0.5, median), (0.9, p90)]).ok_or_else(|| {
+    let times = found.and_then(|row| Some([row.get(2)?.parse().ok()?, row.get(3)?.parse().ok()?]));
+    times.ok_or_else(|| {
         let mut regions: Vec<String> = rows().map(|row| row[0].to_owned()).collect();
         regions.dedup();
         let unknown = if regions.iter().any(|region| region == from) { to } else { from };
@@ -79,9 +79,9 @@ mod tests {
         for row in REGIONS.lines().skip(1) {
             let (from, to) = (row.split(',').next().unwrap(), row.split(',').nth(1).unwrap());
             let times = region_round_trips(from, to).unwrap();
-            assert!(0.0 < times[0].1 && times[0].1 <= times[1].1, "{row}");
+            assert!(0.0 < times[0] && times[0] <= times[1], "{row}");
         }
-        assert_eq!(region_round_trips("us-east-1", "eu-west-1").unwrap()[0].1, 69.622);
+        assert_eq!(region_round_trips("us-east-1", "eu-west-1").unwrap()[0], 69.622);
         assert!(region_round_trips("us-east-1", "mars").unwrap_err().ends_with("not `mars`"));
     }
 }

@@ -57,19 +57,26 @@ pub fn from_regions(arguments: &[String]) -> Result<Question, AdviceError> {
             )));
         };
         let home = question.leader_zone.get_or_insert_with(|| region.to_owned());
-        let quantiles =
-            region_round_trips(home, region).map_err(|message| AdviceError(format!("--regions: {message}")))?;
-        let (delay, zone) =
-            (Delay::Summary(Summary { quantiles, samples: None, lost: 0, doubtful: 0 }), Some(region.to_owned()));
+        let summary = published(home, region).map_err(|message| AdviceError(format!("--regions: {message}")))?;
+        let delay = Delay::Summary(summary);
+        let zone = Some(region.to_owned());
         let first = 1 + question.replicas.iter().filter(|replica| replica.zone == zone).count();
         let replica = |number| Replica {
             zone: zone.clone(),
-            remedy: Remedy::Fping,
+            remedy: Remedy::Assume,
             ..Replica::new(format!("{region}-{number}"), delay.clone())
         };
         question.replicas.extend((first..first + count).map(replica));
     }
     Ok(question)
+}
+
+/// The published times include a name lookup, which takes at most the published time within the leader's region.
+fn published(home: &str, region: &str) -> Result<Summary, String> {
+    let [median_ms, p90_ms] = region_round_trips(home, region)?;
+    let [_, lookup_ms] = region_round_trips(home, home)?;
+    let floor_ms = Some((median_ms - lookup_ms).max(0.0));
+    Ok(Summary { quantiles: vec![(0.5, median_ms), (0.9, p90_ms)], floor_ms, ..Summary::default() })
 }
 
 /// The network, zones, store and limits of an experiment.

@@ -63,8 +63,11 @@ pub fn from_probe_files(
     }
     for mut host in followers {
         host.has_own_run |= files.len() > 1;
-        let zone = regions.iter().find(|region| **region == host.measured.name).cloned();
-        question.replicas.push(Replica { zone, ..replica(host)? });
+        let mut replica = replica(host)?;
+        if regions.contains(&replica.label) {
+            (replica.zone, replica.remedy) = (Some(replica.label.clone()), Remedy::Assume);
+        }
+        question.replicas.push(replica);
     }
     Ok(question)
 }
@@ -91,7 +94,7 @@ fn replica(
     let delay = match measured.times {
         RoundTimes::Quantiles(quantiles) => {
             let samples = if measured.has_counts { Some(sent) } else { None };
-            Delay::Summary(Summary { quantiles, samples, lost: measured.lost, doubtful })
+            Delay::Summary(Summary { quantiles, samples, lost: measured.lost, doubtful, floor_ms: None })
         }
         RoundTimes::Each(_) if probes.iter().filter(|probe| !probe.is_repeat).count() as u64 == sent => {
             Delay::Probes(probes)
