@@ -21,6 +21,8 @@ pub enum Gap {
     LateReplies,
     /// A time of 0 may represent a failed probe.
     Zeros,
+    /// A range query lacks some steps.
+    MissingSteps,
     /// ping counted replies without printing their times.
     UnlistedReplies,
     /// Some writes are timed only by the snapshots of `pg_stat_replication`.
@@ -64,6 +66,7 @@ impl Gap {
             Self::UnconfirmedHost => format!("the mtr route to {label} ends at another name, which may be a router"),
             Self::LateReplies => format!("fping does not show whether its probes to {label} were lost or only late"),
             Self::Zeros => format!("round trips of exactly 0 to {label} may be failed probes"),
+            Self::MissingSteps => format!("the range query lacks steps for {label}, whose probes may have failed"),
             Self::UnlistedReplies => format!("ping counted replies from {label} without printing their times"),
             Self::Snapshots => "the snapshots give only bounds for the writes that were in flight".to_owned(),
             Self::UntimedSnapshots => {

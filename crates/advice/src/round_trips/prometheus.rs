@@ -10,6 +10,8 @@ use super::host::{MeasuredHost, RoundTripsProblem, plausible, refuse, whole};
 use super::hosts::{MeasuredHosts, Reading, check_size};
 use super::text::numbered;
 use crate::gap::Gap;
+use crate::latency::quantile;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::delays_file::Unit;
 use labctl_core::input::excerpt;
 
@@ -140,7 +142,14 @@ fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(
 
 fn add_samples(document: &JsonDocument, gauges: &mut Gauges) -> Result<(), RoundTripsProblem> {
     let response: Response<Series<MsOfSeconds>> = document.read("Prometheus")?;
-    for series in response.data.into_iter().flat_map(|data| data.result) {
+    let all = response.data.map(|data| data.result).unwrap_or_default();
+    let timestamps = || all.iter().flat_map(|series| &series.values).map(|(seconds, _)| whole(seconds * 1000.0));
+    let range = [timestamps().min().unwrap_or(0), timestamps().max().unwrap_or(0)];
+    let pairs = all.iter().flat_map(|series| series.values.array_windows());
+    let gaps_ms = pairs.map(|[(earlier, _), (later, _)]| (later - earlier) * 1000.0).filter(|ms| *ms >= 1.0);
+    // Most gaps may contain missing steps, and a raw series has an extra scrape after a restart of Prometheus.
+    let step = quantile(gaps_ms.collect(), 0.1).map(whole);
+    for series in all {
         let name = series.metric.get(NAME).map(String::as_str);
         match series.metric.get("phase").map(String::as_str) {
             Some("rtt") if name.is_none_or(|name| name == "probe_icmp_duration_seconds") => {}
@@ -148,8 +157,9 @@ fn add_samples(document: &JsonDocument, gauges: &mut Gauges) -> Result<(), Round
             _ => return refuse(document.line, no_round_trips_in(name)),
         }
         let host = host_of(&series.metric, document.line)?.to_owned();
-        let steps = series.values.into_iter().chain(series.value).map(|(timestamp, MsOfSeconds(ms))| (timestamp, ms));
-        gauges.add(host, series.metric, steps, document.line);
+        let values = series.values.into_iter().chain(series.value);
+        let steps = values.map(|(seconds, MsOfSeconds(ms))| (whole(seconds * 1000.0), ms)).collect_btree();
+        gauges.add(host, series.metric, &steps, range, step, document.line)?;
     }
     Ok(())
 }

@@ -274,3 +274,44 @@ fn the_remedy_for_lost_probes_never_leads_back_to_fping() {
         }
     }
 }
+
+#[test]
+fn the_step_of_a_range_is_that_of_the_whole_query() {
+    let all = || (0..600).map(|step| 15 * step);
+    for (second, expected) in [
+        (Vec::from_iter(all().step_by(2)), "passes open"),
+        (all().flat_map(|time| if time == 300 { vec![time, time + 2] } else { vec![time] }).collect(), "passes passes"),
+    ] {
+        let result = [("a", Vec::from_iter(all())), ("b", second)].map(|(host, times)| {
+            let values = Vec::from_iter(times.iter().map(|time| json!([1000 + time, format!("0.001{time:04}")])));
+            json!({ "metric": { "host": host, "phase": "rtt" }, "values": values })
+        });
+        let advice = with_p99(&[&json!({ "status": "success", "data": { "result": result } }).to_string()], 20.0);
+        assert_eq!(verdicts(&advice), expected);
+    }
+}
+
+#[test]
+fn a_missing_step_can_keep_a_limit_from_passing_but_fails_none() {
+    // Raw scrapes have an offset per target, and some jitter.
+    for (missing, jitter_s, expected) in [
+        (0..0, 0.0, "passes passes"),
+        (0..0, 0.004, "passes passes"),
+        (200..201, 0.0, "passes passes"),
+        (200..260, 0.004, "passes open"),
+        (0..60, 0.0, "passes open"),
+        (540..600, 0.0, "passes open"),
+    ] {
+        let mut result = Vec::new();
+        for (host, missing, offset_s) in [("a", 0..0, 0.0), ("b", missing.clone(), 3000.0 * jitter_s)] {
+            let mut values = Vec::new();
+            for step in (0..600).filter(|step| !missing.contains(step)) {
+                let timestamp = f64::from(1000 + 15 * step) + offset_s + f64::from(step % 3) * jitter_s;
+                values.push(json!([timestamp, format!("0.001{step:03}")]));
+            }
+            result.push(json!({ "metric": { "host": host, "phase": "rtt" }, "values": values }));
+        }
+        let advice = with_p99(&[&json!({ "status": "success", "data": { "result": result } }).to_string()], 20.0);
+        assert_eq!((verdicts(&advice).as_str(), advice.followers[1].lost), (expected, Some(0)), "{missing:?}");
+    }
+}
