@@ -129,3 +129,35 @@ fn a_disconnected_standby_delays_the_writes_that_it_misses() {
     assert_eq!(p99_verdicts(&without(&["1,"]), [20.0, 1_100.0]), ["passes fails", "passes passes"]);
     assert_eq!(verdicts(&with_p99(&[&without(&["0,", "1,"])], 20.0)), "open open");
 }
+
+#[test]
+fn writes_in_flight_when_the_capture_ends_are_not_lost() {
+    let timed: Standby = |at| if at < 6_900 { at + 2 } else { NEVER };
+    let untimed: Standby = |at| if at < 63_000 { at + 2 } else { NEVER };
+    for (query, standby) in [(Query::Timed, timed), (Query::Untimed, untimed)] {
+        let advice = with_p99(&[&capture(query, &every(1), [NEAR, standby])], 500.0);
+        assert_eq!(advice.followers[1].lost, Some(0));
+        assert!(verdicts(&advice).ends_with("open"));
+    }
+}
+
+#[test]
+fn a_standby_whose_old_connection_is_still_listed_is_one_follower() {
+    // Both connections have the same name and address. The first acknowledges WAL until `silent`, and is listed until `gone`.
+    for (silent, gone, second_starts, followers) in
+        [(60, 60, 60, 1), (60, 80, 60, 1), (60, 100, 60, 1), (0, 50, 0, 1), (100, 100, 60, 2), (60, 100, 0, 2)]
+    {
+        let mut text = String::new();
+        for now in 0..100 {
+            text += "pid,application_name,client_addr,flush_lag,flush_lsn,pg_current_wal_flush_lsn,epoch\n";
+            for (pid, is_listed, flushed) in [(2, now >= second_starts, now), (1, now < gone, now.min(silent - 1))] {
+                if is_listed {
+                    writeln!(text, "{pid},a,192.0.2.2,0:0:0.001,0/{:X},0/{:X},{now}", flushed + 9, now + 9).unwrap();
+                }
+            }
+        }
+        let advice = with_median(&text, 5.0);
+        assert_eq!(advice.followers.len(), followers, "{silent} {gone} {second_starts}");
+        assert!(followers == 2 || verdicts(&advice) == "passes" && advice.followers[0].samples == Some(100));
+    }
+}

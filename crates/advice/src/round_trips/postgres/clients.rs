@@ -23,7 +23,9 @@ pub(super) struct Client {
     pub(super) reconnected: bool,
     is_tool: bool,
     may_replay: bool,
-    last_line: usize,
+    first_snapshot: usize,
+    /// The last snapshot in which the client had acknowledged more WAL than before.
+    last_progress: usize,
 }
 
 pub(super) struct Sample {
@@ -59,6 +61,14 @@ impl Client {
     /// Whether the name is PostgreSQL's default, or a default of Debian's packages such as `15/main`.
     pub(super) fn has_default_name(&self) -> bool {
         matches!(self.name.as_str(), "" | "walreceiver") || self.name.ends_with("/main")
+    }
+
+    /// Whether two connections with one name and address belong to one standby. After a network fault, the old connection
+    /// stays listed until it times out, but acknowledges nothing more.
+    fn is_same_standby(&self, other: &Self) -> bool {
+        let overlap = self.first_snapshot.max(other.first_snapshot);
+        let working = [self, other].iter().filter(|client| client.last_progress > overlap).count();
+        self.is_tool == other.is_tool && (working == 1 || (working == 0 && self.first_snapshot != other.first_snapshot))
     }
 }
 
@@ -99,7 +109,6 @@ impl Clients {
         let client = &mut self.clients[index];
         client.is_tool |= record.get("state") == Some("backup") || record.get("slot_type") == Some("logical");
         client.may_replay |= record.get("replay_lsn") != Some("");
-        client.last_line = record.line;
 
         let lag_ms = record.lag_ms()?;
         let previous = client.samples.last();
@@ -112,6 +121,11 @@ impl Clients {
             }
             None => previous.map_or(0, |previous| previous.progress),
         };
+        match previous {
+            None => client.first_snapshot = self.snapshot,
+            Some(previous) if progress > previous.progress => client.last_progress = self.snapshot,
+            Some(_) => {}
+        }
         let has_position = position.is_some();
         client.samples.push(Sample {
             lag_ms,
@@ -123,17 +137,17 @@ impl Clients {
         Ok(())
     }
 
-    /// Returns the clients. A standby that reconnects gets a new process ID, so consecutive connections are joined.
+    /// Returns the clients. A standby that reconnects gets a new process ID, so its connections are joined.
     pub(super) fn finish(self) -> Vec<Client> {
         let mut clients: Vec<Client> = Vec::new();
         let mut indexes: BTreeMap<[String; 2], Vec<usize>> = BTreeMap::new();
         for client in self.clients {
             let same_origin = indexes.entry([canonical(&client.name), client.host.clone()]).or_default();
-            // In a single snapshot, consecutive rows are different clients.
-            match same_origin.iter().find(|index| self.snapshot > 0 && clients[**index].last_line < client.line) {
+            match same_origin.iter().find(|index| clients[**index].is_same_standby(&client)) {
                 Some(index) => {
                     let earlier = &mut clients[*index];
-                    (earlier.reconnected, earlier.last_line) = (true, client.last_line);
+                    earlier.reconnected = true;
+                    earlier.last_progress = earlier.last_progress.max(client.last_progress);
                     earlier.samples.extend(client.samples);
                 }
                 None => {
@@ -141,6 +155,10 @@ impl Clients {
                     clients.push(client);
                 }
             }
+        }
+        for client in &mut clients {
+            // Within a snapshot, the timeline uses the last sample.
+            client.samples.sort_by_key(|sample| (sample.snapshot, sample.progress));
         }
         clients
     }

@@ -20,6 +20,9 @@ const MAX_IDLE_MS: f64 = 1000.0;
 /// stall, and would otherwise hide it.
 const MAX_LAG_SPREAD_MS: f64 = 2000.0;
 
+/// A write that has waited this long when the capture ends is no longer in flight.
+const MAX_IN_FLIGHT_MS: f64 = 2000.0;
+
 /// The primary's side of a capture, with one entry per snapshot.
 pub(super) struct Timeline {
     times_ms: Vec<f64>,
@@ -93,6 +96,13 @@ impl Timeline {
         snapshot == 0 || self.written[snapshot] > self.written[snapshot - 1]
     }
 
+    /// Whether a write that is never done is lost, and not only in flight. Snapshots without a time may be a millisecond
+    /// apart, so only a wait for most of the capture shows it.
+    fn is_overdue(&self, write: usize) -> bool {
+        let last = self.snapshots() - 1;
+        write < last && (2 * write < last || self.elapsed_ms(write, last) > MAX_IN_FLIGHT_MS)
+    }
+
     fn elapsed_ms(&self, from: usize, to: usize) -> f64 {
         self.times_ms[to] - self.times_ms[from]
     }
@@ -106,6 +116,8 @@ struct Standby<'a> {
     /// Whether the standby has acknowledged WAL since its previous row.
     has_moved: Vec<bool>,
     typical_lag_ms: f64,
+    /// Whether the writes that the standby lacks at the end are lost.
+    has_stopped: bool,
 }
 
 impl<'a> Standby<'a> {
@@ -124,7 +136,9 @@ impl<'a> Standby<'a> {
         }
         let shortest_ms = lags_ms.iter().copied().reduce(f64::min).unwrap_or(0.0);
         let typical_lag_ms = quantile(lags_ms, 0.5).unwrap_or(0.0).min(shortest_ms + MAX_LAG_SPREAD_MS);
-        Self { timeline, rows, has_moved, typical_lag_ms }
+        let first_absence = client.samples.last().map_or(0, |sample| sample.snapshot + 1);
+        let first_lacking = timeline.written.partition_point(|position| *position <= progress).min(first_absence);
+        Self { timeline, rows, has_moved, typical_lag_ms, has_stopped: timeline.is_overdue(first_lacking) }
     }
 
     fn first(&self, from: usize, matches: impl Fn(usize) -> bool) -> usize {
@@ -156,7 +170,7 @@ impl<'a> Standby<'a> {
     /// neither reaches it nor makes any other progress.
     fn untimed_probe(&self, write: usize, done: usize, moved: usize) -> Probe {
         let never = self.rows.len();
-        if done == never && moved == never && write + 2 < never {
+        if self.has_stopped && done == never && moved == never && write + 2 < never {
             return Probe::unanswered(self.typical_lag_ms);
         }
         let lag_ms = self.fresh_lag_ms(write);
@@ -190,6 +204,6 @@ impl<'a> Standby<'a> {
             // The last writes are in flight on any standby, so nothing contradicts the reported lag.
             return self.fresh_lag_ms(write).map(|lag_ms| Probe::new(Some(lag_ms)));
         }
-        Some(Probe::unanswered(waited_ms))
+        Some(if self.has_stopped { Probe::unanswered(waited_ms) } else { Probe::unknown(Some(waited_ms)) })
     }
 }
