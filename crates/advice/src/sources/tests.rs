@@ -183,3 +183,24 @@ fn a_damaged_file_gives_ordered_bounds_or_a_short_error() {
         assert!(is_valid, "{}", String::from_utf8_lossy(&content));
     }
 }
+
+#[test]
+fn other_queries_in_pasted_psql_output_are_ignored() {
+    let views = [
+        "-[ RECORD 1 ]-\napplication_name | a\nflush_lag | 0:0:0.002\n\n",
+        " application_name | flush_lag\n---+---\n a | 0:0:0.002\n(1 row)\n\n",
+        "application_name,flush_lag\na,0:0:0.002\n",
+    ];
+    let others = [
+        "-[ RECORD 1 ]-\napplication_name | psql\nstate | active\n\n",
+        " slot_name | active\n---+---\n feed | t\n(1 row)\n\n",
+        " lsn\n---\n 0/5000060\n(1 row)\n\n",
+    ];
+    for view in views {
+        let expected = read(view).unwrap().to_text();
+        for other in others {
+            let text = [other, view, other].map(|result| format!("app=# select a, b from c;\n{result}")).concat();
+            assert_eq!(read(text.clone()).unwrap().to_text(), expected, "{text}");
+        }
+    }
+}

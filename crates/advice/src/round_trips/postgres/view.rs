@@ -1,15 +1,16 @@
 //! Parses the rows of `pg_stat_replication` from CSV, or from psql's aligned or expanded output.
 
+use std::ops::Range;
+
 use labctl_core::config::delays_file::Unit;
 use labctl_core::input::excerpt;
 
 use crate::round_trips::host::{RoundTripsProblem, plausible, refuse};
 use crate::round_trips::text::{TextTable, numbered};
 
-const FIRST_RECORD: &str = "-[ RECORD 1 ]";
+const RECORD: &str = "-[ RECORD ";
 
 /// One row of the view.
-#[derive(Default)]
 pub(super) struct Record<'a> {
     pub(super) line: usize,
     /// Whether a header precedes the row, so that it is the first of a snapshot.
@@ -24,10 +25,13 @@ impl<'a> Record<'a> {
         Some(if matches!(*value, "NULL" | "[NULL]" | "(null)" | "\\N") { "" } else { value })
     }
 
+    fn lag(&self) -> Option<&'a str> {
+        self.get("flush_lag").or_else(|| self.get("write_lag"))
+    }
+
     /// The flush lag, or else the write lag. It is NULL while the server is idle, which is not a lost probe.
     pub(super) fn lag_ms(&self) -> Result<Option<f64>, RoundTripsProblem> {
-        let lag = self.get("flush_lag").or_else(|| self.get("write_lag")).filter(|lag| !lag.is_empty());
-        lag.map(|lag| interval_ms(lag, self.line)).transpose()
+        self.lag().filter(|lag| !lag.is_empty()).map(|lag| interval_ms(lag, self.line)).transpose()
     }
 }
 
@@ -42,26 +46,48 @@ type Visitor<'v> = &'v mut dyn FnMut(&Record<'_>) -> Result<(), RoundTripsProble
 
 /// Calls `visit` for each row. Returns `None` if the text does not contain the view.
 pub(super) fn read(text: &str, visit: Visitor<'_>) -> Result<Option<Layout>, RoundTripsProblem> {
-    if text.contains(FIRST_RECORD) && (text.contains("flush_lag") || text.contains("write_lag")) {
-        read_expanded(text, visit)?;
-        return Ok(Some(Layout { first_line: 1, results: Some(text.matches(FIRST_RECORD).count()) }));
+    if let results @ 1.. = read_expanded(text, visit)? {
+        return Ok(Some(Layout { first_line: 1, results: Some(results) }));
     }
     let Some(table) = TextTable::find(text, recognize_header) else { return Ok(None) };
     let (names, first_line) = (table.columns.clone(), table.header_line);
-    let header = text.lines().nth(first_line - 1);
-    let header_lines: Vec<usize> =
-        numbered(text).filter(|(_, line)| Some(*line) == header).map(|(number, _)| number).collect();
+    let results = result_lines(text, first_line);
     let mut previous_result = 0;
     for row in table.rows() {
+        let line = row.as_ref().map_or_else(|problem| problem.line, |row| row.line);
+        let result = results.partition_point(|lines| lines.start < line);
+        if results[..result].last().is_some_and(|lines| lines.end <= line) {
+            continue;
+        }
         let row = row?;
-        let result = header_lines.partition_point(|line| *line < row.line);
         let fields = names.iter().map(String::as_str).zip(row.cells()).collect();
-        visit(&Record { line: row.line, starts_result: result > previous_result, fields })?;
+        visit(&Record { line, starts_result: result > previous_result, fields })?;
         previous_result = result;
     }
-    let headers = header_lines.len();
-    let footers = text.lines().filter(|line| line.ends_with(" row)") || line.ends_with(" rows)")).count();
-    Ok(Some(Layout { first_line, results: (headers > 1 || footers > 0).then_some(headers.max(footers)) }))
+    let is_delimited = results.iter().any(|lines| lines.end < usize::MAX) || results.len() > 1;
+    Ok(Some(Layout { first_line, results: is_delimited.then_some(results.len()) }))
+}
+
+/// The lines of each result of the view, from its header to psql's footer or next prompt. Other lines belong to other
+/// queries. psql aligns each header with its own rows.
+fn result_lines(text: &str, header_line: usize) -> Vec<Range<usize>> {
+    let header = text.lines().nth(header_line - 1).unwrap_or_default();
+    let mut results: Vec<Range<usize>> = Vec::new();
+    for (number, line) in numbered(text) {
+        let is_footer = line.strip_circumfix('(', ')').is_some_and(|count| count.starts_with(char::is_numeric));
+        if line.split_whitespace().eq(header.split_whitespace()) {
+            results.push(number..usize::MAX);
+        } else if let Some(lines) = results.last_mut()
+            && (is_footer || is_prompt(line))
+        {
+            lines.end = lines.end.min(number);
+        }
+    }
+    results
+}
+
+fn is_prompt(line: &str) -> bool {
+    line.split(' ').next().is_some_and(|word| word.ends_with("=#") || word.ends_with("=>"))
 }
 
 fn recognize_header(cells: &[&str]) -> Option<Vec<String>> {
@@ -72,17 +98,21 @@ fn recognize_header(cells: &[&str]) -> Option<Vec<String>> {
     (has_lag && !is_query).then_some(names)
 }
 
-fn read_expanded(text: &str, visit: Visitor<'_>) -> Result<(), RoundTripsProblem> {
-    let mut record: Option<Record<'_>> = None;
-    for (line, text) in numbered(text) {
-        if text.starts_with("-[ RECORD ") {
-            let starts_result = text.starts_with(FIRST_RECORD);
-            record.replace(Record { line, starts_result, ..Record::default() }).iter().try_for_each(&mut *visit)?;
-        } else if let Some((record, (name, value))) = record.as_mut().zip(text.split_once('|')) {
-            record.fields.push((name.trim(), value.trim()));
+/// Returns the number of results of the view. A record without a lag belongs to another query.
+fn read_expanded(text: &str, visit: Visitor<'_>) -> Result<usize, RoundTripsProblem> {
+    let mut results = 0;
+    let mut lines = numbered(text).peekable();
+    while let Some((line, heading)) = lines.find(|(_, text)| text.starts_with(RECORD)) {
+        let mut record = Record { line, starts_result: heading.starts_with("-[ RECORD 1 ]"), fields: Vec::new() };
+        while let Some((_, text)) = lines.next_if(|(_, text)| !text.starts_with(RECORD) && !is_prompt(text)) {
+            record.fields.extend(text.split_once('|').map(|(name, value)| (name.trim(), value.trim())));
+        }
+        if record.lag().is_some() {
+            results += usize::from(record.starts_result || results == 0);
+            visit(&record)?;
         }
     }
-    record.iter().try_for_each(visit)
+    Ok(results)
 }
 
 /// Parses an interval such as `00:00:00.00291`.
