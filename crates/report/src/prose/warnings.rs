@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable, config_sha256};
+use labctl_core::data::{Conditions, FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{
@@ -292,7 +292,7 @@ fn changed_code(analysis: &ExperimentAnalysis) -> Option<String> {
 /// Warns about the differences between runs for which none of them is excluded.
 fn mixed(runs: &[RunAnalysis]) -> Option<String> {
     let conditions = [
-        ("configuration", configurations_differ(runs)),
+        ("configuration", differs(runs, |m| format!("{:?} {:?}", Conditions::of(m), m.config.reads))),
         (
             "version of the system",
             differs(runs, |m| m.system.as_ref().map_or_else(String::new, |field| field.version.clone())),
@@ -305,18 +305,6 @@ fn mixed(runs: &[RunAnalysis]) -> Option<String> {
         return None;
     }
     Some(format!("The runs were not made with the same {names}, so their results may not be comparable."))
-}
-
-/// The saved hashes also depend on `quorums` and on whether `link` was omitted, although neither affects a result.
-fn configurations_differ(runs: &[RunAnalysis]) -> bool {
-    differs(runs, normalized_sha256)
-}
-
-fn normalized_sha256(manifest: &Manifest) -> String {
-    let mut config = manifest.config.common_config().masked();
-    config.network.link = Some(config.link_order());
-    config.quorums.clear();
-    config_sha256(&config).unwrap_or_else(|_| manifest.shared_config_sha256())
 }
 
 fn differs(runs: &[RunAnalysis], condition: fn(&Manifest) -> String) -> bool {
