@@ -1,13 +1,15 @@
 //! A running cluster as the checks see it, and the steps that they share.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::future::BoxFuture;
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
 use labctl_run::machine::CpuTicks;
 use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
+use labctl_run::visibility::{Goal, Patience, Shown, Sought, shows, until_shown};
 use labctl_text::{list, truncated};
 use rand::RngExt as _;
 
@@ -23,8 +25,7 @@ pub(crate) const LOSS_BOUND: Duration = Duration::from_secs(45);
 pub(crate) const RECOVERY_BOUND: Duration = Duration::from_secs(65);
 /// Allows for the scheduling of the nodes, beyond their delay and their usual latency.
 pub(crate) const SCHEDULING_MARGIN: Duration = Duration::from_millis(400);
-const SHORTEST_POLL: Duration = Duration::from_millis(50);
-const LONGEST_POLL: Duration = Duration::from_millis(500);
+pub(crate) const POLL: Duration = Duration::from_millis(50);
 /// The CPU utilization from which programs have to wait for a CPU.
 const SATURATION: f64 = 0.95;
 /// Limits reads whose result only selects a hint.
@@ -272,28 +273,27 @@ impl<'a> TestCluster<'a> {
         self.session.explain(ProbeStep::Read(NodeId::Leader, key)).await.is_some()
     }
 
-    /// Whether a node returns the written value. A failed read counts against the node, unless the mapping defines no read.
-    pub(crate) async fn holds(&self, node: NodeId, write: &PlannedWrite) -> Checked<bool> {
-        match self.session.holds(node, write).await {
+    pub(crate) async fn shows(&self, node: NodeId, write: &PlannedWrite) -> Shown {
+        match shows(self.session, node, Sought::value_of(write)).await {
             // Only the checks of the leader's read request fail if it is broken.
-            Ok(false) if node.is_leader() => {
-                Ok(self.session.dump(node).await.is_ok_and(|dump| dump.has(&write.key, &write.value)))
+            Shown::No if node.is_leader() => {
+                self.session.dump(node).await.is_ok_and(|dump| dump.has(&write.key, &write.value)).into()
             }
-            Ok(holds) => Ok(holds),
-            Err(error) if self.session.can_dump(node) || self.has_read_request(&write.key).await => {
-                let sent = format!("a read of {} from {node}", write.key);
-                Err(Finding::suspected(sent, error.to_string(), "every node must return its data, by a read or a dump"))
+            answer => {
+                self.has_shown.fetch_or(answer.is_yes() && !node.is_leader(), Ordering::Relaxed);
+                answer
             }
-            Err(_) => Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}"))),
         }
+    }
+
+    /// Whether a node returns the written value at once. A failed read counts against the node.
+    pub(crate) async fn holds(&self, node: NodeId, write: &PlannedWrite) -> Checked<bool> {
+        judge_answer(node, write, self.shows(node, write).await)
     }
 
     /// Reads `nodes` concurrently, and returns those that lack the write.
     pub(crate) async fn missing_from(&self, nodes: &[NodeId], write: &PlannedWrite) -> Checked<Vec<NodeId>> {
-        let holds = try_join_all(nodes.iter().map(|node| self.holds(*node, write))).await?;
-        let is_on_a_follower = nodes.iter().zip(&holds).any(|(node, holds)| *holds && !node.is_leader());
-        self.has_shown.fetch_or(is_on_a_follower, Ordering::Relaxed);
-        Ok(nodes.iter().zip(holds).filter_map(|(node, holds)| (!holds).then_some(*node)).collect())
+        self.await_arrival(nodes, write, Duration::ZERO).await
     }
 
     /// Like [`Self::missing_from`], but `None` if the followers do not respond promptly.
@@ -316,9 +316,15 @@ impl<'a> TestCluster<'a> {
         if self.is_decisive { self.arrival_deadline().max(self.now() + LOSS_BOUND) } else { self.arrival_deadline() }
     }
 
-    /// Sleeps between two polls of a wait that began at `start`. The polls of a long wait are sparse, to spare the nodes.
-    pub(crate) async fn pause_polling(&self, start: Duration) {
-        self.clock.sleep(((self.now() - start) / 20).clamp(SHORTEST_POLL, LONGEST_POLL)).await;
+    /// Repeats a question until every node says yes, or until `deadline`.
+    pub(crate) async fn until_shown<F: Future<Output = Shown>>(
+        &self,
+        nodes: &[NodeId],
+        deadline: Duration,
+        ask: impl Fn(NodeId) -> F,
+    ) -> BTreeMap<NodeId, Shown> {
+        let patience = Patience { goal: Goal::All, limit: deadline.saturating_sub(self.now()), poll: POLL };
+        until_shown(&self.clock, nodes.iter().copied(), patience, ask).await
     }
 
     /// Polls `nodes` until they have the write. Returns those that lack it in a read sent after `deadline`.
@@ -328,16 +334,13 @@ impl<'a> TestCluster<'a> {
         write: &PlannedWrite,
         deadline: Duration,
     ) -> Checked<Vec<NodeId>> {
-        let start = self.now();
-        let mut missing = nodes.to_vec();
-        loop {
-            let is_last_poll = self.now() > deadline;
-            missing = self.missing_from(&missing, write).await?;
-            if missing.is_empty() || is_last_poll {
-                return Ok(missing);
+        let mut missing = Vec::new();
+        for (node, answer) in self.until_shown(nodes, deadline, |node| self.shows(node, write)).await {
+            if !judge_answer(node, write, answer)? {
+                missing.push(node);
             }
-            self.pause_polling(start).await;
         }
+        Ok(missing)
     }
 
     pub(crate) async fn apply(&self, nodes: &[NodeId], act: NodeAction) -> Checked {
@@ -365,6 +368,21 @@ impl<'a> TestCluster<'a> {
         let result = step.await.map_err(|finding| finding.in_state(&format!("with {} paused", list(nodes))));
         let resumed = self.power.apply_all(nodes, NodeAction::Thaw).await.map_err(Finding::NotJudged);
         result.and_then(|value| resumed.map(|()| value))
+    }
+}
+
+/// Whether the node has the write. Call this only with the last answer of a wait.
+pub(crate) fn judge_answer(node: NodeId, write: &PlannedWrite, answer: Shown) -> Checked<bool> {
+    match answer {
+        Shown::Yes => Ok(true),
+        Shown::No => Ok(false),
+        Shown::Failed(error) => {
+            let sent = format!("a read of {} from {node}", write.key);
+            Err(Finding::suspected(sent, error.to_string(), "every node must return its data, by a read or a dump"))
+        }
+        Shown::NoRequest => {
+            Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}")))
+        }
     }
 }
 

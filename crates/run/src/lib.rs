@@ -26,5 +26,7 @@ pub mod probe;
 pub mod sim;
 pub mod sources;
 pub mod start;
+mod test_client;
+pub mod visibility;
 
 pub use labctl_systems as systems;

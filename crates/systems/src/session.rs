@@ -27,8 +27,8 @@ pub(super) type SessionFuture<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 /// |---|---|
 /// | Any run | `write`, `read`, `dump`, `ready`, `in_flight`, `settle_limits`, `redirect` |
 /// | Starts and restarts | `ready_limit`, `joined`, `prepare`, `warm_up`, `restarted`, `may_hold_earlier_data` |
-/// | Reads | `reads_many`, `read_many`, `holds`, `open_client`, `read_repair` |
-/// | Limited access to the nodes | `can_dump`, `dumps_by_reads`, `quiet` |
+/// | Reads | `reads_many`, `read_many`, `open_client`, `read_repair` |
+/// | Limited access to the nodes | `can_read`, `can_dump`, `dumps_by_reads`, `quiet` |
 /// | Traces | `trace`, `take_trace`, `compare_clock` |
 /// | Failover | `position`, `promote`, `leads`, `write_to`, `leader_changes` |
 /// | Probing and diagnosis | `write_at`, `explain`, `failure`, `version`, `notes` |
@@ -64,18 +64,6 @@ pub trait Session: Send + Sync {
     /// Reads several keys from one node's local state. Results are in the order of `keys`, with `None` for absent keys.
     fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
         try_join_all(keys.iter().map(|key| self.read(node, key))).boxed()
-    }
-
-    /// Checks whether a node has the value of `write`. Falls back to a dump if the read fails.
-    fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Result<bool, SessionError>> {
-        let holds = async move {
-            match self.read(node, &write.key).await {
-                Ok(found) => Ok(found.is_some_and(|found| found.value == write.value)),
-                Err(error) if !self.can_dump(node) => Err(error),
-                Err(_) => Ok(self.dump(node).await?.store.values().any(|value| *value == write.value)),
-            }
-        };
-        holds.boxed()
     }
 
     /// Returns all keys and values stored on one node.
@@ -115,6 +103,11 @@ pub trait Session: Send + Sync {
     /// Reapplies runtime settings to a node that has restarted and is ready.
     fn restarted(&self, _node: NodeId) -> SessionFuture<'_, ()> {
         async { Ok(()) }.boxed()
+    }
+
+    /// Whether the system supports [`Self::read`].
+    fn can_read(&self) -> bool {
+        true
     }
 
     /// Whether the node supports [`Self::dump`].

@@ -41,7 +41,7 @@ pub(super) async fn concurrent_writes(cluster: &TestCluster<'_>, is_spent: &mut 
     if !shortfall.unreadable.is_empty() {
         return Err(Finding::NotJudged(format!("{} could not be read after {sent}", list(&shortfall.unreadable))));
     }
-    *is_spent = !failed.is_empty() || !shortfall.gaining.is_empty();
+    *is_spent = !failed.is_empty() || !shortfall.late.is_empty();
     Ok(())
 }
 

@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use labctl_core::model::NodeId;
-use labctl_run::systems::PlannedWrite;
+use labctl_run::systems::{PlannedWrite, SessionError};
+use labctl_run::visibility::{Shown, poll_interval};
 use labctl_text::list;
 
-use crate::test_cluster::{LOSS_BOUND, TestCluster};
+use crate::finding::{Checked, Finding};
+use crate::test_cluster::{LOSS_BOUND, POLL, TestCluster, judge_answer};
 
 /// The longest wait. If a backoff doubles its pauses, the first one that exceeds [`LOSS_BOUND`] ends after this time.
 pub(super) const WAIT_LIMIT: Duration = Duration::from_secs(80);
@@ -22,17 +24,46 @@ const READ_LIMIT: Duration = Duration::from_secs(10);
 pub(super) struct Shortfall {
     /// The number of writes that each follower has lost.
     pub(super) lost: BTreeMap<NodeId, usize>,
-    /// These were still gaining writes at the end of the wait.
-    pub(super) gaining: Vec<NodeId>,
+    /// The number of writes that each other follower lacked at the end of the wait.
+    pub(super) late: BTreeMap<NodeId, usize>,
     /// These could not be read at the end of the wait.
     pub(super) unreadable: Vec<NodeId>,
+    /// A failed read that counts against the nodes, because the attempt is not decisive or no read has succeeded.
+    failed_read: Option<Finding>,
 }
 
 enum Copies {
     Complete,
     Lost(usize),
-    Gaining,
-    Unreadable,
+    Late(usize),
+    Unreadable(Option<Finding>),
+}
+
+/// Returns the number of successful `writes` that each follower lacks. Only a decisive attempt waits for late ones.
+pub(super) async fn missing_copies(
+    cluster: &TestCluster<'_>,
+    writes: &[PlannedWrite],
+) -> Checked<BTreeMap<NodeId, usize>> {
+    let end = cluster.arrival_deadline() + if cluster.is_decisive { WAIT_LIMIT } else { Duration::ZERO };
+    let Shortfall { lost, late, unreadable, failed_read } = await_copies(cluster, writes, &[], end).await;
+    if !lost.is_empty() {
+        return Ok(lost);
+    }
+    if let Some(finding) = failed_read {
+        return Err(finding);
+    }
+    if !cluster.is_decisive {
+        return Ok(late);
+    }
+    if !unreadable.is_empty() {
+        return Err(Finding::NotJudged(format!("{} could no longer be read", list(&unreadable))));
+    }
+    // At W = 0, the writes overlap like those of the batch.
+    if !late.is_empty() && cluster.required_acks() > 0 {
+        let (nodes, limit_s) = (list(late.keys()), WAIT_LIMIT.as_secs());
+        return Err(Finding::NotJudged(format!("writes were still arriving on {nodes} after {limit_s} s")));
+    }
+    Ok(lost)
 }
 
 /// Waits until each follower has all `required` writes or has lost some, but at most until `end`. The `failed` writes need
@@ -50,8 +81,11 @@ pub(super) async fn await_copies(
         match copies {
             Copies::Complete => {}
             Copies::Lost(count) => drop(shortfall.lost.insert(node, count)),
-            Copies::Gaining => shortfall.gaining.push(node),
-            Copies::Unreadable => shortfall.unreadable.push(node),
+            Copies::Late(count) => drop(shortfall.late.insert(node, count)),
+            Copies::Unreadable(finding) => {
+                shortfall.unreadable.push(node);
+                shortfall.failed_read = shortfall.failed_read.or(finding);
+            }
         }
     }
     shortfall
@@ -65,42 +99,49 @@ async fn watch(
     end: Duration,
 ) -> Copies {
     let start = cluster.now();
-    let mut last_gain = start;
+    let mut loss_deadline = cluster.arrival_deadline().max(start + LOSS_BOUND);
     let mut missing: Vec<&PlannedWrite> = required.iter().collect();
     let mut optional: Vec<&PlannedWrite> = failed.iter().collect();
+    let mut has_responded = false;
     loop {
-        let is_overdue = cluster.now() > last_gain + LOSS_BOUND;
+        let is_overdue = cluster.now() > loss_deadline;
         let is_last_poll = cluster.now() > end;
         let count = missing.len() + optional.len();
-        let absent = poll(cluster, node, &mut missing).await;
-        if missing.is_empty() {
-            return Copies::Complete;
-        }
+        let (absent, answer) = poll(cluster, node, &mut missing).await;
+        let Some(write) = missing.first() else { return Copies::Complete };
         poll(cluster, node, &mut optional).await;
-        if missing.len() + optional.len() < count {
+        let has_gained = missing.len() + optional.len() < count;
+        has_responded |= has_gained || absent > 0;
+        if has_gained {
             cluster.record_progress();
-            last_gain = cluster.now();
+            loss_deadline = loss_deadline.max(cluster.now() + LOSS_BOUND);
         } else if is_overdue && absent > 0 {
             return Copies::Lost(absent);
         }
-        if is_last_poll {
-            return if absent > 0 { Copies::Gaining } else { Copies::Unreadable };
+        if is_last_poll && absent > 0 {
+            return Copies::Late(absent);
         }
-        cluster.pause_polling(start).await;
+        if is_last_poll || !answer.is_pending() {
+            let counts = !has_responded || !cluster.is_decisive;
+            return Copies::Unreadable(if counts { judge_answer(node, write, answer).err() } else { None });
+        }
+        cluster.clock.sleep(poll_interval(cluster.now() - start, POLL)).await;
     }
 }
 
-/// Removes the writes that `node` holds, and returns the number that it lacks. It stops at a read that fails or hangs.
-async fn poll(cluster: &TestCluster<'_>, node: NodeId, missing: &mut Vec<&PlannedWrite>) -> usize {
+/// Removes the writes that `node` holds, and returns the number that it lacks. It stops at a read that fails or hangs, and
+/// returns that answer too.
+async fn poll(cluster: &TestCluster<'_>, node: NodeId, missing: &mut Vec<&PlannedWrite>) -> (usize, Shown) {
     let mut absent = 0;
     while let Some(write) = missing.get(absent) {
-        match cluster.clock.timeout(READ_LIMIT, cluster.missing_from(&[node], write)).await {
-            Ok(Ok(nodes)) if nodes.is_empty() => drop(missing.remove(absent)),
-            Ok(Ok(_)) => absent += 1,
-            Ok(Err(_)) | Err(_) => break,
+        match cluster.clock.timeout(READ_LIMIT, cluster.shows(node, write)).await {
+            Ok(Shown::Yes) => drop(missing.remove(absent)),
+            Ok(Shown::No) => absent += 1,
+            Ok(answer) => return (absent, answer),
+            Err(_elapsed) => return (absent, Shown::Failed(SessionError::new(node, "read", "no response"))),
         }
     }
-    absent
+    (absent, Shown::No)
 }
 
 pub(super) fn per_follower(counts: &BTreeMap<NodeId, usize>) -> String {

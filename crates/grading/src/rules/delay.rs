@@ -10,7 +10,7 @@ use labctl_run::systems::{PlannedWrite, system_of};
 
 use super::arrivals::{Arrival, Bounds, EarlyCause, MAX_WRITES, Sample, Verdict, judge};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{DECISIVE_LEAD, TestCluster};
+use crate::test_cluster::{DECISIVE_LEAD, TestCluster, judge_answer};
 
 pub(crate) const DELAY_RULE: &str =
     "before each replication request, the leader must wait for an independent random delay from the configured range";
@@ -125,9 +125,14 @@ async fn observe(
         let seen_ms = millis(cluster.now() - start);
         let is_last_round = seen_ms > 2.0 * bounds.max_ms && has_response.load(Ordering::Relaxed);
         // A round also waits for the leader, so that it takes longer if load holds up the leader.
-        let (still_missing, _) =
-            join(cluster.missing_from(&missing, write), cluster.session.ready(NodeId::Leader)).await;
-        missing = still_missing?;
+        let reads = cluster.until_shown(&missing, Duration::ZERO, |node| cluster.shows(node, write));
+        let (answers, _) = join(reads, cluster.session.ready(NodeId::Leader)).await;
+        missing.retain(|node| !answers[node].is_yes());
+        for (node, answer) in answers {
+            if is_last_round || !answer.is_pending() {
+                judge_answer(node, write, answer)?;
+            }
+        }
         let by_ms = millis(cluster.now() - start);
         rounds_ms.push(by_ms - seen_ms);
         for (arrival, _) in arrivals.iter_mut().zip(&followers).filter(|(_, node)| !missing.contains(node)) {

@@ -1,9 +1,11 @@
 //! The rules that only the integration tests use.
 
+use std::slice;
+
 use labctl_run::load::await_ready;
 use labctl_text::list;
 
-use super::{leader, overwrites, readable, replication};
+use super::{copies, leader, overwrites, readable, replication};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
@@ -21,11 +23,11 @@ pub(crate) async fn converges(cluster: &TestCluster<'_>) -> Checked {
 pub(crate) async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
     readable::followers_are_readable(cluster).await?;
     let write = cluster.write_new_key().await?;
-    let missing = cluster.await_arrival(&cluster.followers(), &write, cluster.loss_deadline()).await?;
+    let missing = copies::missing_copies(cluster, slice::from_ref(&write)).await?;
     if missing.is_empty() {
         return Ok(());
     }
-    let got = format!("success, but the value never appeared on {}", list(&missing));
+    let got = format!("success, but the value never appeared on {}", list(missing.keys()));
     Err(Finding::suspected(cluster.describe(&write), got, "every follower must apply an acknowledged write"))
 }
 

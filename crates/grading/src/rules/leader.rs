@@ -2,6 +2,7 @@
 
 use labctl_core::model::NodeId;
 use labctl_run::systems::PlannedWrite;
+use labctl_run::visibility::Shown;
 
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
@@ -35,18 +36,21 @@ pub(super) async fn survives_overwrite(
     earlier: &PlannedWrite,
     failed: &PlannedWrite,
 ) -> Checked {
-    let start = cluster.now();
-    let deadline = cluster.arrival_deadline();
-    while cluster.holds(NodeId::Leader, failed).await == Ok(false)
-        && cluster.holds(NodeId::Leader, earlier).await == Ok(false)
-    {
-        if cluster.now() > deadline {
-            let sent = format!("{}, then a write to that key without a quorum", cluster.describe(earlier));
-            let rule = "the leader must keep an acknowledged value if a later write to its key fails";
-            return Err(Finding::suspected(sent, "a leader that has neither value", rule)
-                .hint("the leader undoes a failed write by deleting the key, instead of restoring its earlier value"));
-        }
-        cluster.pause_polling(start).await;
+    let answers = cluster.until_shown(&[NodeId::Leader], cluster.arrival_deadline(), |node| {
+        shows_either(cluster, node, [failed, earlier])
+    });
+    if !matches!(answers.await[&NodeId::Leader], Shown::No) {
+        return Ok(());
     }
-    Ok(())
+    let sent = format!("{}, then a write to that key without a quorum", cluster.describe(earlier));
+    let rule = "the leader must keep an acknowledged value if a later write to its key fails";
+    Err(Finding::suspected(sent, "a leader that has neither value", rule)
+        .hint("the leader undoes a failed write by deleting the key, instead of restoring its earlier value"))
+}
+
+async fn shows_either(cluster: &TestCluster<'_>, node: NodeId, [first, second]: [&PlannedWrite; 2]) -> Shown {
+    match cluster.shows(node, first).await {
+        Shown::No => cluster.shows(node, second).await,
+        answer => answer,
+    }
 }

@@ -9,7 +9,7 @@ use labctl_core::model::NodeId;
 use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
-use super::copies::{Shortfall, WAIT_LIMIT, await_copies, per_follower};
+use super::copies::{missing_copies, per_follower};
 use super::leader::WRITES;
 use super::readable::followers_are_readable;
 use crate::finding::{Checked, Finding};
@@ -41,16 +41,7 @@ pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<Pl
     for _ in 0..WRITES {
         writes.push(cluster.write_new_key().await?);
     }
-    let (followers, deadline) = (cluster.followers(), cluster.arrival_deadline());
-    let mut missing = BTreeMap::<NodeId, usize>::new();
-    for write in &writes {
-        for node in cluster.await_arrival(&followers, write, deadline).await? {
-            *missing.entry(node).or_default() += 1;
-        }
-    }
-    if !missing.is_empty() && cluster.is_decisive {
-        missing = lost_writes(cluster, &writes).await?;
-    }
+    let missing = missing_copies(cluster, &writes).await?;
     if missing.is_empty() {
         return Ok(writes);
     }
@@ -65,23 +56,6 @@ pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<Pl
     }
     let got = format!("writes that were not stored: {}", per_follower(&missing));
     Err(Finding::suspected(sent, got, RULE).hint(&cause_of_loss(cluster, &missing).await))
-}
-
-/// Waits for followers that are late, and returns the number of writes that each has lost.
-async fn lost_writes(cluster: &TestCluster<'_>, writes: &[PlannedWrite]) -> Checked<BTreeMap<NodeId, usize>> {
-    let Shortfall { lost, gaining, unreadable } = await_copies(cluster, writes, &[], cluster.now() + WAIT_LIMIT).await;
-    if !lost.is_empty() {
-        return Ok(lost);
-    }
-    if !unreadable.is_empty() {
-        return Err(Finding::NotJudged(format!("{} could no longer be read", list(&unreadable))));
-    }
-    // At W = 0, the writes overlap like those of the batch.
-    if !gaining.is_empty() && cluster.required_acks() > 0 {
-        let limit_s = WAIT_LIMIT.as_secs();
-        return Err(Finding::NotJudged(format!("writes were still arriving on {} after {limit_s} s", list(&gaining))));
-    }
-    Ok(lost)
 }
 
 /// `missing` has the number of writes that each follower did not store.
@@ -165,7 +139,7 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
 /// until the loss deadline while one of them has no value at all.
 async fn await_convergence(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked<Vec<NodeId>> {
     let loss_deadline = cluster.loss_deadline();
-    let mut divergent = cluster.missing_from(&cluster.followers(), write).await?;
+    let mut divergent = cluster.followers();
     loop {
         let before = values_on(cluster, &divergent, &write.key).await;
         let still_divergent = cluster.await_arrival(&divergent, write, cluster.arrival_deadline()).await?;
@@ -207,7 +181,7 @@ pub(crate) async fn own_copies(cluster: &TestCluster<'_>) -> Checked {
     }
     cluster.kill(&[NodeId::Leader]).await?;
     for node in followers {
-        if !cluster.session.holds(node, &write).await.unwrap_or(false) {
+        if !cluster.shows(node, &write).await.is_yes() {
             let sent = format!("a read of {} from {node}, before and after the leader was killed", write.key);
             return Err(Finding::suspected(
                 sent,

@@ -11,6 +11,7 @@ use futures_util::future::{join, join_all};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
+use labctl_run::visibility::Shown;
 use labctl_text::list;
 
 use crate::finding::{Checked, Finding};
@@ -98,18 +99,19 @@ async fn pairs_without_difference(cluster: &TestCluster<'_>) -> (BTreeSet<(NodeI
     (pairs.into_iter().map(|(a, b)| (nodes[a], nodes[b])).collect_btree(), closely_watched)
 }
 
-/// Polls a node until it has the write, a read fails, or the write is overdue.
+/// Polls a node until it has the write, or the write is overdue.
 async fn watch(cluster: &TestCluster<'_>, node: NodeId, write: &PlannedWrite) -> Reads {
     let deadline = cluster.now() + cluster.longest_delay() + SCHEDULING_MARGIN * 2;
     let mut reads = Reads::default();
     while cluster.now() < deadline {
         let sent_at = cluster.now();
-        let holds = cluster.holds(node, write).await;
+        let answer = cluster.shows(node, write).await;
         reads.slowest = reads.slowest.max(cluster.now() - sent_at);
-        match holds {
-            Ok(true) => return Reads { held_at: Some(cluster.now()), ..reads },
-            Ok(false) => reads.lacked_at = Some(sent_at),
-            Err(_) => break,
+        match answer {
+            Shown::Yes => return Reads { held_at: Some(cluster.now()), ..reads },
+            Shown::No => reads.lacked_at = Some(sent_at),
+            Shown::Failed(_) => {}
+            Shown::NoRequest => break,
         }
         cluster.clock.sleep(POLL.max(cluster.longest_delay() / 40)).await;
     }

@@ -1,15 +1,15 @@
 //! Waits for a cluster to form while its mapping is still unknown.
 
+use std::sync::Mutex;
+
 use tokio::time::{Instant, sleep};
 
 use super::error::Incomplete;
-use super::filters::ok_rule;
 use super::http::Http;
+use super::outcome::{Learner, Outcomes};
 use super::requests::{Requests, Search};
 use crate::probe::Trial;
-use crate::start::formation::{Attempt, FORMATION_LIMIT, Formation, NewNodes, NodeStates, RETRY_PAUSE};
-use labctl_core::model::NodeId;
-use labctl_systems::PlannedWrite;
+use crate::start::formation::{FORMATION_LIMIT, Formation, NodeStates, RETRY_PAUSE};
 
 /// Finds the requests of nodes that may still be loading, or looking for each other.
 pub(super) async fn find_requests(
@@ -40,7 +40,10 @@ pub(super) async fn find_requests(
 }
 
 pub(super) async fn form(trial: &Trial, http: &Http, requests: &Requests, formation: &Formation) {
-    formation.wait(&Unmapped { trial, http, requests }, &trial.experiment).await;
+    // The responses of nodes that are still forming are no basis for the mapping.
+    let outcomes = Mutex::new(Outcomes::new(&requests.responses));
+    let learner = Learner { http, requests, outcomes: &outcomes };
+    formation.wait(&learner, &trial.experiment, || restart_exited(trial, http)).await;
 }
 
 async fn restart_exited(trial: &Trial, http: &Http) -> NodeStates {
@@ -49,28 +52,4 @@ async fn restart_exited(trial: &Trial, http: &Http) -> NodeStates {
         http.client.redirect(&endpoints);
     }
     states
-}
-
-struct Unmapped<'a> {
-    trial: &'a Trial,
-    http: &'a Http,
-    requests: &'a Requests,
-}
-
-impl NewNodes for Unmapped<'_> {
-    async fn write(&self, write: &PlannedWrite) -> Attempt {
-        let Ok(response) = self.http.write(&self.requests.write, write).await else { return Attempt::Failed };
-        let earlier: Vec<_> = self.requests.responses.iter().map(|response| response.body.clone()).collect();
-        let reports_failure = ok_rule(&earlier, &response.body).is_some_and(|rule| rule.is_explicit);
-        if response.is_success() && !reports_failure { Attempt::Succeeded } else { Attempt::Failed }
-    }
-
-    async fn shows(&self, node: NodeId, write: &PlannedWrite, marker: &str) -> Option<bool> {
-        let response = self.http.read(node, self.requests.retrieval(node)?, write).await;
-        Some(response.is_ok_and(|found| found.body.to_string().contains(marker)))
-    }
-
-    async fn restart_exited(&self) -> NodeStates {
-        restart_exited(self.trial, self.http).await
-    }
 }

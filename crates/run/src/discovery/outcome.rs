@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-use futures_util::FutureExt as _;
-use futures_util::future::BoxFuture;
 use serde_json::Value;
 
 use super::filters::{ok_rule, success_flag};
@@ -12,9 +10,10 @@ use super::hints::Hints;
 use super::http::{Http, Response};
 use super::requests::Requests;
 use crate::mapping::Api;
-use crate::probe::observe::{Client, Reply};
+use crate::test_client::{ClusterState, Reply, TestClient};
+use crate::visibility::{Shown, Sought};
 use labctl_core::model::{NodeId, ignore_poison};
-use labctl_systems::PlannedWrite;
+use labctl_systems::{PlannedWrite, SessionError};
 
 /// What is known about the responses to writes.
 #[derive(Debug, Default)]
@@ -75,21 +74,22 @@ pub(super) struct Learner<'a> {
     pub(super) outcomes: &'a Mutex<Outcomes>,
 }
 
-impl Client for Learner<'_> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite, is_degraded: bool) -> BoxFuture<'a, Reply> {
-        let reply = self.http.write(&self.requests.write, write).map(move |response| match response {
+impl TestClient for Learner<'_> {
+    async fn send(&self, write: &PlannedWrite, state: ClusterState) -> Reply {
+        match self.http.write(&self.requests.write, write).await {
             Ok(response) => {
-                let is_success = ignore_poison(self.outcomes.lock()).record(&response, is_degraded);
-                Reply { is_success, text: response.to_string() }
+                let is_success = ignore_poison(self.outcomes.lock()).record(&response, state == ClusterState::Degraded);
+                Reply { is_success, is_final: false, text: response.to_string() }
             }
-            Err(error) => Reply { is_success: false, text: error.to_string() },
-        });
-        reply.boxed()
+            Err(error) => Reply { text: error.to_string(), ..Reply::default() },
+        }
     }
 
-    fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, bool> {
-        let Some(request) = self.requests.retrieval(node) else { return async { false }.boxed() };
-        let response = self.http.read(node, request, write);
-        response.map(|response| response.is_ok_and(|found| found.body.to_string().contains(&write.value))).boxed()
+    async fn shows(&self, node: NodeId, sought: Sought<'_>) -> Shown {
+        let Some(request) = self.requests.retrieval(node) else { return Shown::NoRequest };
+        match self.http.read(node, request, sought.write).await {
+            Ok(response) => response.body.to_string().contains(sought.text()).into(),
+            Err(error) => Shown::Failed(SessionError::new(node, &request.line, error.to_string())),
+        }
     }
 }

@@ -6,11 +6,12 @@ use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use super::observe::{
-    AtFullQuorum, AtSmallQuorum, LONG_DELAY_MS, Mapped, Reply, SPREAD_MS, at_full_quorum, at_small_quorum, experiments,
-    small_quorum, variant,
+    AtFullQuorum, AtSmallQuorum, LONG_DELAY_MS, SPREAD_MS, at_full_quorum, at_small_quorum, experiments, small_quorum,
+    variant,
 };
 use super::trial::{PriorStarts, Trial};
 use super::writes::Writes;
+use crate::test_client::Reply;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Followers, Hosting, Quorum};
@@ -97,9 +98,9 @@ pub async fn test_effects(
     let ([first, second], writes) = (experiments(experiment, sets_delay)?, Writes::default());
     let prior = PriorStarts::default();
     let trial = Trial::start(&prior, backend, name, &first, cancel).await?;
-    let small = trial.finish(at_small_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
+    let small = trial.finish(at_small_quorum(&trial, trial.session.as_ref(), &writes)).await??;
     let trial = Trial::start(&PriorStarts { has_started: true, ..prior }, backend, name, &second, cancel).await?;
-    let full = trial.finish(at_full_quorum(&trial, &Mapped(trial.session.as_ref()), &writes)).await??;
+    let full = trial.finish(at_full_quorum(&trial, trial.session.as_ref(), &writes)).await??;
     Ok(Effects::judge(experiment.followers, &small, &full, sets_delay))
 }
 
@@ -130,7 +131,7 @@ fn quorum(followers: Followers, small: &AtSmallQuorum, full: &AtFullQuorum) -> O
 }
 
 fn missed_quorum(followers: Followers, full: &AtFullQuorum) -> Option<(Verdict, String)> {
-    let ((running, Reply { is_success, text }), all) = (full.degraded.as_ref()?, followers.get());
+    let ((running, Reply { is_success, text, .. }), all) = (full.degraded.as_ref()?, followers.get());
     let observed = format!("a write at W = {all} with {running} of {all} followers running");
     Some(if *is_success {
         let advice =
@@ -173,7 +174,7 @@ mod tests {
 
     /// The verdicts for five followers. `fails_with` is the number of running followers at which W = 5 first fails.
     fn verdicts(two_are_enough: bool, fails_with: Option<u32>, [slow_ms, quick_ms]: [u64; 2]) -> Vec<Verdict> {
-        let reply = |is_success| Reply { is_success, text: String::new() };
+        let reply = |is_success| Reply { is_success, ..Reply::default() };
         let small = AtSmallQuorum {
             fastest: Ok(Some(Duration::from_millis(slow_ms))),
             replicates: true,

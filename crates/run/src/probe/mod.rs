@@ -10,6 +10,7 @@ use std::time::Duration;
 pub use self::effects::{Effect, Effects, Subject, Verdict, test_effects};
 pub use self::trial::{PriorStarts, Trial};
 use self::writes::planned;
+use crate::visibility::{Goal, Patience, Shown, Sought, shows, until_shown};
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeId, TimeSpan, WriteOutcome};
 use labctl_systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
@@ -56,12 +57,13 @@ pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock
         // whether replication works.
         return probed;
     }
-    if !is_readable(session, NodeId::Follower(0)).await {
-        return probed;
-    }
     let limit = experiment.network.longest_delay(experiment.followers.get()) + ARRIVAL_MARGIN;
-    match arrival(session, experiment, &first, limit, clock).await {
-        Some(follower) => probed.read_and_dump(session, follower, &first).await,
+    let patience = Patience { goal: Goal::Any, limit, poll: ARRIVAL_POLL };
+    let followers = NodeId::followers(experiment.followers);
+    let answers = until_shown(clock, followers, patience, |node| shows(session, node, Sought::value_of(&first))).await;
+    match answers.iter().find(|(_, answer)| !answer.is_pending()) {
+        Some((_, Shown::NoRequest)) => {}
+        Some((follower, _)) => probed.read_and_dump(session, *follower, &first).await,
         None => {
             probed.read_and_dump(session, NodeId::Follower(0), &first).await;
             let may_lack_path =
@@ -79,31 +81,6 @@ pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock
         }
     }
     probed
-}
-
-/// Whether the node supports dumps or reads.
-async fn is_readable(session: &dyn Session, node: NodeId) -> bool {
-    session.can_dump(node) || session.explain(ProbeStep::Read(node, KEY)).await.is_some()
-}
-
-/// Polls until a follower has the write, and returns that follower. Returns `None` after `limit`.
-async fn arrival(
-    session: &dyn Session,
-    experiment: &Experiment,
-    write: &PlannedWrite,
-    limit: Duration,
-    clock: &Clock,
-) -> Option<NodeId> {
-    let polls = limit.as_millis().div_ceil(ARRIVAL_POLL.as_millis());
-    for _ in 0..polls {
-        for follower in NodeId::followers(experiment.followers) {
-            if session.holds(follower, write).await.is_ok_and(|holds| holds) {
-                return Some(follower);
-            }
-        }
-        clock.sleep(ARRIVAL_POLL).await;
-    }
-    None
 }
 
 impl Probed {

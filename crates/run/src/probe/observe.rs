@@ -5,61 +5,23 @@
 
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, join_all};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::trial::Trial;
 use super::writes::Writes;
+use crate::test_client::{ClusterState, Reply, TestClient};
+use crate::visibility::{Goal, Patience, Shown, Sought, until_shown};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{Followers, NodeId, Quorum, uniform_ms};
-use labctl_systems::{PlannedWrite, ProbeStep, Session};
+use labctl_systems::PlannedWrite;
 
 pub(super) const LONG_DELAY_MS: u32 = 500;
 /// The width of each delay range. Some random number generators reject an empty range.
 pub(super) const SPREAD_MS: u32 = 10;
 /// The number of timed writes. Only the fastest counts, because load can only add latency.
 const SAMPLES: usize = 3;
-const ARRIVAL_LIMIT: Duration = Duration::from_secs(4);
-const ARRIVAL_POLL: Duration = Duration::from_millis(25);
-
-/// Sends the requests of the experiments.
-pub(crate) trait Client: Sync {
-    /// Sends a write. `is_degraded` means that some followers have been stopped.
-    fn write<'a>(&'a self, write: &'a PlannedWrite, is_degraded: bool) -> BoxFuture<'a, Reply>;
-
-    fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, bool>;
-}
-
-/// The response to a write.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Reply {
-    pub(crate) is_success: bool,
-    /// The status and the start of the body, or the error.
-    pub(crate) text: String,
-}
-
-/// Sends requests as a system's mapping defines them.
-pub(super) struct Mapped<'a>(pub(super) &'a dyn Session);
-
-impl Client for Mapped<'_> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite, _: bool) -> BoxFuture<'a, Reply> {
-        let reply = async move {
-            let Some(step) = self.0.explain(ProbeStep::Write(write)).await else {
-                return Reply { is_success: false, text: "the system does not describe its responses".to_owned() };
-            };
-            let is_success = step.result.is_ok();
-            let text = step.status.map(|status| format!("{status} {}", step.answer));
-            Reply { is_success, text: text.or(step.result.err()).unwrap_or_default() }
-        };
-        reply.boxed()
-    }
-
-    fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, bool> {
-        self.0.holds(node, write).map(|holds| holds.unwrap_or(false)).boxed()
-    }
-}
+const ARRIVAL: Patience = Patience { goal: Goal::Any, limit: Duration::from_secs(4), poll: Duration::from_millis(25) };
 
 /// The W of the first experiment. Where possible it is 2, because a leader that counts itself may not replicate at W = 1.
 pub(super) fn small_quorum(followers: Followers) -> u32 {
@@ -110,11 +72,14 @@ pub(crate) struct AtFullQuorum {
 }
 
 /// Sends a write that should succeed, and returns its start time. A second attempt allows for a busy machine.
-async fn write_healthy(client: &dyn Client, writes: &Writes) -> Result<(PlannedWrite, Instant), String> {
+async fn write_healthy(
+    client: &(impl TestClient + ?Sized),
+    writes: &Writes,
+) -> Result<(PlannedWrite, Instant), String> {
     let mut failure = String::new();
     for _ in 0..2 {
         let (write, start) = (writes.next(), Instant::now());
-        match client.write(&write, false).await {
+        match client.send(&write, ClusterState::Healthy).await {
             Reply { is_success: true, .. } => return Ok((write, start)),
             Reply { text, .. } => failure = text,
         }
@@ -122,21 +87,9 @@ async fn write_healthy(client: &dyn Client, writes: &Writes) -> Result<(PlannedW
     Err(failure)
 }
 
-/// Polls until any follower has the write.
-async fn arrives(client: &dyn Client, followers: Followers, write: &PlannedWrite) -> bool {
-    let deadline = Instant::now() + ARRIVAL_LIMIT;
-    while Instant::now() < deadline {
-        if join_all(NodeId::followers(followers).map(|node| client.holds(node, write))).await.contains(&true) {
-            return true;
-        }
-        sleep(ARRIVAL_POLL).await;
-    }
-    false
-}
-
 pub(crate) async fn at_small_quorum(
     trial: &Trial,
-    client: &dyn Client,
+    client: &(impl TestClient + ?Sized),
     writes: &Writes,
 ) -> Result<AtSmallQuorum, ClusterError> {
     let (mut times, mut replicates) = (Vec::new(), false);
@@ -146,7 +99,10 @@ pub(crate) async fn at_small_quorum(
             Err(failure) => return Ok(AtSmallQuorum { fastest: Err(failure), replicates, degraded: None }),
         };
         let latency = start.elapsed();
-        let has_arrived = arrives(client, trial.followers, &write).await;
+        let followers = NodeId::followers(trial.followers);
+        let answers =
+            until_shown(&trial.clock, followers, ARRIVAL, |node| client.shows(node, Sought::value_of(&write))).await;
+        let has_arrived = answers.values().any(Shown::is_yes);
         replicates |= has_arrived;
         if latency >= Duration::from_millis(LONG_DELAY_MS.into()) {
             times.push(latency);
@@ -162,9 +118,9 @@ pub(crate) async fn at_small_quorum(
     let mut degraded = None;
     if small < all {
         trial.kill(small..all).await?;
-        let mut reply = client.write(&writes.next(), true).await;
+        let mut reply = client.send(&writes.next(), ClusterState::Degraded).await;
         if !reply.is_success {
-            reply = client.write(&writes.next(), true).await;
+            reply = client.send(&writes.next(), ClusterState::Degraded).await;
         }
         degraded = Some(reply);
     }
@@ -173,7 +129,7 @@ pub(crate) async fn at_small_quorum(
 
 pub(crate) async fn at_full_quorum(
     trial: &Trial,
-    client: &dyn Client,
+    client: &(impl TestClient + ?Sized),
     writes: &Writes,
 ) -> Result<AtFullQuorum, ClusterError> {
     let mut fastest = Duration::MAX;
@@ -190,7 +146,7 @@ pub(crate) async fn at_full_quorum(
         }
         trial.kill(remaining..running).await?;
         running = remaining;
-        let (_, reply) = degraded.insert((running, client.write(&writes.next(), true).await));
+        let (_, reply) = degraded.insert((running, client.send(&writes.next(), ClusterState::Degraded).await));
         if !reply.is_success {
             break;
         }

@@ -79,8 +79,7 @@ impl Trial {
     async fn await_write_at_one(&self) -> anyhow::Result<()> {
         let session =
             self.system.connect(&self.endpoints().await?, &self.experiment, Quorum::constant(1), self.clock)?;
-        let nodes = Starting { session: session.as_ref(), ..self.starting() };
-        self.cancel.run_until_cancelled(Formation::default().wait(&nodes, &self.experiment)).await;
+        Starting { session: session.as_ref(), ..self.starting() }.await_formation(&Formation::default()).await;
         // A leader with one counter for all writes would count a late acknowledgement towards the impossible W.
         self.cancel.run_until_cancelled(await_replication(&self.experiment)).await;
         // A node with a restart policy may have a new address.

@@ -12,16 +12,16 @@ use std::time::Instant;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use self::formation::{Attempt, FORMATION_LIMIT, Formation, NewNodes, NodeStates, RETRY_PAUSE};
+use self::formation::{FORMATION_LIMIT, Formation, NodeStates, RETRY_PAUSE};
 use crate::load::await_ready;
-use crate::load::unmeasured::{accepts_unmeasured_writes, send_unmeasured};
+use crate::load::unmeasured::accepts_unmeasured_writes;
 use crate::machine;
 use crate::nodes::{SharedCluster, end_of_a_node, explain};
 use crate::sources::Phase;
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::Experiment;
-use labctl_core::model::{Endpoints, NodeId, WriteOutcome};
-use labctl_systems::{Clock, PlannedWrite, Session, SessionError, System};
+use labctl_core::model::Endpoints;
+use labctl_systems::{Clock, Session, SessionError, System};
 
 /// The context of an error about nodes that kept running, but did not become ready.
 #[derive(Debug, Clone, Copy, Default)]
@@ -149,36 +149,17 @@ impl Starting<'_> {
     /// Waits until a user's nodes have found each other. Other systems report that themselves.
     pub(crate) async fn form(self, formation: &Formation) {
         if accepts_unmeasured_writes(self.system, self.experiment) {
-            self.cancel.run_until_cancelled(formation.wait(&self, self.experiment)).await;
-        }
-    }
-}
-
-impl NewNodes for Starting<'_> {
-    async fn write(&self, write: &PlannedWrite) -> Attempt {
-        let response = send_unmeasured(self.session, write).await;
-        if response.outcome == WriteOutcome::Ok {
-            Attempt::Succeeded
-        } else if matches!(response.http_status, Some(404 | 405 | 501)) || self.session.failure().is_some() {
-            Attempt::Unsupported
-        } else {
-            Attempt::Failed
+            self.await_formation(formation).await;
         }
     }
 
-    async fn shows(&self, node: NodeId, write: &PlannedWrite, marker: &str) -> Option<bool> {
-        // The dump comes first, because an adapter need not support reads unless the experiment makes some.
-        let can_dump = self.session.can_dump(node);
-        if can_dump && let Ok(dump) = self.session.dump(node).await {
-            return Some(dump.store.values().any(|value| value.contains(marker)));
-        }
-        if !self.system.capabilities().reads {
-            return if can_dump { Some(false) } else { None };
-        }
-        Some(matches!(self.session.read(node, &write.key).await, Ok(Some(found)) if found.value.contains(marker)))
+    pub(crate) async fn await_formation(self, formation: &Formation) {
+        let wait = formation.wait(self.session, self.experiment, || self.restart_exited());
+        self.cancel.run_until_cancelled(wait).await;
     }
 
-    async fn restart_exited(&self) -> NodeStates {
+    /// Starts the nodes that have exited again, if they have a restart policy.
+    pub(crate) async fn restart_exited(self) -> NodeStates {
         match self.restart().await {
             Ok(true) if self.ready().await.is_ok() => NodeStates::Restarted,
             Ok(true) | Err(ClusterError::Node { .. }) => NodeStates::Crashed,

@@ -239,6 +239,10 @@ impl Session for AdapterSession {
         self.read_node(Purpose::Reads, node, key).boxed()
     }
 
+    fn can_read(&self) -> bool {
+        self.settings.reads
+    }
+
     fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
         Some(Box::new(WorkloadClient(self)))
     }

@@ -178,6 +178,10 @@ impl Session for HttpSession {
         dump.boxed()
     }
 
+    fn can_read(&self) -> bool {
+        self.settings.read.is_some()
+    }
+
     fn can_dump(&self, node: NodeId) -> bool {
         self.dump_rules(node).is_some_and(|(_, exchange)| exchange.is_some() || self.settings.read.is_some())
     }

@@ -11,38 +11,20 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep_until};
 
 use crate::load::unmeasured::UnmeasuredWrites;
+use crate::test_client::{ClusterState, Reply, TestClient};
+use crate::visibility::{Goal, Patience, Shown, Sought, until_shown};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeId, ignore_poison};
-use labctl_systems::PlannedWrite;
+use labctl_systems::Clock;
 
 pub(crate) const FORMATION_LIMIT: Duration = Duration::from_secs(15);
 /// The pause after a failed write. After a successful one, it follows the longest delay, so that writes do not queue up.
 pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(400);
 const ARRIVAL_POLL: Duration = Duration::from_millis(50);
-
-/// Access to nodes that have just started.
-pub(crate) trait NewNodes {
-    async fn write(&self, write: &PlannedWrite) -> Attempt;
-
-    /// Whether the node's value for the key of `write` contains `marker`. `None` if no request can read this node.
-    async fn shows(&self, node: NodeId, write: &PlannedWrite, marker: &str) -> Option<bool>;
-
-    /// Starts the nodes that have exited again, if they have a restart policy.
-    async fn restart_exited(&self) -> NodeStates;
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Attempt {
-    Succeeded,
-    Failed,
-    /// The request itself is wrong, so waiting cannot help.
-    Unsupported,
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NodeStates {
@@ -79,8 +61,13 @@ struct Shortfalls {
 }
 
 impl Formation {
-    /// Waits for a cluster at the experiment's first W.
-    pub(crate) async fn wait(&self, nodes: &impl NewNodes, experiment: &Experiment) {
+    /// Waits for a cluster at the experiment's first W. `restart_exited` applies the nodes' restart policies.
+    pub(crate) async fn wait<F: Future<Output = NodeStates>>(
+        &self,
+        client: &(impl TestClient + ?Sized),
+        experiment: &Experiment,
+        restart_exited: impl Fn() -> F,
+    ) {
         let quorum = experiment.quorums.first().map_or(1, |quorum| quorum.get());
         let longest_delay = experiment.network.longest_delay(experiment.followers.get());
         let writes = UnmeasuredWrites::new();
@@ -93,27 +80,28 @@ impl Formation {
                 return;
             }
             let elapsed = start.elapsed();
-            let has_succeeded = match nodes.write(&write).await {
-                Attempt::Succeeded => true,
-                Attempt::Failed => false,
-                Attempt::Unsupported => return,
-            };
+            let Reply { is_success: has_succeeded, is_final, .. } = client.send(&write, ClusterState::Forming).await;
+            if is_final {
+                return;
+            }
             if has_succeeded && pending.awaits_successful_write && number > 0 {
                 self.record_warm_up(elapsed);
             }
             pending.awaits_successful_write &= !has_succeeded;
             let pause = if has_succeeded { longest_delay + RETRY_PAUSE } else { RETRY_PAUSE };
             let end = deadline.min(Instant::now() + pause);
-            if poll_followers(nodes, &mut pending, &write, &writes.marker, end).await {
-                ignore_poison(self.0.lock()).has_replicated = true;
-            }
+            let sought = Sought::series_of(&write, &writes.marker);
+            let patience = Patience { goal: Goal::All, limit: end - Instant::now(), poll: ARRIVAL_POLL };
+            let followers = pending.followers.clone();
+            let answers = until_shown(&Clock::at_zero(), followers, patience, |node| client.shows(node, sought)).await;
+            ignore_poison(self.0.lock()).has_replicated |= answers.values().any(Shown::is_yes);
+            pending.followers.retain(|node| answers[node].is_pending());
             // If even the leader does not show a successful write, reads are no evidence.
-            if pending.is_empty()
-                || has_succeeded && nodes.shows(NodeId::Leader, &write, &writes.marker).await == Some(false)
-            {
+            if pending.is_empty() || has_succeeded && client.shows(NodeId::Leader, sought).await.is_pending() {
                 return;
             }
-            match nodes.restart_exited().await {
+            sleep_until(end).await;
+            match restart_exited().await {
                 NodeStates::Running if Instant::now() >= deadline => return self.record_timeout(pending, quorum),
                 NodeStates::Running => {}
                 NodeStates::Restarted => {
@@ -165,26 +153,5 @@ impl Formation {
         if pending.awaits_successful_write {
             known.failing_quorum = Some(known.failing_quorum.map_or(quorum, |failing| failing.min(quorum)));
         }
-    }
-}
-
-/// Reads the pending followers until nothing is pending, or until `end`. Returns whether any showed the write.
-async fn poll_followers(
-    nodes: &impl NewNodes,
-    pending: &mut Pending,
-    write: &PlannedWrite,
-    marker: &str,
-    end: Instant,
-) -> bool {
-    let mut has_shown = false;
-    loop {
-        let shown = join_all(pending.followers.iter().map(|node| nodes.shows(*node, write, marker))).await;
-        has_shown |= shown.contains(&Some(true));
-        let mut shown = shown.into_iter();
-        pending.followers.retain(|_| shown.next() == Some(Some(false)));
-        if pending.is_empty() || Instant::now() >= end {
-            return has_shown;
-        }
-        sleep(ARRIVAL_POLL).await;
     }
 }

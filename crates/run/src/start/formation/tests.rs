@@ -2,6 +2,7 @@ use std::cell::{Cell, RefCell};
 
 use super::*;
 use labctl_core::model::Quorum;
+use labctl_systems::PlannedWrite;
 
 const NEVER: u64 = u64::MAX;
 
@@ -34,26 +35,22 @@ impl Nodes {
     /// The whole seconds for which `formation` waits.
     async fn wait_s(&self, formation: &Formation) -> u64 {
         let quorums = vec![Quorum::try_from(self.quorum as i64).unwrap()];
-        formation.wait(self, &Experiment { quorums, ..Experiment::default() }).await;
+        formation.wait(self, &Experiment { quorums, ..Experiment::default() }, async || self.state).await;
         self.start.elapsed().as_secs()
     }
 }
 
-impl NewNodes for Nodes {
-    async fn write(&self, _: &PlannedWrite) -> Attempt {
+impl TestClient for Nodes {
+    async fn send(&self, _: &PlannedWrite, _: ClusterState) -> Reply {
         self.writes.set(self.writes.get() + 1);
         let known = (0..5).filter(|index| self.start.elapsed().as_secs() >= self.known_from_s[*index as usize]);
         let mut stored = self.stored.borrow_mut();
         stored.extend(known.map(NodeId::Follower).chain([NodeId::Leader]));
-        if stored.len() > self.quorum { Attempt::Succeeded } else { Attempt::Failed }
+        Reply { is_success: stored.len() > self.quorum, ..Reply::default() }
     }
 
-    async fn shows(&self, node: NodeId, _: &PlannedWrite, _: &str) -> Option<bool> {
-        if self.is_readable { Some(self.stored.borrow().contains(&node)) } else { None }
-    }
-
-    async fn restart_exited(&self) -> NodeStates {
-        self.state
+    async fn shows(&self, node: NodeId, _: Sought<'_>) -> Shown {
+        if self.is_readable { self.stored.borrow().contains(&node).into() } else { Shown::NoRequest }
     }
 }
 
@@ -117,7 +114,7 @@ async fn an_impossible_quorum_awaits_one_success_and_no_follower() {
     let experiment = Experiment { quorums: vec![Quorum::constant(6)], ..Experiment::default() };
     for (first_known_s, expected_s) in [(0, 0), (4, 4), (NEVER, 15)] {
         let nodes = Nodes::new(1, [first_known_s, NEVER, NEVER, NEVER, NEVER]);
-        Formation::default().wait(&nodes, &experiment).await;
+        Formation::default().wait(&nodes, &experiment, async || nodes.state).await;
         assert_eq!(nodes.start.elapsed().as_secs(), expected_s);
     }
 }
