@@ -8,7 +8,7 @@ use labctl_run::systems::PlannedWrite;
 use labctl_text::list;
 
 use super::leader::survives_overwrite;
-use super::refusals::{QUICK_RESPONSE, Reaction, SILENCE_BOUND, rejects_writes, try_write};
+use super::refusals::{QUICK_RESPONSE, Reaction, SILENCE_BOUND, keeps_running, rejects_writes, try_write};
 use super::stored::WRITERS;
 use super::waiting::{TRIALS, without_waiting};
 use crate::finding::{Checked, Finding};
@@ -94,8 +94,10 @@ pub(crate) async fn not_early(cluster: &TestCluster<'_>, end: End) -> Checked {
     let patience = if is_patient { SILENCE_BOUND } else { Duration::ZERO };
     cluster.control_write().await?;
     cluster.while_paused(&paused, rejected_without(cluster, &paused, patience)).await?;
-    allow_rejoining(cluster, &paused).await;
-    Ok(())
+    if allow_rejoining(cluster, &paused).await {
+        return Ok(());
+    }
+    keeps_running(cluster).await.map_err(|finding| finding.in_state(&format!("with {} paused", list(&paused))))
 }
 
 async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId], patience: Duration) -> Checked {
@@ -134,19 +136,21 @@ async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
     Ok(())
 }
 
-/// Gives the leader a moment to replicate to `nodes` again, so that the next step can use the same cluster.
-async fn allow_rejoining(cluster: &TestCluster<'_>, nodes: &[NodeId]) {
+/// Gives the leader a moment to replicate to `nodes` again, so that the next step can use the same cluster. Returns
+/// whether it has done so.
+async fn allow_rejoining(cluster: &TestCluster<'_>, nodes: &[NodeId]) -> bool {
     let deadline = cluster.now() + BRIEF_RECOVERY;
     while cluster.now() < deadline {
         let write = cluster.new_write();
         if cluster.write_once(&write).await.is_ok() {
             let missing = cluster.await_arrival(nodes, &write, cluster.now() + cluster.longest_delay()).await;
             if missing.is_ok_and(|missing| missing.is_empty()) {
-                return;
+                return true;
             }
         }
         cluster.clock.sleep(RECOVERY_POLL).await;
     }
+    false
 }
 
 /// Writes while the `absent` followers cannot respond, until the successes or the failures clearly predominate.

@@ -127,14 +127,20 @@ async fn require_refusal(cluster: &TestCluster<'_>, reaction: Reaction, rule: &s
         Reaction::Success(success) => {
             Err(Finding::proven(cluster.describe(&success.write), &success.response, rule).hint(success.cause(cause)))
         }
-        Reaction::NoResponse if cluster.power.has_leader_exited(true).await => {
-            let sent = format!("a write at W = {}", cluster.quorum);
-            let rule = "the leader must reject a write that has no quorum, and keep running";
-            Err(Finding::suspected(sent, "no response, because the leader exited", rule)
-                .hint("the leader does not catch the error that a missed quorum raises"))
-        }
-        Reaction::Rejection | Reaction::NoResponse => Ok(()),
+        Reaction::NoResponse => keeps_running(cluster).await,
+        Reaction::Rejection => Ok(()),
     }
+}
+
+/// Call this after a write without a quorum, if the leader no longer responds.
+pub(super) async fn keeps_running(cluster: &TestCluster<'_>) -> Checked {
+    if !cluster.power.has_leader_exited(true).await {
+        return Ok(());
+    }
+    let sent = format!("a write at W = {}", cluster.quorum);
+    let rule = "the leader must reject a write that has no quorum, and keep running";
+    Err(Finding::suspected(sent, "no response, because the leader exited", rule)
+        .hint("the leader does not catch the error that a missed quorum raises"))
 }
 
 /// A leader may listen for a moment before it checks W and exits.
