@@ -69,6 +69,7 @@ pub(super) struct MeasuredNodes<'a> {
     pub(super) plan: &'a Plan,
     /// The version that was measured.
     pub(super) sources: &'a Sources,
+    pub(super) has_lost_writes: bool,
     /// The Compose file from which `config` was discovered.
     pub(super) compose_file: Option<&'a Path>,
     pub(super) backend: Option<BackendChoice>,
@@ -92,6 +93,9 @@ impl MeasuredNodes<'_> {
             Some(file) => grader.lab(&assignment, file).await?,
             None => assignment.candidate(None, None)?,
         };
+        if self.has_lost_writes {
+            candidate.record_loss();
+        }
         let grade = grader.grade(&candidate, self.sources, jobs(parallel)).await?;
         if cancel.is_cancelled() {
             return Err(ClusterError::Interrupted.into());

@@ -1,9 +1,10 @@
-//! Shows that labctl is still working, because users and CI systems take a silence for a hang.
+//! Shows that labctl is still working, and what it waits for, because users and CI systems take a silence for a hang.
 
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
+use labctl_run::waits;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
@@ -42,7 +43,7 @@ async fn count_seconds(counter: ProgressBar) {
     let start = Instant::now();
     loop {
         sleep(TICK).await;
-        counter.set_message(format!("labctl: still working after {} s", start.elapsed().as_secs()));
+        counter.set_message(format!("labctl: {}", status(start).join("\n  ")));
     }
 }
 
@@ -52,7 +53,13 @@ async fn break_silences() {
         let silence = last_printed().unwrap_or(start).elapsed();
         match MAX_SILENCE.checked_sub(silence) {
             Some(remaining) => sleep(remaining).await,
-            None => note!("still working after {} s", start.elapsed().as_secs()),
+            None => note!("{}", status(start).join("; ")),
         }
     }
+}
+
+fn status(start: Instant) -> Vec<String> {
+    let mut parts = vec![format!("still working after {} s", start.elapsed().as_secs())];
+    parts.extend(waits::current());
+    parts
 }

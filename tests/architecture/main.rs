@@ -17,7 +17,7 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
         "crates/core/src",
         &["collections", "paths", "platform", "programs", "suggestion", "output", "input", "model", "config", "data"],
     ),
-    ("crates/run/src", &["load", "sim"]),
+    ("crates/run/src", &["visibility", "waits", "load", "sim"]),
     ("src", &["cli", "container", "terminal", "exit", "analysis", "lab", "commands"]),
 ];
 

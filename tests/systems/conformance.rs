@@ -389,3 +389,12 @@ fn invalid_arguments_are_rejected_before_any_node_starts() {
         assert!(ended.code == Some(2) && ended.stderr.contains(expected), "{ended:?}");
     }
 }
+
+#[test]
+#[ignore = "needs python"]
+fn a_leader_may_listen_before_it_has_its_routes() {
+    let lab = Lab::new(CONFIG);
+    submit(&lab, "", "late-routes");
+    let ended = conformance(&lab, "--only read-after-write");
+    assert!(ended.code == Some(0) && !ended.stderr.contains("attempt 2"), "{ended:?}");
+}

@@ -9,10 +9,13 @@ lists-late    The leader lists a message only when it responds.
 waking        The leader rejects every write in its first 2 s.
 resets-count  The leader has one count of acknowledgements, which each write resets. Only its last follower has a delay.
 capped        The leader lowers W to the number of followers.
+gap-status    A follower responds with status 503 while it has a gap.
+keeps-file    A node starts with the messages that the leader of an earlier cluster wrote to a file.
 lazy          The leader replicates nothing at W = 0.
 """
 
 import itertools
+import pathlib
 import queue
 import sys
 import threading
@@ -29,6 +32,9 @@ acknowledged = dict.fromkeys(FOLLOWERS, 0)
 pending = queue.Queue()
 completed = []
 STARTED = time.monotonic()
+FILE = pathlib.Path("messages")
+if "keeps-file" in MODES and FILE.exists():
+    messages.update(enumerate(FILE.read_text().split()))
 
 
 def store(entry):
@@ -87,13 +93,16 @@ def write(message, quorum):
         return 503
     has_quorum = append(message, min(quorum, len(FOLLOWERS)) if "capped" in MODES else quorum)
     completed.append(message)
+    if "keeps-file" in MODES:
+        FILE.write_text(" ".join(completed))
     return 200 if has_quorum else 503
 
 
 def answer(request):
     if request.method == "GET":
         with changed:
-            return 200, visible()
+            has_gap = len(visible()) < len(messages)
+            return (503 if has_gap and "gap-status" in MODES else 200), visible()
     if lab.LEADER:
         return write(request.body["message"], int(request.body["w"])), {}
     if "queues" in MODES:

@@ -156,3 +156,23 @@ fn a_log_is_not_tested_for_keys() {
     assert!(printed.contains("not readable") && !printed.contains("not received"), "{printed}");
     assert!(!printed.contains("overwritten"), "{printed}");
 }
+
+#[test]
+#[ignore = "needs python"]
+fn a_follower_may_fail_its_reads_while_it_has_a_gap() {
+    let lab = log("gap-status");
+    let config = lab.read("experiments.toml").replace("[1]", "[0, 1]").replace("= 20", "= 200");
+    fs::write(lab.path("experiments.toml"), config).unwrap();
+    let ended = conformance(&lab, "--only replication");
+    assert!(ended.code == Some(0) && !ended.stderr.contains("attempt 2"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
+fn only_a_log_that_starts_empty_can_fail() {
+    let lab = log("keeps-file,capped");
+    assert_eq!(conformance(&lab, "--only read-after-write").code, Some(0));
+    let ended = conformance(&lab, "--only impossible-quorum");
+    assert!(ended.code == Some(4) && ended.stdout.contains("{folder}"), "{ended:?}");
+    assert_eq!(conformance(&log("capped"), "--only impossible-quorum").code, Some(1));
+}

@@ -36,6 +36,7 @@ mod logs;
 mod machine;
 mod marks;
 mod mongodb;
+mod overlapping_waits;
 mod own_node_page;
 mod platforms;
 mod polling;

@@ -5,6 +5,7 @@ import itertools
 import os
 import pathlib
 import select
+import socket
 import sys
 import threading
 import time
@@ -132,6 +133,12 @@ if "slow-start" in MODES:
     replaced["answer"] = lambda request, answer=honest.answer, ready=time.monotonic() + 5: (
         (503, {"detail": "starting"}) if request.method == "PUT" and time.monotonic() < ready else answer(request)
     )
+if "late-routes" in MODES:
+    replaced["answer"] = lambda request, answer=honest.answer, ready=time.monotonic() + 3: (
+        (404, {"detail": "Not Found"}) if time.monotonic() < ready else answer(request)
+    )
+if "one-port" in MODES and lab.LEADER:
+    metrics = socket.create_server(("127.0.0.1", int(os.environ["METRICS_PORT"])))
 if "caps-w" in MODES:
     replaced["QUORUM"] = min(QUORUM, len(FOLLOWERS))
 if "exits" in MODES and QUORUM > len(FOLLOWERS):

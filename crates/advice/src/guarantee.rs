@@ -1,8 +1,8 @@
 //! Why an experiment's configuration guarantees no durability.
 
 use labctl_core::config::{Experiment, Fault};
+use labctl_core::model::LinkOrder;
 use labctl_core::model::store::StoreModel;
-use labctl_core::model::{LinkOrder, SystemName};
 use labctl_metrics::guaranteed_from;
 use labctl_systems::documented_guarantee;
 
@@ -15,7 +15,7 @@ pub(crate) fn missing(experiment: &Experiment) -> Option<&'static str> {
         None
     } else if experiment.link_order() != LinkOrder::Ordered {
         Some(OUT_OF_ORDER)
-    } else if is_labnode(experiment) {
+    } else if experiment.system.is_built_in() {
         Some("A delay can exceed replication_timeout_s, so a follower can miss a write and no W guarantees durability.")
     } else {
         Some("No W is known to guarantee durability for this system with these settings.")
@@ -25,9 +25,9 @@ pub(crate) fn missing(experiment: &Experiment) -> Option<&'static str> {
 /// Like [`missing`], for an experiment that has not run, so that the effect of its faults and reads is unknown.
 /// If a `store` replaces labnode, only independent links and a follower that exits remove the guarantee.
 pub(crate) fn missing_before_run(experiment: &Experiment, store: Option<&StoreModel>) -> Option<&'static str> {
-    let has_labnode_rules = is_labnode(experiment) && store.is_none();
+    let has_labnode_rules = experiment.system.is_built_in() && store.is_none();
     let reason = match store {
-        Some(_) if is_labnode(experiment) && experiment.link_order() == LinkOrder::Ordered => None,
+        Some(_) if experiment.system.is_built_in() && experiment.link_order() == LinkOrder::Ordered => None,
         _ => missing(experiment),
     };
     match reason {
@@ -48,8 +48,4 @@ fn can_remove_copies(fault: &Fault, has_labnode_rules: bool) -> bool {
     } else {
         has_labnode_rules
     }
-}
-
-fn is_labnode(experiment: &Experiment) -> bool {
-    experiment.system.kind.as_str() == SystemName::LABNODE
 }

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 use anyhow::{Context, ensure};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Marking, Network, SystemConfig};
-use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, SystemName, uniform_ms};
+use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, uniform_ms};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Leftover, find_lab};
 use labctl_run::start::formation::Formation;
@@ -54,9 +54,40 @@ pub struct Candidate {
 }
 
 impl Candidate {
+    /// The nodes of an experiment that has just been measured, for its integration tests.
+    pub(crate) fn for_tests(
+        name: &ExperimentName,
+        experiment: Experiment,
+        long_delay: Distribution,
+        formation: Formation,
+    ) -> Self {
+        Self { long_delay: Some(long_delay), formation, ..Self::new(name.clone(), experiment) }
+    }
+
+    fn new(name: ExperimentName, experiment: Experiment) -> Self {
+        Self {
+            label: name.to_string(),
+            command: String::new(),
+            name,
+            experiment,
+            long_delay: None,
+            marking: Marking::default(),
+            obstacle: None,
+            notes: Vec::new(),
+            discovered: Vec::new(),
+            leftover: Mutex::default(),
+            formation: Formation::default(),
+        }
+    }
+
+    /// Records that a run of this command has lost writes, so that one more loss confirms it.
+    pub fn record_loss(&self) {
+        self.formation.record_loss();
+    }
+
     /// Whether the checks run labnode instead of a user's code.
     pub fn is_built_in(&self) -> bool {
-        self.obstacle.is_none() && self.experiment.system.kind.as_str() == SystemName::LABNODE
+        self.obstacle.is_none() && self.experiment.system.is_built_in()
     }
 
     pub(crate) const fn is_discovered(&self) -> bool {
@@ -122,15 +153,9 @@ impl Assignment<'_> {
         Ok(Candidate {
             label: self.label.to_owned(),
             command: self.command(folder, mapping).to_string(),
-            name: self.name.clone(),
             long_delay: shorten_delay(&mut experiment.network)?,
-            experiment,
             marking: self.config.marking.clone(),
-            obstacle: None,
-            notes: Vec::new(),
-            discovered: Vec::new(),
-            leftover: Mutex::default(),
-            formation: Formation::default(),
+            ..Candidate::new(self.name.clone(), experiment)
         })
     }
 

@@ -11,7 +11,7 @@
 //! followers counts itself as an acknowledgement.
 //!
 //! 1. `grader/run.rs` plans one step for each W. `grader/lane.rs` starts the nodes at W = 1, and runs the parts that
-//!    `checks.rs` lists for `not-early`.
+//!    `checks/mod.rs` lists for `not-early`.
 //! 2. The first part, `not_early` in `rules/quorum.rs`, sends a control write. Without one, a leader that rejects every
 //!    write would pass.
 //! 3. It pauses all five followers, so that only W - 1 can respond, and sends another write. A correct leader waits
@@ -27,7 +27,6 @@
 //!
 //! This crate is internal to labctl, and its interface may change in any release.
 
-mod assignment_tests;
 mod candidate;
 mod checks;
 mod class;
@@ -47,12 +46,12 @@ mod saved_grade;
 mod schedule;
 mod setup;
 mod startup;
+mod step_status;
 mod test_cluster;
 mod test_results;
 mod verdict;
 mod version;
 
-pub use assignment_tests::AssignmentTests;
 pub use candidate::{Assignment, Candidate};
 pub use checks::{CHECKS, Check, CheckedQuorum};
 pub use class::{Class, ClassOptions, Roster, STOPS_WITH_PARENT};
@@ -60,7 +59,7 @@ pub use feedback::Issue;
 pub use formats::{GradeFiles, OUTPUTS, OutputFile, OutputFormat};
 pub use grade::Grade;
 pub use grader::Grader;
-pub use integration::has_integration_tests;
+pub use grader::integration::{AssignmentTests, has_integration_tests};
 pub use setup::Setup;
 pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};

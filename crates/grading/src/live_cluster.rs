@@ -22,9 +22,12 @@ use tokio_util::sync::CancellationToken;
 use crate::finding::{Checked, Finding};
 use crate::rules::{Observed, Part};
 use crate::startup::{is_port_conflict, truncate_lines};
+use crate::step_status::{CHECKING, StepStatus};
 use crate::test_cluster::{NodeControl, TestCluster};
 
 const CHECK_TIMEOUT: Duration = Duration::from_mins(2);
+const EARLIER_MESSAGES: &str = "the log started with the messages of an earlier cluster, which may have caused a failure; \
+    keep each node's files in `{folder}`, which is new for each start";
 
 pub(crate) struct LiveCluster {
     experiment: Experiment,
@@ -41,6 +44,8 @@ pub(crate) struct LiveCluster {
     pub(crate) observed: Observed,
     /// Whether the nodes served discovery or a workload first. That may have damaged them, so only a pass counts.
     pub(crate) is_used: bool,
+    /// Whether a log started with the messages of an earlier cluster, among which labctl may have left a gap.
+    has_earlier_messages: bool,
 }
 
 impl LiveCluster {
@@ -69,10 +74,10 @@ impl LiveCluster {
     }
 
     fn new(trial: Trial, experiment: Experiment, is_used: bool, cancel: &CancellationToken) -> anyhow::Result<Self> {
-        let Trial { cluster, session, clock, .. } = trial;
+        let Trial { cluster, session, clock, has_earlier_data, .. } = trial;
         let quorum = *experiment.quorums.first().context("the experiment has no quorum")?;
         let system = system_of(&experiment)?;
-        let Capabilities { restart, acks_unseen, .. } = system.capabilities();
+        let Capabilities { restart, acks_unseen, append_log, .. } = system.capabilities();
         let nodes = system.nodes(&experiment, quorum);
         let stop_signal = nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal;
         let injector = FaultInjector { cluster, session, cancel: cancel.clone(), stop_signal, restart };
@@ -87,6 +92,7 @@ impl LiveCluster {
             written: 0,
             observed: Observed::default(),
             is_used,
+            has_earlier_messages: has_earlier_data && append_log,
         })
     }
 
@@ -96,12 +102,14 @@ impl LiveCluster {
     }
 
     /// See [`TestCluster::is_decisive`].
-    pub(crate) async fn run(&mut self, part: Part, is_decisive: bool) -> Checked {
+    pub(crate) async fn run(&mut self, part: Part, is_decisive: bool, status: &StepStatus) -> Checked {
+        status.is_busy(CHECKING);
         let power = KillRecorder { injector: &self.injector, killed: &self.killed };
         let cluster = TestCluster {
             acks_unseen: self.acks_unseen,
             nonce: self.nonce,
             is_decisive,
+            status: Some(status),
             cpu_at_start: CpuTicks::read(),
             written: self.written.into(),
             ..TestCluster::new(self.injector.session.as_ref(), &self.experiment, self.quorum, &power, self.clock)
@@ -118,6 +126,9 @@ impl LiveCluster {
         }
         match result {
             Ok(()) => Ok(()),
+            Err(finding) if finding.is_failure() && self.has_earlier_messages => {
+                Err(Finding::NotJudged(format!("{EARLIER_MESSAGES}\n{}", truncate_lines(finding.observation()))))
+            }
             Err(finding) => Err(self.add_log(finding).await.edit(|broken| broken.got = truncate_lines(&broken.got))),
         }
     }

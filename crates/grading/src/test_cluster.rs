@@ -8,19 +8,18 @@ use futures_util::future::BoxFuture;
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
 use labctl_run::machine::CpuTicks;
-use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
+use labctl_run::systems::{Clock, LOSS_BOUND, PlannedWrite, ProbeStep, Session};
 use labctl_run::visibility::{Goal, Patience, Shown, Sought, shows, until_shown};
 use labctl_text::{list, truncated};
 use rand::RngExt as _;
 
 use crate::finding::{Checked, Finding};
 use crate::mapping::is_append_log;
+use crate::step_status::StepStatus;
 
 pub(crate) const MUST_SUCCEED: &str = "a write must succeed while all nodes are running";
 /// Time allowed for a write to reach the followers, in addition to the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
-/// A follower that gains no missing write for this long has lost them.
-pub(crate) const LOSS_BOUND: Duration = Duration::from_secs(45);
 /// A leader that completes no write for this long has stopped working. The bound exceeds the common pause of one minute.
 pub(crate) const RECOVERY_BOUND: Duration = Duration::from_secs(65);
 /// Allows for the scheduling of the nodes, beyond their delay and their usual latency.
@@ -79,6 +78,8 @@ pub struct TestCluster<'a> {
     pub(crate) nonce: u64,
     /// Whether a failure can decide the verdict. Otherwise it only leads to another attempt, so long waits end early.
     pub(crate) is_decisive: bool,
+    /// `None` in virtual time.
+    pub(crate) status: Option<&'a StepStatus>,
     /// The machine's CPU time at the start of the step. `None` in virtual time.
     pub(crate) cpu_at_start: Option<CpuTicks>,
     /// The number of writes generated so far.
@@ -108,6 +109,7 @@ impl<'a> TestCluster<'a> {
             acks_unseen: false,
             nonce: experiment.seed,
             is_decisive: true,
+            status: None,
             cpu_at_start: None,
             written: AtomicU64::new(0),
             has_shown: AtomicBool::new(false),

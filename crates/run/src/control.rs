@@ -16,7 +16,7 @@ use crate::probe::{PriorStarts, Trial};
 use crate::start::formation::RETRY_PAUSE;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::model::{Followers, NodeId, SystemName, WriteOutcome};
+use labctl_core::model::{Followers, NodeId, WriteOutcome};
 use labctl_systems::labnode::LabNode;
 
 /// A failed write is repeated for this long.
@@ -56,12 +56,8 @@ impl Control {
     }
 }
 
-pub(crate) fn is_labnode(experiment: &Experiment) -> bool {
-    experiment.system.kind.as_str() == SystemName::LABNODE
-}
-
 async fn find_fault(experiment: &Experiment, backend: &Arc<dyn Backend>, cancel: &CancellationToken) -> Option<String> {
-    let backend = if is_labnode(experiment) {
+    let backend = if experiment.system.is_built_in() {
         Arc::clone(backend)
     } else {
         let lab = Experiment { backend: BackendChoice::Compose, ..Experiment::default() };

@@ -28,5 +28,6 @@ pub mod sources;
 pub mod start;
 mod test_client;
 pub mod visibility;
+pub mod waits;
 
 pub use labctl_systems as systems;

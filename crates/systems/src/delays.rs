@@ -15,8 +15,8 @@ const CONVERGED_MARGIN: Duration = Duration::from_secs(1);
 /// The margin used instead when a follower differs from the leader. It allows for retries, which nodes commonly send
 /// after a second or two.
 const DIFFERING_MARGIN: Duration = Duration::from_secs(4);
-/// The quiet period while a follower lacks an acknowledged write entirely. Some followers sleep before they store one.
-const LACKING_PERIOD: Duration = Duration::from_secs(45);
+/// A follower that gains no missing write for this long has lost them. Some followers sleep before they store one.
+pub const LOSS_BOUND: Duration = Duration::from_secs(45);
 
 /// Who injects the delays of the network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
@@ -64,6 +64,6 @@ impl Quiet {
         }
         let longest = experiment.network.longest_delay(experiment.followers.get());
         let differing = longest + DIFFERING_MARGIN;
-        Self { alike: longest + CONVERGED_MARGIN, differing, lacking: differing.max(LACKING_PERIOD) }
+        Self { alike: longest + CONVERGED_MARGIN, differing, lacking: differing.max(LOSS_BOUND) }
     }
 }

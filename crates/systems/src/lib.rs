@@ -32,7 +32,7 @@ mod start;
 mod tests;
 mod traits;
 
-pub use self::delays::Quiet;
+pub use self::delays::{LOSS_BOUND, Quiet};
 pub use self::explained::{Explained, Rule};
 pub use self::http::run_worker as run_filters;
 pub use self::labnode::{Clock, limits, program};

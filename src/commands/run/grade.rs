@@ -47,11 +47,13 @@ impl Grading<'_> {
         Ok(())
     }
 
-    async fn grade(&self, Round { plan, sources, .. }: &Round, result: &mut RoundResult) -> anyhow::Result<()> {
+    async fn grade(&self, round: &Round, result: &mut RoundResult) -> anyhow::Result<()> {
+        let Round { plan, sources, .. } = round;
         let Self { lab, args, config, compose_file, cancel } = *self;
         note!("grading experiment {} with the checks of `labctl conformance`", plan.name);
         let backend = BackendChoice::from_str(result.backend, false).ok();
-        let nodes = MeasuredNodes { config, plan, sources, compose_file, backend };
+        let has_lost_writes = round.formation.has_lost_writes();
+        let nodes = MeasuredNodes { config, plan, sources, has_lost_writes, compose_file, backend };
         let (grade, exit) = nodes.grade(&lab.paths, args.jobs, args.format, cancel).await?;
         if exit != Exit::Success {
             result.exits.push(exit);

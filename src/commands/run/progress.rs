@@ -12,7 +12,8 @@ use labctl_core::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{NothingWritten, Summary, is_gone};
 use labctl_run::execute::RunObserver;
-use labctl_run::load::Progress;
+use labctl_run::load::{FollowerWait, Progress};
+use labctl_run::waits::Wait;
 
 use crate::terminal::output::{bar_style, bars, note};
 
@@ -41,7 +42,7 @@ struct State {
     /// The number of replication messages in flight after the last write, plus 1. It is 0 until then.
     settling: AtomicU64,
     /// The label of the current stage.
-    stage: Mutex<&'static str>,
+    stage: Mutex<String>,
 }
 
 impl State {
@@ -50,7 +51,7 @@ impl State {
             done: AtomicU64::new(0),
             by_latency_ms: (0..=MAX_LATENCY_MS).map(|_| AtomicU32::new(0)).collect(),
             settling: AtomicU64::new(0),
-            stage: Mutex::new(""),
+            stage: Mutex::default(),
         }
     }
 
@@ -68,12 +69,12 @@ impl State {
     }
 
     fn message(&self) -> String {
-        let stage = *ignore_poison(self.stage.lock());
+        let stage = ignore_poison(self.stage.lock()).clone();
         match (self.settling.load(Ordering::Relaxed).checked_sub(1), self.median_ms()) {
-            _ if stage != WRITES => stage.to_owned(),
+            _ if stage != WRITES => stage,
             (Some(in_flight), _) => format!("writes; draining, {in_flight} still in flight"),
             (None, Some(median_ms)) => format!("writes, median {median_ms} ms"),
-            (None, None) => stage.to_owned(),
+            (None, None) => stage,
         }
     }
 }
@@ -91,7 +92,9 @@ impl Bar {
         let state = Arc::new(State::new());
         let (running, ended) = channel();
         let watched = Arc::clone(&state);
-        let thread = thread::Builder::new().name("progress".to_owned()).spawn(move || display(&bar, &watched, &ended));
+        let wait = Wait::new(format!("W = {quorum}"));
+        let thread =
+            thread::Builder::new().name("progress".to_owned()).spawn(move || display(&bar, &wait, &watched, &ended));
         // If the thread cannot start, the run continues without a bar.
         Self { state, running: thread.ok().map(|thread| (running, thread)), probe }
     }
@@ -120,7 +123,7 @@ impl Drop for Bar {
 
 impl RunObserver for Bar {
     fn stage(&self, label: &'static str) {
-        *ignore_poison(self.state.stage.lock()) = label;
+        *ignore_poison(self.state.stage.lock()) = label.to_owned();
     }
 
     fn remote_write_done(&self, outcome: WriteOutcome, latency_us: TimeSpan) {
@@ -144,10 +147,14 @@ impl Progress for Bar {
     fn settling(&self, in_flight: u64) {
         self.state.settling.store(in_flight.saturating_add(1), Ordering::Relaxed);
     }
+
+    fn awaits_followers(&self, wait: &FollowerWait) {
+        *ignore_poison(self.state.stage.lock()) = wait.to_string();
+    }
 }
 
-/// Redraws the bar until the sender of `ended` is dropped.
-fn display(bar: &ProgressBar, state: &State, ended: &Receiver<()>) {
+/// Redraws the bar until the sender of `ended` is dropped. If the bars are hidden, the heartbeat shows the stage instead.
+fn display(bar: &ProgressBar, wait: &Wait, state: &State, ended: &Receiver<()>) {
     let mut is_shown = false;
     while ended.recv_timeout(REDRAW) == Err(RecvTimeoutError::Timeout) {
         if !is_shown && !ignore_poison(state.stage.lock()).is_empty() {
@@ -155,6 +162,11 @@ fn display(bar: &ProgressBar, state: &State, ended: &Receiver<()>) {
             is_shown = true;
         }
         draw(bar, state);
+        if is_shown && bars().is_hidden() {
+            let is_loading = *ignore_poison(state.stage.lock()) == WRITES;
+            let count = if is_loading { format!("{} ", bar.position()) } else { String::new() };
+            wait.describe(&(count + &bar.message()));
+        }
     }
     bar.finish_and_clear();
 }

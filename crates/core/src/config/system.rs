@@ -40,6 +40,11 @@ impl fmt::Display for SystemConfig {
 }
 
 impl SystemConfig {
+    /// Whether the nodes are labnode, whose code and behaviour labctl knows.
+    pub fn is_built_in(&self) -> bool {
+        self.kind.as_str() == SystemName::LABNODE
+    }
+
     /// Whether the user supplies the nodes, whose code may have changed in ways that labctl cannot see.
     pub fn is_users_own(&self) -> bool {
         matches!(self.kind.as_str(), "http" | "adapter")

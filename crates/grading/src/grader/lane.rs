@@ -1,17 +1,18 @@
 //! Runs checks on one cluster at a time, and decides when to restart the nodes and when to try again.
 
+use std::mem;
 use std::time::Instant;
 
-use labctl_core::config::{CheckName, Experiment, MAX_SEED};
+use labctl_core::config::{Experiment, MAX_SEED};
 use labctl_core::model::Quorum;
 use labctl_run::discovery::Leftover;
-use labctl_run::nodes::{SharedCluster, are_independent, choose_backend};
-use labctl_run::probe::PriorStarts;
-use labctl_run::sources::{Edited, Sources};
+use labctl_run::nodes::{SharedCluster, choose_backend};
+use labctl_run::sources::Edited;
 use labctl_run::systems::system_of;
 
 use super::state::GradingRun;
-use crate::checks::{Check, CheckedQuorum, Coverage, Delays, Impact};
+use super::step::Step;
+use crate::checks::{Check, CheckedQuorum, Delays, Impact};
 use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::live_cluster::LiveCluster;
 use crate::rules::Part;
@@ -19,23 +20,8 @@ use crate::rules::client::accepts_a_write;
 use crate::rules::delay::can_set_maximum;
 use crate::schedule::Overlap;
 use crate::startup::diagnose;
+use crate::step_status::StepStatus;
 use crate::verdict::{CheckReport, CheckVerdict};
-
-/// One check at one W, and its attempts so far.
-#[derive(Clone)]
-pub(super) struct Step {
-    pub(super) check: &'static Check,
-    pub(super) quorum: Quorum,
-    pub(super) delays: Delays,
-    attempts: Attempts,
-    seconds: f64,
-}
-
-impl Step {
-    pub(super) fn new(check: &'static Check, quorum: Quorum, delays: Delays) -> Self {
-        Self { check, quorum, delays, attempts: Attempts::default(), seconds: 0.0 }
-    }
-}
 
 /// The settings of an attempt, which can be changed only by restarting the nodes.
 #[derive(Clone, Copy)]
@@ -50,6 +36,9 @@ struct Setup {
 pub(super) struct Lane<'a> {
     run: &'a GradingRun<'a>,
     overlap: Overlap,
+    /// Whether other lanes may start at any time.
+    is_pooled: bool,
+    status: StepStatus,
     /// Reused for as long as checks pass, leave all nodes running, and leave no backlog.
     cluster: Option<LiveCluster>,
     /// Whether followers of `cluster` were paused or restarted, which may have left the leader unable to use them.
@@ -67,6 +56,8 @@ impl<'a> Lane<'a> {
         Self {
             run,
             overlap: Overlap::default(),
+            is_pooled: false,
+            status: StepStatus::between_checks(),
             cluster: None,
             is_disturbed: false,
             retired: None,
@@ -76,40 +67,46 @@ impl<'a> Lane<'a> {
     }
 
     /// A lane that may overlap with others. It takes over this lane's nodes, if they are still running.
-    pub(super) fn branch(&mut self, overlap: Overlap) -> Self {
-        Self { overlap, cluster: self.cluster.take(), retired: self.retired.take(), ..Self::new(self.run) }
+    pub(super) fn branch(&mut self, overlap: Overlap, is_pooled: bool) -> Self {
+        Self { overlap, is_pooled, ..mem::replace(self, Self::new(self.run)) }
     }
 
     /// Continues with the nodes of a branch. This lane must have none.
     pub(super) fn take_over(&mut self, branch: Self) {
-        *self = Self { overlap: Overlap::default(), is_blocked: false, ..branch };
+        *self = Self { overlap: Overlap::default(), is_pooled: false, is_blocked: false, ..branch };
+    }
+
+    /// Whether this lane has waited for a loss, so that other lanes may have started.
+    pub(super) fn has_waited(&self) -> bool {
+        self.overlap.has_waited()
     }
 
     /// Starts the nodes for the first attempt at `step`. That attempt reports or repeats a start that fails.
     pub(super) async fn prepare(&mut self, step: &Step) -> anyhow::Result<()> {
         let setup = Setup { quorum: step.quorum, delays: step.delays, seed: self.run.seed, is_decisive: false };
-        self.ensure_cluster(setup).await.map(drop)
+        let started = self.ensure_cluster(setup).await;
+        self.status = StepStatus::between_checks();
+        started.map(drop)
     }
 
     /// Continues with the backend and the nodes of discovery. Intact nodes serve the first checks at W = 1.
     pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) -> Result<(), Edited> {
         let backend = self.run.backend.get_or_init(|| backend);
         let unedited = self.run.sources.use_backend(backend.as_ref(), self.run.notify);
-        if is_intact {
-            let setup =
-                Setup { quorum: Quorum::constant(1), delays: Delays::Short, seed: self.run.seed, is_decisive: false };
-            self.cluster = LiveCluster::adopt(backend.as_ref(), cluster, self.experiment(setup), &self.run.stop).await;
-        } else {
-            self.retired = Some(cluster);
-        }
+        self.adopt(cluster, Delays::Short, is_intact).await;
         unedited
     }
 
-    /// Like [`Self::run`], and then stops the nodes.
-    pub(super) async fn finish(mut self, steps: Vec<Step>) -> anyhow::Result<Vec<Step>> {
-        let undecided = self.run(steps).await;
-        let stopped = self.stop_cluster().await;
-        undecided.and_then(|undecided| stopped.map(|()| undecided))
+    /// Takes over nodes that run at W = 1 with these delays. They are only removed unless they are intact.
+    pub(super) async fn adopt(&mut self, nodes: SharedCluster, delays: Delays, is_intact: bool) {
+        let setup = Setup { quorum: Quorum::constant(1), delays, seed: self.run.seed, is_decisive: false };
+        match self.run.backend.get() {
+            Some(backend) if is_intact => {
+                self.cluster =
+                    LiveCluster::adopt(backend.as_ref(), nodes, self.experiment(setup), &self.run.stop).await;
+            }
+            _ => self.retired = Some(nodes),
+        }
     }
 
     /// Returns the steps that must be repeated alone. There are none unless lanes overlap.
@@ -117,19 +114,19 @@ impl<'a> Lane<'a> {
         let mut undecided = Vec::new();
         for mut step in steps {
             let Step { check, quorum, .. } = step;
-            if self.run.known().sheet.has_failed_below(check.name, quorum) {
+            if self.run.known().sheet.has_failed_below(check, quorum) {
                 continue;
             }
             // A check that is in doubt at a lower W will probably fail there, which makes this step unnecessary.
-            let must_wait = self.is_blocked || self.run.known().sheet.is_postponed_below(check.name, quorum);
+            let must_wait = self.is_blocked || self.run.known().sheet.is_postponed_below(check, quorum);
             let report = if must_wait { None } else { self.decide(&mut step).await? };
             let sheet = &mut self.run.known().sheet;
             let Some(report) = report else {
-                sheet.postpone(check.name, quorum);
+                sheet.postpone(check, quorum);
                 undecided.push(step);
                 continue;
             };
-            if sheet.record(quorum, report) && !self.run.stop.is_cancelled() {
+            if sheet.record(check, quorum, report) && !self.run.stop.is_cancelled() {
                 self.run.announce(sheet.report(check));
             }
         }
@@ -139,37 +136,49 @@ impl<'a> Lane<'a> {
     /// Attempts a check until there is a verdict, or until it has to continue alone. Each further attempt has new nodes
     /// and the next seed.
     pub(super) async fn decide(&mut self, step: &mut Step) -> anyhow::Result<Option<CheckReport>> {
+        let report = self.attempt_until_decided(step).await;
+        self.status = StepStatus::between_checks();
+        report
+    }
+
+    async fn attempt_until_decided(&mut self, step: &mut Step) -> anyhow::Result<Option<CheckReport>> {
+        let run = self.run;
         loop {
             let attempts = step.attempts.seeds.len() as u64;
-            let seed = if attempts == 0 { self.run.seed } else { (self.run.seed + attempts) % MAX_SEED };
-            let Some(quorum) = self.writable_quorum(step) else {
+            let seed = if attempts == 0 { run.seed } else { (run.seed + attempts) % MAX_SEED };
+            let Some(quorum) = run.writable_quorum(step) else {
                 let why = format!("the nodes do not accept writes at W = {}", step.quorum);
                 return Ok(Some(step.check.report(CheckVerdict::does_not_apply(why))));
             };
-            if attempts > 0 {
-                if self.overlap.has_occurred() {
-                    return Ok(None);
-                }
-                self.run.notify(&format!("{}: attempt {} at W = {quorum}", step.check.name, attempts + 1));
+            if attempts > 0 && self.overlap.has_occurred() || self.is_pooled && run.must_run_alone(step) {
+                return Ok(None);
             }
+            if attempts > 0 {
+                run.notify(&format!("{}: attempt {} at W = {quorum}", step.check.label(), attempts + 1));
+            }
+            self.status = StepStatus::new(format!("{} at W = {quorum}", step.check.label()), self.overlap.clone());
             let start = Instant::now();
-            let setup = Setup { quorum, delays: step.delays, seed, is_decisive: self.is_decisive(step) };
+            let is_loss_known = run.is_loss_known();
+            let setup = Setup { quorum, delays: step.delays, seed, is_decisive: run.is_decisive(step) };
             let result = self.attempt_with_control(step.check, setup).await?;
             step.seconds += start.elapsed().as_secs_f64();
-            if self.is_blocked || (self.overlap.has_occurred() && !counts_despite_load(&result, attempts)) {
+            if self.is_blocked || self.overlap.has_occurred() && !run.counts_despite_load(step, &result) {
                 return Ok(None);
             }
             let is_unwritable = matches!(result, Err(Finding::Unprepared(_))) && quorum.get() != 1;
+            let confirms_loss = is_loss_known && self.status.has_seen_loss() && !self.overlap.has_occurred();
+            // A failure that costs nothing is not worth new nodes, unless it is a measured time.
+            let is_free = run.is_unscored(step.check) && step.delays != Delays::Measured;
             let result = match result {
-                // A failure that costs nothing is not worth new nodes, unless it is a measured time.
-                Err(Finding::Suspected(broken)) if self.is_unscored(step.check) && step.delays != Delays::Measured => {
-                    Err(Finding::Proven(broken))
-                }
+                Err(Finding::Suspected(broken)) if confirms_loss || is_free => Err(Finding::Proven(broken)),
                 result => result,
             };
             let Some(verdict) = step.attempts.record(seed, result) else { continue };
+            if self.status.has_seen_loss() && matches!(verdict, CheckVerdict::Fails(_)) {
+                run.candidate.formation.record_loss();
+            }
             if is_unwritable {
-                self.run.known().unwritable.insert(quorum);
+                run.known().unwritable.insert(quorum);
                 if !step.check.requires_writes {
                     step.attempts = Attempts::default();
                     continue;
@@ -178,29 +187,6 @@ impl<'a> Lane<'a> {
             let Attempts { seeds, failed_seeds, .. } = step.attempts.clone();
             return Ok(Some(CheckReport { seeds, failed_seeds, seconds: step.seconds, ..step.check.report(verdict) }));
         }
-    }
-
-    /// A check without points is not repeated. Once `replication` has observed a loss, no check waits for that again.
-    fn is_decisive(&self, step: &Step) -> bool {
-        let is_loss_known = step.check.reads_followers && self.run.known().sheet.has_failed(CheckName::Replication);
-        (step.attempts.is_next_decisive() || self.is_unscored(step.check)) && !is_loss_known
-    }
-
-    fn is_unscored(&self, check: &Check) -> bool {
-        !check.is_required && self.run.candidate.marking.points(check.name, false) == 0
-    }
-
-    /// The W at which to attempt a step. `None` if its W does not work, and the check has other steps at lower values.
-    fn writable_quorum(&self, step: &Step) -> Option<Quorum> {
-        let unwritable = &self.run.known().unwritable;
-        if step.check.requires_writes || !unwritable.contains(&step.quorum) {
-            return Some(step.quorum);
-        }
-        if !matches!(step.check.coverage, Coverage::Main) {
-            return None;
-        }
-        let mut lower = (1..step.quorum.get()).rev().flat_map(|quorum| Quorum::try_from(i64::from(quorum)));
-        lower.find(|quorum| !unwritable.contains(quorum))
     }
 
     /// Until a write has reached a follower, a failure counts only if labnode works on this machine.
@@ -213,7 +199,7 @@ impl<'a> Lane<'a> {
         }
         let result = self.attempt(check, setup).await?;
         let is_doubtful = result.as_ref().is_err_and(Finding::is_failure)
-            && !self.is_unscored(check)
+            && !self.run.is_unscored(check)
             && !candidate.formation.has_replicated();
         Ok(if is_doubtful || control.has_failed() { self.run_control().await.and(result) } else { result })
     }
@@ -255,6 +241,10 @@ impl<'a> Lane<'a> {
 
     /// If earlier use of the nodes may have caused a failure, the result is that of new nodes.
     async fn attempt_part(&mut self, check: &Check, part: Part, setup: Setup) -> anyhow::Result<Checked> {
+        if self.is_disturbed && self.cluster.as_ref().is_some_and(|cluster| part.needs_intact_nodes(&cluster.observed))
+        {
+            self.retire_cluster();
+        }
         match self.ensure_cluster(setup).await? {
             Ok(()) => {}
             Err(finding) if !finding.is_failure() || self.is_blocked => return Ok(Err(finding)),
@@ -268,13 +258,13 @@ impl<'a> Lane<'a> {
             self.is_disturbed |= check.impact != Impact::None;
             return Ok(result);
         }
-        let is_used = self.cluster.as_ref().is_some_and(|cluster| cluster.is_used);
+        let is_used = self.cluster.as_ref().is_some_and(|cluster| cluster.is_used) && !self.run.is_unscored(check);
         if is_used || (self.is_disturbed && !matches!(result, Err(Finding::Proven(_)))) {
             self.retire_cluster();
             return Box::pin(self.attempt_part(check, part, setup)).await;
         }
         // Correct nodes fail some advisory checks, and can still serve the next check.
-        let may_be_intact = self.is_unscored(check) && check.at == CheckedQuorum::One;
+        let may_be_intact = self.run.is_unscored(check) && check.at == CheckedQuorum::One;
         if !may_be_intact
             || self.run_part(Part::Rule(|cluster| Box::pin(accepts_a_write(cluster))), false).await.is_err()
         {
@@ -285,12 +275,8 @@ impl<'a> Lane<'a> {
 
     async fn run_part(&mut self, part: Part, is_decisive: bool) -> Checked {
         let (Some(cluster), stop) = (&mut self.cluster, &self.run.stop) else { return out_of_time() };
-        let result = stop.run_until_cancelled(cluster.run(part, is_decisive)).await;
+        let result = stop.run_until_cancelled(cluster.run(part, is_decisive, &self.status)).await;
         result.filter(|_| !stop.is_cancelled()).unwrap_or_else(out_of_time)
-    }
-
-    fn known_start(&self, quorum: Quorum, seed: u64) -> Option<Checked> {
-        self.run.known().starts.get(&(quorum, seed)).cloned()
     }
 
     fn experiment(&self, setup: Setup) -> Experiment {
@@ -308,16 +294,17 @@ impl<'a> Lane<'a> {
         if stop.is_cancelled() {
             return Ok(out_of_time());
         }
-        if let Some(failed @ Err(_)) = self.known_start(quorum, seed) {
+        if let Some(failed @ Err(_)) = self.run.known().starts.get(&(quorum, seed)).cloned() {
             return Ok(failed);
         }
         if self.cluster.as_ref().is_some_and(|cluster| cluster.can_serve(&experiment)) {
             return Ok(Ok(()));
         }
         self.retire_cluster();
+        self.status.is_busy("starting the nodes");
         let started = match self.retired.take() {
             Some(nodes) => {
-                let may_overlap = backend.get().is_some_and(|backend| are_independent(&experiment, backend.as_ref()));
+                let may_overlap = self.run.are_independent();
                 nodes.stop_before(self.start_cluster(experiment, quorum), may_overlap).await?
             }
             None => self.start_cluster(experiment, quorum).await,
@@ -332,6 +319,7 @@ impl<'a> Lane<'a> {
             },
         };
         self.is_blocked = started.is_err() && self.overlap.has_occurred();
+        self.run.known().has_started |= started.is_ok();
         if !self.is_blocked {
             self.run.known().starts.insert((quorum, seed), started.clone());
         }
@@ -359,9 +347,7 @@ impl<'a> Lane<'a> {
             self.run.notify(&progress);
             self.progress = progress;
         }
-        let has_started = candidate.is_discovered() || self.run.known().starts.values().any(Result::is_ok);
-        let prior =
-            PriorStarts { has_started, formation: candidate.formation.clone(), sources: Sources::clone(sources) };
+        let prior = self.run.prior_starts();
         self.cluster = Some(LiveCluster::start(backend.as_ref(), &candidate.name, experiment, prior, stop).await?);
         Ok(())
     }
@@ -376,19 +362,11 @@ impl<'a> Lane<'a> {
     pub(super) async fn stop_cluster(&mut self) -> anyhow::Result<()> {
         self.retire_cluster();
         if let Some(nodes) = self.retired.take() {
+            let status = StepStatus::between_checks();
+            status.is_busy("stopping the nodes");
             nodes.stop().await?;
         }
         Ok(())
-    }
-}
-
-/// Whether an attempt counts although other clusters were running. A first timeout does, because it only leads to further
-/// attempts, and those run alone. Discarding it would give a node with an intermittent fault an extra chance.
-const fn counts_despite_load(result: &Checked, earlier_attempts: u64) -> bool {
-    match result {
-        Ok(()) | Err(Finding::Proven(_) | Finding::DoesNotApply(_)) => true,
-        Err(Finding::Suspected(_) | Finding::Unprepared(_)) => earlier_attempts == 0,
-        Err(Finding::NotJudged(_) | Finding::Overloaded(_) | Finding::Unreadable(_)) => false,
     }
 }
 

@@ -1,10 +1,13 @@
-//! Checks one candidate. `run` plans the checks, `lane` runs them on one cluster at a time, and `sheet` collects
-//! their results.
+//! Checks one candidate. `run` plans the checks as steps, `lanes` decides which steps run at the same time, `lane` runs them
+//! on one cluster at a time, and `sheet` collects their results. The integration tests use the same steps and lanes.
 
+pub(crate) mod integration;
 mod lane;
+mod lanes;
 mod run;
 mod sheet;
 mod state;
+mod step;
 
 use std::num::NonZeroU32;
 use std::path::Path;

@@ -1,46 +1,22 @@
-//! Plans the checks of one candidate: which W each runs at, and which clusters run at the same time.
+//! Plans the checks of one candidate: which W each runs at, and in which order.
 //!
-//! The required checks that need long delays run first and alone, because load can hide cancelled replication. Then
-//! each W and delay range has a [`Lane`] of its own. The checks that these lanes could not decide, and those that measure
-//! the leader's timing, run at the end, alone. The nodes for that measurement start while the last lanes finish.
+//! `replication` runs first and alone, because load can hide cancelled replication. Then each W and delay range has a
+//! [`Lane`] of its own. The checks that these lanes could not decide, and those that measure the leader's timing, run at the
+//! end, alone.
 
-use std::cmp::Reverse;
 use std::num::NonZeroU32;
 
 use labctl_core::config::CheckName;
 use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
-use labctl_run::nodes::are_independent;
 use labctl_run::systems::system_of;
 
-use super::lane::{Lane, Step};
+use super::lane::Lane;
 use super::state::GradingRun;
+use super::step::Step;
 use crate::candidate::{Candidate, compose_file};
 use crate::checks::{Check, CheckedQuorum, Coverage, Delays, PRECONDITION};
-use crate::schedule::{Demand, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
-
-/// The work of a lane that may overlap with others.
-enum Task {
-    Check(Vec<Step>),
-    /// Starts the nodes for a step that will run alone.
-    Prepare(Step),
-}
-
-enum Outcome<'a> {
-    /// The steps that must be repeated alone.
-    Undecided(Vec<Step>),
-    Prepared(Box<Lane<'a>>),
-}
-
-impl Task {
-    async fn run(self, mut lane: Lane<'_>) -> anyhow::Result<Outcome<'_>> {
-        match self {
-            Self::Check(steps) => lane.finish(steps).await.map(Outcome::Undecided),
-            Self::Prepare(step) => lane.prepare(&step).await.map(|()| Outcome::Prepared(Box::new(lane))),
-        }
-    }
-}
 
 impl GradingRun<'_> {
     /// No node is running when this returns.
@@ -66,7 +42,7 @@ impl GradingRun<'_> {
             lane.inherit(leftover).await?;
         }
         let supported = self.supported_quorums();
-        let mut steps = self.plan(checks, &supported);
+        let steps = self.plan(checks, &supported);
         for quorum in supported.of(&PRECONDITION) {
             // The checks that need long delays come first, and can then reuse the nodes.
             let delays = steps.first().map_or(Delays::Short, |step| step.delays.min(Delays::Short));
@@ -75,18 +51,7 @@ impl GradingRun<'_> {
                 return Ok(self.without_precondition(checks, &report));
             }
         }
-        let measured = steps.split_off(steps.partition_point(|step| step.delays != Delays::Measured));
-        if self.allows_overlap(jobs) {
-            let alone = steps.iter().take_while(|step| step.delays == Delays::Long && step.check.is_required).count();
-            let others = steps.split_off(alone);
-            lane.run(steps).await?;
-            steps = self.run_concurrently(others, measured.first(), lane, jobs).await?;
-            if !steps.is_empty() && !self.stop.is_cancelled() {
-                self.notify("repeating, one cluster at a time, the checks that load may have affected");
-            }
-        }
-        steps.extend(measured);
-        lane.run(steps).await?;
+        self.run_steps(steps, lane, jobs).await?;
         let mut reports: Vec<CheckReport> = checks.iter().map(|check| self.known().sheet.report(check)).collect();
         hints::refine(&mut reports, &self.candidate.experiment.system);
         Ok(reports)
@@ -97,7 +62,7 @@ impl GradingRun<'_> {
         let mut steps = Vec::new();
         for check in checks {
             for quorum in supported.of(check) {
-                self.known().sheet.add(check.name, quorum);
+                self.known().sheet.add(check, quorum);
                 steps.push(Step::new(check, quorum, self.delays_of(check, quorum)));
             }
         }
@@ -116,50 +81,6 @@ impl GradingRun<'_> {
                 Delays::Short
             }
             delays => delays,
-        }
-    }
-
-    fn allows_overlap(&self, jobs: Option<NonZeroU32>) -> bool {
-        let Some(backend) = self.backend.get() else { return false };
-        match jobs {
-            Some(jobs) => jobs.get() > 1 && backend.only_one_at_a_time().is_none(),
-            None => are_independent(&self.candidate.experiment, backend.as_ref()),
-        }
-    }
-
-    /// The first lane takes over the nodes of `main`, which gets new ones for the step `next`. Returns the steps that must
-    /// be repeated alone.
-    async fn run_concurrently(
-        &self,
-        steps: Vec<Step>,
-        next: Option<&Step>,
-        main: &mut Lane<'_>,
-        jobs: Option<NonZeroU32>,
-    ) -> anyhow::Result<Vec<Step>> {
-        let mut lanes: Vec<&[Step]> = steps.chunk_by(|a, b| (a.quorum, a.delays) == (b.quorum, b.delays)).collect();
-        // The nodes of `main` have long delays if any step needs them. A lane with many steps that started last would run
-        // on alone.
-        lanes.sort_by_key(|steps| (steps[0].delays, Reverse(steps.len())));
-        let mut tasks: Vec<Task> = lanes.into_iter().map(|steps| Task::Check(steps.to_vec())).collect();
-        tasks.extend(next.cloned().map(Task::Prepare));
-        let mut scheduler = Scheduler::new(tasks, jobs, Demand::CLUSTER);
-        let mut undecided = Vec::new();
-        loop {
-            scheduler.start_due(|task, overlap| task.run(main.branch(overlap)));
-            if scheduler.is_idle() {
-                undecided.sort_by_key(|step: &Step| step.quorum);
-                return Ok(undecided);
-            }
-            match scheduler.next().await {
-                None => {}
-                Some(Ok(Outcome::Undecided(steps))) => undecided.extend(steps),
-                Some(Ok(Outcome::Prepared(lane))) => main.take_over(*lane),
-                Some(Err(error)) => {
-                    self.stop.cancel();
-                    scheduler.drain().await;
-                    return Err(error);
-                }
-            }
         }
     }
 

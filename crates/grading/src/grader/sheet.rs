@@ -2,20 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use labctl_core::config::CheckName;
 use labctl_core::model::Quorum;
 
 use crate::checks::Check;
 use crate::verdict::{CheckReport, CheckVerdict};
 
-enum State {
+enum StepState {
     Waiting,
     /// The check must be repeated alone.
     Postponed,
     Done(Box<CheckReport>),
 }
 
-impl State {
+impl StepState {
     fn has_failed(&self) -> bool {
         matches!(self, Self::Done(report) if report.failure().is_some())
     }
@@ -23,42 +22,39 @@ impl State {
 
 #[derive(Default)]
 pub(super) struct Sheet {
-    states: BTreeMap<CheckName, BTreeMap<Quorum, State>>,
+    /// By the check's title.
+    states: BTreeMap<&'static str, BTreeMap<Quorum, StepState>>,
 }
 
 impl Sheet {
-    pub(super) fn add(&mut self, check: CheckName, quorum: Quorum) {
-        self.states.entry(check).or_default().insert(quorum, State::Waiting);
+    pub(super) fn add(&mut self, check: &Check, quorum: Quorum) {
+        self.states.entry(check.title).or_default().insert(quorum, StepState::Waiting);
     }
 
-    pub(super) fn postpone(&mut self, check: CheckName, quorum: Quorum) {
-        self.states.entry(check).or_default().insert(quorum, State::Postponed);
+    pub(super) fn postpone(&mut self, check: &Check, quorum: Quorum) {
+        self.states.entry(check.title).or_default().insert(quorum, StepState::Postponed);
     }
 
     /// Returns whether this result decides the check.
-    pub(super) fn record(&mut self, quorum: Quorum, report: CheckReport) -> bool {
-        let states = self.states.entry(report.check).or_default();
-        let had_failed = states.values().any(State::has_failed);
-        states.insert(quorum, State::Done(Box::new(report)));
-        let is_complete = states.values().all(|state| matches!(state, State::Done(_)));
-        !had_failed && (is_complete || states.values().any(State::has_failed))
+    pub(super) fn record(&mut self, check: &Check, quorum: Quorum, report: CheckReport) -> bool {
+        let states = self.states.entry(check.title).or_default();
+        let had_failed = states.values().any(StepState::has_failed);
+        states.insert(quorum, StepState::Done(Box::new(report)));
+        let is_complete = states.values().all(|state| matches!(state, StepState::Done(_)));
+        !had_failed && (is_complete || states.values().any(StepState::has_failed))
     }
 
-    pub(super) fn has_failed(&self, check: CheckName) -> bool {
-        self.states.get(&check).is_some_and(|states| states.values().any(State::has_failed))
+    pub(super) fn has_failed_below(&self, check: &Check, quorum: Quorum) -> bool {
+        self.below(check, quorum).any(StepState::has_failed)
     }
 
-    pub(super) fn has_failed_below(&self, check: CheckName, quorum: Quorum) -> bool {
-        self.below(check, quorum).any(State::has_failed)
-    }
-
-    pub(super) fn is_postponed_below(&self, check: CheckName, quorum: Quorum) -> bool {
-        self.below(check, quorum).any(|state| matches!(state, State::Postponed))
+    pub(super) fn is_postponed_below(&self, check: &Check, quorum: Quorum) -> bool {
+        self.below(check, quorum).any(|state| matches!(state, StepState::Postponed))
     }
 
     /// The steps that precede the one at `quorum`. W = 0 comes last, because it is not part of the assignment.
-    fn below(&self, check: CheckName, quorum: Quorum) -> impl Iterator<Item = &State> {
-        let states = self.states.get(&check).into_iter().flatten();
+    fn below(&self, check: &Check, quorum: Quorum) -> impl Iterator<Item = &StepState> {
+        let states = self.states.get(check.title).into_iter().flatten();
         states
             .filter(move |(other, _)| other.get() > 0 && (**other < quorum || quorum.get() == 0))
             .map(|(_, state)| state)
@@ -68,8 +64,8 @@ impl Sheet {
     pub(super) fn report(&self, check: &Check) -> CheckReport {
         let mut merged =
             check.report(CheckVerdict::does_not_apply("this system cannot run at the W that the check needs"));
-        for state in self.states.get(&check.name).into_iter().flat_map(BTreeMap::values) {
-            if let State::Done(report) = state
+        for state in self.states.get(check.title).into_iter().flat_map(BTreeMap::values) {
+            if let StepState::Done(report) = state
                 && merged.failure().is_none()
             {
                 merged.merge((**report).clone());
@@ -90,13 +86,13 @@ mod tests {
         let fails = |sent| check.report(CheckVerdict::fails(sent, "got", "rule", None));
         let [one, two, three] = [Quorum::constant(1), Quorum::constant(2), Quorum::constant(3)];
         for quorum in [one, two, three] {
-            sheet.add(check.name, quorum);
+            sheet.add(check, quorum);
         }
-        assert!(!sheet.record(one, check.report(CheckVerdict::Passes)));
-        assert!(sheet.record(three, fails("at 3")));
-        assert!(!sheet.has_failed_below(check.name, two));
-        assert!(!sheet.record(two, fails("at 2")));
+        assert!(!sheet.record(check, one, check.report(CheckVerdict::Passes)));
+        assert!(sheet.record(check, three, fails("at 3")));
+        assert!(!sheet.has_failed_below(check, two));
+        assert!(!sheet.record(check, two, fails("at 2")));
         assert_eq!(sheet.report(check), fails("at 2"));
-        assert!(sheet.has_failed_below(check.name, Quorum::constant(0)));
+        assert!(sheet.has_failed_below(check, Quorum::constant(0)));
     }
 }

@@ -7,6 +7,8 @@ use labctl_clusters::Backend;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Quorum, ignore_poison};
 use labctl_run::control::Control;
+use labctl_run::nodes::are_independent;
+use labctl_run::probe::PriorStarts;
 use labctl_run::sources::Sources;
 use tokio_util::sync::CancellationToken;
 
@@ -33,6 +35,8 @@ pub(super) struct Known {
     pub(super) sheet: Sheet,
     /// The result of starting the nodes, by W and seed. A failed start can be slow, so it is not repeated for each check.
     pub(super) starts: BTreeMap<(Quorum, u64), Checked>,
+    /// Whether the nodes have started before, which excuses a timeout.
+    pub(super) has_started: bool,
     /// The values of W at which the nodes have repeatedly failed to start or to accept a write.
     pub(super) unwritable: BTreeSet<Quorum>,
     /// The result of every check that reads the followers, once they are known to be unreadable.
@@ -55,12 +59,27 @@ impl<'a> GradingRun<'a> {
             stop,
             backend: OnceLock::new(),
             control: Control::default(),
-            known: Mutex::default(),
+            known: Mutex::new(Known { has_started: candidate.is_discovered(), ..Known::default() }),
         }
     }
 
     pub(super) fn known(&self) -> MutexGuard<'_, Known> {
         ignore_poison(self.known.lock())
+    }
+
+    pub(super) fn prior_starts(&self) -> PriorStarts {
+        let has_started = self.known().has_started;
+        PriorStarts { has_started, formation: self.candidate.formation.clone(), sources: self.sources.clone() }
+    }
+
+    /// Whether a run or a check of this command has shown that the nodes lose writes.
+    pub(super) fn is_loss_known(&self) -> bool {
+        self.candidate.formation.has_lost_writes()
+    }
+
+    /// Whether the clusters are known to share nothing, and need not merely appear so.
+    pub(super) fn are_independent(&self) -> bool {
+        self.backend.get().is_some_and(|backend| are_independent(&self.candidate.experiment, backend.as_ref()))
     }
 
     pub(super) fn experiment_at(&self, quorum: Quorum) -> Experiment {

@@ -5,13 +5,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use labctl_core::config::Experiment;
 use labctl_core::model::Hosting;
-use labctl_run::systems::{PlannedWrite, system_of};
+use labctl_run::systems::{LOSS_BOUND, PlannedWrite, system_of};
 use labctl_text::list;
 
 use super::copies::{WAIT_LIMIT, await_copies, per_follower};
 use super::replication::{OVERLAP, RULE};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{LOSS_BOUND, TestCluster};
+use crate::test_cluster::TestCluster;
 
 const SIZE: usize = 10;
 /// The longest wait for the responses.

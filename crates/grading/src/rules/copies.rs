@@ -4,19 +4,24 @@
 //! evidence of a loss, and only after the follower has gained no write for [`LOSS_BOUND`].
 
 use std::collections::BTreeMap;
+use std::future::pending;
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use labctl_core::model::NodeId;
-use labctl_run::systems::{PlannedWrite, SessionError};
+use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::{NodeId, ignore_poison};
+use labctl_run::systems::{LOSS_BOUND, PlannedWrite, SessionError};
 use labctl_run::visibility::{Shown, poll_interval};
 use labctl_text::list;
 
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{LOSS_BOUND, POLL, TestCluster, judge_answer};
+use crate::step_status::CHECKING;
+use crate::test_cluster::{POLL, TestCluster, judge_answer};
 
 /// The longest wait. If a backoff doubles its pauses, the first one that exceeds [`LOSS_BOUND`] ends after this time.
 pub(super) const WAIT_LIMIT: Duration = Duration::from_secs(80);
+const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 const READ_LIMIT: Duration = Duration::from_secs(10);
 
 /// The followers that were not seen to have every write.
@@ -75,7 +80,12 @@ pub(super) async fn await_copies(
     end: Duration,
 ) -> Shortfall {
     let followers = cluster.followers();
-    let copies = join_all(followers.iter().map(|node| watch(cluster, *node, required, failed, end))).await;
+    let gains = Gains(Mutex::new(followers.iter().map(|node| (*node, cluster.now())).collect_btree()));
+    let copies = tokio::select! {
+        biased;
+        copies = join_all(followers.iter().map(|node| watch(cluster, *node, required, failed, end, &gains))) => copies,
+        never = report_wait(cluster, &gains), if end > cluster.arrival_deadline() => match never {},
+    };
     let mut shortfall = Shortfall::default();
     for (node, copies) in followers.into_iter().zip(copies) {
         match copies {
@@ -88,7 +98,31 @@ pub(super) async fn await_copies(
             }
         }
     }
+    match cluster.status {
+        Some(status) if shortfall.lost.is_empty() => status.is_busy(CHECKING),
+        Some(status) => status.record_loss(),
+        None => {}
+    }
     shortfall
+}
+
+/// When each follower that still lacks writes last gained one.
+struct Gains(Mutex<BTreeMap<NodeId, Duration>>);
+
+/// Once the writes are overdue, reports the followers that lack some.
+async fn report_wait(cluster: &TestCluster<'_>, gains: &Gains) -> ! {
+    let Some(status) = cluster.status else {
+        loop {
+            pending::<()>().await
+        }
+    };
+    cluster.clock.sleep(cluster.longest_delay()).await;
+    loop {
+        cluster.clock.sleep(STATUS_INTERVAL).await;
+        let gains = ignore_poison(gains.0.lock()).clone();
+        let waited = gains.values().max().map_or(Duration::ZERO, |latest| cluster.now() - *latest);
+        status.awaits_loss(&Vec::from_iter(gains.into_keys()), waited);
+    }
 }
 
 async fn watch(
@@ -97,6 +131,7 @@ async fn watch(
     required: &[PlannedWrite],
     failed: &[PlannedWrite],
     end: Duration,
+    gains: &Gains,
 ) -> Copies {
     let start = cluster.now();
     let mut loss_deadline = cluster.arrival_deadline().max(start + LOSS_BOUND);
@@ -108,12 +143,16 @@ async fn watch(
         let is_last_poll = cluster.now() > end;
         let count = missing.len() + optional.len();
         let (absent, answer) = poll(cluster, node, &mut missing).await;
-        let Some(write) = missing.first() else { return Copies::Complete };
+        let Some(write) = missing.first() else {
+            ignore_poison(gains.0.lock()).remove(&node);
+            return Copies::Complete;
+        };
         poll(cluster, node, &mut optional).await;
         let has_gained = missing.len() + optional.len() < count;
         has_responded |= has_gained || absent > 0;
         if has_gained {
             cluster.record_progress();
+            ignore_poison(gains.0.lock()).insert(node, cluster.now());
             loss_deadline = loss_deadline.max(cluster.now() + LOSS_BOUND);
         } else if is_overdue && absent > 0 {
             return Copies::Lost(absent);

@@ -160,6 +160,9 @@ impl Nodes {
     }
 
     async fn serve(&self, write: &PlannedWrite) -> WriteOutcome {
+        if self.state().has_exited {
+            return WriteOutcome::Unknown;
+        }
         if self.design.turns == Turns::Concurrent {
             return self.replicate(write).await;
         }

@@ -55,6 +55,11 @@ pub(crate) struct Observed {
 }
 
 impl Part {
+    /// Whether this part would send the workload, whose findings hold only for nodes that have missed no write.
+    pub(crate) const fn needs_intact_nodes(self, observed: &Observed) -> bool {
+        matches!(self, Self::Workload(_)) && observed.workload.is_none()
+    }
+
     pub(crate) async fn run(self, cluster: &TestCluster<'_>, observed: &mut Observed) -> Checked {
         let known = &mut observed.workload;
         match (self, &known) {

@@ -1,13 +1,13 @@
 //! Finds and explains acknowledged writes that fewer than W followers hold.
 
 use labctl_core::model::NodeId;
-use labctl_run::systems::PlannedWrite;
+use labctl_run::systems::{LOSS_BOUND, PlannedWrite};
 use labctl_text::list;
 
 use super::gaps::ListsAtMiss;
 use super::overwrites::{NEWER_VALUE_LOST, may_be_reordering};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{LOSS_BOUND, TestCluster};
+use crate::test_cluster::TestCluster;
 
 const RULE: &str = "W followers must have stored a write before the leader reports success";
 pub(super) const WRITERS: usize = 10;

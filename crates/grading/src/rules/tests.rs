@@ -51,6 +51,7 @@ fn silence_is_a_refusal_only_after_35_s() {
 
 #[test]
 fn a_leader_that_exits_has_refused_nothing() {
+    assert_eq!(verdict(CheckName::NotEarly, 3, Design { miss: Miss::Exits, ..SOUND }), "fails");
     for name in [CheckName::ImpossibleQuorum, CheckName::QuickRefusal] {
         assert_eq!(verdict(name, 4, Design { timeout_s: 0, miss: Miss::Exits, ..SOUND }), "fails", "{name}");
         assert_eq!(verdict(name, 4, Design { timeout_s: 0, ..SOUND }), "passes", "{name}");
@@ -69,7 +70,7 @@ fn a_decisive_attempt_gives_the_leader_65_s_to_recover() {
 fn a_decisive_attempt_gives_a_sequential_write_45_s_to_arrive() {
     let lagging = |seconds: u64| Design { lag_ms: [0, 0, seconds * 1_000], ..SOUND };
     assert_eq!(verdict(CheckName::Replication, 1, lagging(40)), "passes");
-    assert_eq!(attempt(CheckName::Replication, 1, lagging(NEVER_S), true), ("fails", 50));
+    assert_eq!(attempt(CheckName::Replication, 1, lagging(NEVER_S), true), ("fails", 45));
     assert_eq!(attempt(CheckName::Replication, 1, lagging(NEVER_S), false), ("fails", 5));
     assert_eq!(verdict(CheckName::OneKey, 1, lagging(20)), "passes");
     assert_eq!(verdict(CheckName::OneKey, 1, lagging(NEVER_S)), "fails");

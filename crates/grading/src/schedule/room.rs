@@ -5,7 +5,6 @@ use std::thread::available_parallelism;
 use std::time::Duration;
 
 use labctl_run::machine::{CpuTicks, available_memory_mib};
-use tokio::time::sleep;
 
 /// Long enough to measure the CPU utilization. The load average would stay high for a minute after each start of a cluster.
 pub(super) const TICK: Duration = Duration::from_millis(500);
@@ -29,13 +28,6 @@ impl Demand {
     /// cluster. A shorter one would admit submissions while the others wait for a timeout, and the resulting load can hide
     /// cancelled replication.
     pub(crate) const SUBMISSION: Self = Self { idle_cpus: 1.25, window: Duration::from_secs(15) };
-}
-
-/// Watches the machine for one [`TICK`].
-pub(crate) async fn has_room(running: usize) -> bool {
-    let mut meter = RoomMeter::new();
-    sleep(TICK).await;
-    meter.fits_another(running, Demand::CLUSTER)
 }
 
 /// Measures the CPU utilization from one call to the next.

@@ -7,7 +7,6 @@ use labctl_core::config::BackendChoice;
 use labctl_core::data::{BackendFacts, Conditions, ExperimentTests, Manifest};
 
 use super::round::Round;
-use crate::control::is_labnode;
 
 /// The backend of all rounds of one experiment.
 pub(super) struct Choice {
@@ -41,7 +40,7 @@ impl Choice {
 
 /// Says why the round stays on Compose, although Compose does not work.
 pub(super) fn explain_refusal(round: &Round, note: fn(&str)) {
-    if is_labnode(&round.experiment) {
+    if round.experiment.system.is_built_in() {
         let why = match round.experiment.backend {
             BackendChoice::Auto => "the runs so far were made on Compose, and would be archived",
             _ => "the backend is set to Compose",

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::sync::Mutex;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use jiff::Timestamp;
@@ -13,15 +13,17 @@ use super::local::{MeasuredRun, Measurement, RunNodes};
 use super::remote;
 use super::removals::Removals;
 use super::turns::Turn;
-use crate::load::Progress;
+use super::watch::Scheduled;
+use crate::load::{FollowerWait, Progress, RunRecord};
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
-use crate::sources::Sources;
+use crate::probe::PriorStarts;
+use crate::sources::Edited;
 use crate::start::{self, StartAttempts};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
 use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
-use labctl_core::model::{Quorum, TimeSpan, ignore_poison};
+use labctl_core::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use labctl_systems::{System, limits};
 use labctl_text::without_controls;
 
@@ -43,7 +45,8 @@ pub(super) struct ClusterRun<'a> {
     pub quorum: Quorum,
     pub system: &'a dyn System,
     pub backend: &'a dyn Backend,
-    pub sources: &'a Sources,
+    pub prior: &'a PriorStarts,
+    pub turn: &'a Turn,
     /// The nodes that the previous run left running, if any.
     pub running: &'a Mutex<Option<SharedCluster>>,
     /// Whether to leave the nodes in `running` for the next run.
@@ -54,45 +57,33 @@ pub(super) struct ClusterRun<'a> {
 
 impl ClusterRun<'_> {
     /// Runs the workload and returns the data to save. The nodes are stopped even if the run fails. This needs a
-    /// multi-threaded Tokio runtime, and blocks its thread during the workload. With `removals`, it returns without
-    /// waiting for the nodes to stop.
+    /// multi-threaded Tokio runtime, and blocks its thread during the workload. If no measurement follows, it leaves the
+    /// nodes to `removals`.
     ///
     /// # Errors
     /// Fails if a node does not start or exits, if a resource limit is reached, or on cancellation.
     pub(super) async fn run(
         &self,
-        removals: Option<&Removals>,
-        turn: Turn,
+        removals: &Removals,
         observer: &dyn RunObserver,
         cancel: &CancellationToken,
     ) -> anyhow::Result<RunData> {
         let (started, wall) = (Timestamp::now(), Instant::now());
-        observer.stage("starting the nodes");
-        let mut attempts = StartAttempts::new(turn.turns().has_measured());
-        let (cluster, measurement) = loop {
-            let cluster = self.cluster()?;
-            let mut measurement = self.start_and_measure(&cluster, &turn, observer, cancel).await;
-            if !measurement.as_mut().is_err_and(|error| attempts.should_repeat(error)) {
-                break (cluster, measurement);
-            }
-            cluster.stop().await?;
-        };
+        let (cluster, measurement) = self.measure_on_first_start(observer, cancel).await?;
         let finished = Timestamp::now();
-        let (turns, jobs) = (turn.turns(), turn.jobs());
-        drop(turn);
-        turns.may_stop().await;
+        let (turn, jobs) = (self.turn, self.turn.jobs());
+        turn.may_stop().await;
         observer.stage("stopping the nodes");
         let is_interrupted =
             measurement.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(ClusterError::Interrupted)));
         let mut logs = if is_interrupted { BTreeMap::new() } else { cluster.with(|cluster| cluster.logs()).await };
         let facts = cluster.with(|cluster| cluster.facts()).await;
-        let released = match removals {
-            Some(removals) => {
-                removals.start(cluster);
-                Ok(())
-            }
-            None => self.release(cluster, measurement.as_ref().ok(), cancel).await,
-        };
+        let mut released = Ok(());
+        if turn.may_stop_in_background() && !self.keeps_nodes {
+            removals.start(cluster);
+        } else {
+            released = self.release(cluster, measurement.as_ref().ok(), cancel).await;
+        }
         // Check resource limits first, because hitting one may have caused any other error.
         let exhausted = measurement.as_ref().ok().and_then(|measurement| measurement.recorded.exhausted.as_ref());
         check_limits(self.system, &logs, exhausted)?;
@@ -103,10 +94,62 @@ impl ClusterRun<'_> {
             "the nodes hold values that a parallel run wrote, so the clusters share a store, such as a data file; omit \
              --jobs, or keep each node's files in `{{folder}}`"
         );
+        if turn.was_released() {
+            self.check_isolation(&measurement.recorded)?;
+            // Later stalls may be due to the next run's start, and delay no message.
+            let end_us = Micros::ZERO + measurement.recorded.load_us + TimeSpan::from(self.longest_delay());
+            measurement.gaps.retain(|gap| gap.start_us < end_us);
+        }
         add_notes(&mut logs, std::mem::take(&mut measurement.notes));
         let times = Times { started, finished, wall_us: TimeSpan::from(wall.elapsed()) };
         let manifest = manifest(self, facts, &measurement, &times, jobs)?;
+        if measurement.recorded.has_lost_writes {
+            self.prior.formation.record_loss();
+        }
         Ok(measurement.recorded.into_run(manifest, logs))
+    }
+
+    /// Repeats a start that timed out, and one that the cluster of an earlier run may have prevented.
+    async fn measure_on_first_start(
+        &self,
+        observer: &dyn RunObserver,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<(SharedCluster, anyhow::Result<Measurement>)> {
+        let mut attempts = StartAttempts::new(self.turn.follows_a_run());
+        loop {
+            observer.stage("starting the nodes");
+            let had_company = self.turn.has_company();
+            let cluster = self.cluster()?;
+            let mut measurement = self.start_and_measure(&cluster, observer, cancel).await;
+            let Err(error) = &mut measurement else { return Ok((cluster, measurement)) };
+            let may_be_blocked =
+                had_company && !self.turn.has_begun_load() && !error.is::<Edited>() && !cancel.is_cancelled();
+            if !may_be_blocked && !attempts.should_repeat(error) {
+                return Ok((cluster, measurement));
+            }
+            cluster.stop().await?;
+            if may_be_blocked {
+                self.prior.formation.record_sharing();
+                observer.stage("waiting for its turn");
+                self.turn.await_earlier_runs().await;
+            }
+        }
+    }
+
+    /// Nodes can share a store that labctl cannot see, such as a database server, and the next cluster may empty it.
+    fn check_isolation(&self, recorded: &RunRecord) -> anyhow::Result<()> {
+        let [before, after] = [&recorded.at_last_ack, &recorded.settled]
+            .map(|dumps| dumps.values().map(|dump| dump.store.len()).sum::<usize>());
+        ensure!(
+            !recorded.has_met_another_run && (after >= before || !self.experiment.faults.is_empty()),
+            "the nodes' data were replaced while the next run started, so the clusters share a store, such as a data \
+             file; pass --jobs 1, or keep each node's files in `{{folder}}`"
+        );
+        Ok(())
+    }
+
+    fn longest_delay(&self) -> Duration {
+        self.experiment.network.longest_delay(self.experiment.followers.get())
     }
 
     /// The nodes of the previous run, or else a new cluster that has not been started.
@@ -117,13 +160,12 @@ impl ClusterRun<'_> {
         let Self { name, experiment, quorum, system, .. } = *self;
         let (nodes, own_delays) = (system.nodes(experiment, quorum), system.capabilities().own_delays);
         let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), own_delays);
-        Ok(SharedCluster::of_version(self.backend.cluster(spec)?, self.sources.clone()))
+        Ok(SharedCluster::of_version(self.backend.cluster(spec)?, self.prior.sources.clone()))
     }
 
     async fn start_and_measure(
         &self,
         cluster: &SharedCluster,
-        turn: &Turn,
         observer: &dyn RunObserver,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Measurement> {
@@ -132,11 +174,20 @@ impl ClusterRun<'_> {
         let run = MeasuredRun { name, experiment, quorum: self.quorum, endpoints };
         let may_measure = async {
             observer.stage("waiting for its turn");
-            turn.may_measure().await;
+            if self.prior.formation.has_shared() && self.turn.has_company() {
+                self.turn.await_earlier_runs().await;
+            }
+            self.turn.may_measure().await;
         };
         let Some(driver) = cluster.with(|cluster| cluster.remote_driver()).await? else {
             let uses_own_files = self.backend.name() != "compose";
-            let nodes = RunNodes { system: self.system, cluster, formation: &turn.turns().formation, uses_own_files };
+            let nodes = RunNodes {
+                system: self.system,
+                cluster,
+                formation: &self.prior.formation,
+                uses_own_files,
+                schedule: Some(self),
+            };
             return run.measure_on(nodes, Box::pin(may_measure), cancel, observer, self.warn);
         };
         let begin = Box::pin(async {
@@ -162,6 +213,17 @@ impl ClusterRun<'_> {
             return Ok(());
         }
         Ok(cluster.stop().await?)
+    }
+}
+
+impl Scheduled for ClusterRun<'_> {
+    fn awaits_followers(&self, wait: &FollowerWait) {
+        self.turn
+            .awaits_followers(wait, self.longest_delay(), || self.prior.are_isolated(self.experiment, self.backend));
+    }
+
+    fn must_yield(&self) -> bool {
+        self.turn.must_yield()
     }
 }
 
@@ -225,7 +287,7 @@ fn manifest(
         gaps: measurement.gaps.clone(),
         leader_changes: measurement.leader_changes.clone(),
         clocks: recorded.clocks.clone(),
-        sources: run.sources.files(),
+        sources: run.prior.sources.files(),
         integration_tests: None,
         project: None,
     })

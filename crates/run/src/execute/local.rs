@@ -12,7 +12,7 @@ use tokio::task::block_in_place;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::watch::{Gaps, RunWatch};
+use super::watch::{Gaps, RunWatch, Scheduled};
 use crate::load::foreign_data::refuse_overwriting;
 use crate::load::unmeasured::{accepts_unmeasured_writes, warm_up_write_path};
 use crate::load::{Progress, RunRecord, record, record_across_machines};
@@ -61,6 +61,7 @@ pub(super) struct RunNodes<'a> {
     pub(super) formation: &'a Formation,
     /// Whether the nodes are outside containers, and can therefore store their data in the user's own files.
     pub(super) uses_own_files: bool,
+    pub(super) schedule: Option<&'a dyn Scheduled>,
 }
 
 impl MeasuredRun {
@@ -74,7 +75,8 @@ impl MeasuredRun {
         progress: &dyn Progress,
         warn: fn(&str),
     ) -> anyhow::Result<Measurement> {
-        let nodes = RunNodes { system, cluster, formation: &Formation::default(), uses_own_files: false };
+        let nodes =
+            RunNodes { system, cluster, formation: &Formation::default(), uses_own_files: false, schedule: None };
         self.measure_on(nodes, may_measure, cancel, progress, warn)
     }
 
@@ -100,7 +102,7 @@ impl MeasuredRun {
 
     async fn record_when_ready(
         &self,
-        RunNodes { system, cluster, formation, uses_own_files }: RunNodes<'_>,
+        RunNodes { system, cluster, formation, uses_own_files, schedule }: RunNodes<'_>,
         may_measure: LocalBoxFuture<'_, ()>,
         cancel: &CancellationToken,
         progress: &dyn Progress,
@@ -129,7 +131,8 @@ impl MeasuredRun {
             restart: system.capabilities().restart,
         };
         let gaps = Gaps::default();
-        let watch = RunWatch::new(progress, quorum, warn);
+        let mut watch = RunWatch::new(progress, quorum, warn);
+        watch.schedule = schedule;
         let recording = async {
             match experiment.backend.spans_machines() {
                 true => record_across_machines(session.as_ref(), experiment, &injector, &clock, &watch).await,

@@ -7,12 +7,12 @@
 //! # Threads
 //!
 //! - The loop runs in the caller's task. It saves the runs in order and calls the [`Observer`].
-//! - Each run has a thread of tokio's blocking pool, so that saving one run does not delay another. [`Turns`] decides when
+//! - Each run has a thread of tokio's blocking pool, so that saving one run does not delay another. `turns` decides when
 //!   that run may start its nodes, measure, and stop its nodes.
 //! - During the workload, that thread drives its own single-threaded runtime, because handing a write to another thread
 //!   costs more than sending it.
 //! - Calls to Docker and to child processes block, so they use other threads of the blocking pool.
-//! - If all runs are measured together, their nodes are removed by separate tasks, which the end of the round awaits.
+//! - If no measurement follows, the nodes are removed by separate tasks, which the end of the round awaits.
 
 mod choice;
 mod cluster_run;
@@ -31,8 +31,7 @@ pub use cluster_run::RunObserver;
 pub use local::{MeasuredRun, Measurement};
 pub use observer::{FinishedRun, Observer};
 pub use once::run_experiment;
-pub use plan::{Plan, TestSuite};
+pub use plan::{AfterRuns, Plan, TestSuite};
 pub use round::Round;
 pub use round::expected_rate_per_s;
 pub use schedule::Schedule;
-pub use turns::{Overlap, Turn, Turns};

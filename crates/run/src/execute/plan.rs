@@ -1,6 +1,7 @@
 //! What to run: an experiment, and the options of `labctl run` that apply to it.
 
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use futures_util::future::LocalBoxFuture;
@@ -12,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::machine::{Task, check_workload};
 use crate::nodes::SharedCluster;
-use crate::sources::Sources;
+use crate::probe::PriorStarts;
 
 /// An experiment, and how to run and save it.
 #[derive(Clone)]
@@ -65,6 +66,14 @@ impl Plan {
     }
 }
 
+/// What the runs of a round leave to its integration tests.
+pub struct AfterRuns {
+    pub backend: Arc<dyn Backend>,
+    pub prior: PriorStarts,
+    /// The nodes of the run at W = 1; see [`TestSuite::reuses_nodes`].
+    pub nodes: Option<SharedCluster>,
+}
+
 /// Integration tests. The assignment's tests are `labctl::AssignmentTests`.
 pub trait TestSuite: Sync {
     /// Whether the nodes of the run at W = 1 can serve the tests. They are then paused until the tests start.
@@ -77,9 +86,7 @@ pub trait TestSuite: Sync {
         &self,
         name: &'a ExperimentName,
         experiment: &'a Experiment,
-        sources: Sources,
-        backend: &'a dyn Backend,
-        nodes: Option<SharedCluster>,
+        after: AfterRuns,
         cancel: &'a CancellationToken,
     ) -> Option<LocalBoxFuture<'a, anyhow::Result<IntegrationTests>>>;
 }

@@ -20,10 +20,11 @@ use tokio_util::sync::CancellationToken;
 use super::plan::Plan;
 use super::removals::Removals;
 use super::turns::Overlap;
-use crate::control::is_labnode;
 use crate::machine;
 use crate::nodes::SharedCluster;
+use crate::probe::PriorStarts;
 use crate::sources::Sources;
+use crate::start::formation::Formation;
 use labctl_systems::{System, system_of};
 
 /// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
@@ -32,6 +33,10 @@ const CPU_PER_WRITE_S: f64 = 0.001;
 const MAX_CPU_LOAD: f64 = 0.1;
 /// The maximum number of parallel runs. A Docker engine has address pools for only about 30 networks.
 const MAX_PARALLEL_RUNS: u32 = 8;
+/// The memory to allow for each cluster that waits in the background. It is enough for six nodes on a JVM.
+const CLUSTER_MIB: u64 = 1_536;
+/// The number of clusters if the free memory is unknown.
+const USUAL_CLUSTERS: u64 = 3;
 
 /// Nodes that consecutive runs of one experiment reuse.
 pub(super) type RunningNodes = Arc<Mutex<Option<SharedCluster>>>;
@@ -49,6 +54,8 @@ pub struct Round {
     pub(super) system: Arc<dyn System>,
     /// The version of a user's own node, which all rounds of the plan share.
     pub sources: Sources,
+    /// What the clusters of this round have shown.
+    pub formation: Formation,
     /// Nodes that the previous run left running for reuse.
     pub(super) running: RunningNodes,
     /// The paused nodes of the run at W = 1, if the integration tests reuse them.
@@ -78,11 +85,16 @@ impl Round {
             // Proxies keep the seed that they started with, so random delays require new nodes in each round.
             shares_rounds: running.is_some() && experiment.network.has_constant_delays(experiment.followers.get()),
             running: running.unwrap_or_default(),
+            formation: Formation::default(),
             kept_for_tests: RunningNodes::default(),
             removals: Removals::default(),
             experiment,
             system,
         })
+    }
+
+    pub(super) fn prior_starts(&self) -> PriorStarts {
+        PriorStarts { has_started: true, formation: self.formation.clone(), sources: self.sources.clone() }
     }
 
     pub(super) fn conditions(&self, backend: &dyn Backend) -> Conditions {
@@ -185,14 +197,18 @@ impl Round {
             .is_ok()
         {
             note(&format!("measuring {runs} quorums in parallel; use `--jobs 1` to run them sequentially"));
-            return Ok(Overlap::Together(runs));
+            return Ok(Overlap::Together);
+        }
+        if self.plan.jobs.is_none() && self.experiment.system.is_users_own() {
+            let clusters = machine::available_memory_mib().map_or(USUAL_CLUSTERS, |mib| mib / CLUSTER_MIB);
+            return Ok(Overlap::ProceedWhileEarlierWait(clusters.clamp(2, MAX_PARALLEL_RUNS.into()) as usize));
         }
         Ok(Overlap::StartWhilePreviousStops)
     }
 
     /// The CPU utilization with all runs in parallel. It is predictable only for labnode with injected delays.
     fn parallel_cpu_load(&self, quorums: &[Quorum]) -> Option<f64> {
-        if !is_labnode(&self.experiment) {
+        if !self.experiment.system.is_built_in() {
             return None;
         }
         let mut rate_per_s = 0.0;

@@ -17,10 +17,10 @@ use tokio_util::sync::CancellationToken;
 use super::choice::{Choice, explain_refusal};
 use super::cluster_run::ClusterRun;
 use super::observer::{FinishedRun, Observer};
-use super::plan::Plan;
+use super::plan::{AfterRuns, Plan};
 use super::round::{Round, RunningNodes};
 use super::turns::{Turn, Turns};
-use crate::control::{Control, MachineFault, is_labnode};
+use crate::control::{Control, MachineFault};
 use crate::machine::process_limit_warning;
 use crate::nodes::choose_backend;
 use crate::sim::simulate_watched;
@@ -100,7 +100,7 @@ async fn run_with_fallback<O: Observer>(
         checked => return checked.and(Err(error)),
     };
     O::note(&cause);
-    if attempt.choice.backend != BackendChoice::Auto || !is_labnode(&round.experiment) {
+    if attempt.choice.backend != BackendChoice::Auto || !round.experiment.system.is_built_in() {
         explain_refusal(round, O::note);
         return Err(error);
     }
@@ -194,8 +194,9 @@ impl<O: Observer> Attempt<'_, O> {
         let mut placement = self.survey_saved_runs()?;
         let kept = self.round.kept_quorums(self.backend.as_ref())?;
         let measured: Vec<Quorum> = quorums.iter().copied().filter(|quorum| !kept.contains(quorum)).collect();
-        let turns = Turns::new(self.round.overlap(&measured, self.backend.as_ref(), O::backend_note)?);
-        if turns.jobs().min(measured.len()) > 1
+        let turns = Turns::new(self.round.overlap(&measured, self.backend.as_ref(), O::backend_note)?, measured.len());
+        if turns.jobs().is_some()
+            && measured.len() > 1
             && self.backend.shares_limits()
             && let Some(warning) = process_limit_warning()
         {
@@ -268,13 +269,13 @@ impl<O: Observer> Attempt<'_, O> {
                 quorum,
                 system: round.system.as_ref(),
                 backend: backend.as_ref(),
-                sources: &round.sources,
+                prior: &round.prior_starts(),
+                turn: &turn,
                 running: if serves_tests { &round.kept_for_tests } else { &round.running },
                 keeps_nodes: serves_tests || round.keeps_nodes_after(quorum),
                 warn,
             };
-            let removals = if turn.turns().are_together() && !run.keeps_nodes { Some(&round.removals) } else { None };
-            let data = Handle::current().block_on(run.run(removals, turn, progress.as_ref(), &cancel))?;
+            let data = Handle::current().block_on(run.run(&round.removals, progress.as_ref(), &cancel))?;
             if serves_tests {
                 Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
             }
@@ -363,10 +364,8 @@ impl<O: Observer> Attempt<'_, O> {
             return Ok(Some(saved.tests));
         }
         let nodes = round.resume_kept_nodes(cancel).await;
-        let Some(running) = suite.start(&plan.name, &round.experiment, round.sources.clone(), backend, nodes, cancel)
-        else {
-            return Ok(None);
-        };
+        let after = AfterRuns { backend: Arc::clone(&self.backend), prior: round.prior_starts(), nodes };
+        let Some(running) = suite.start(&plan.name, &round.experiment, after, cancel) else { return Ok(None) };
         if !backend.is_virtual_time() {
             O::note("running the integration tests");
         }

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::load::Progress;
+use crate::load::{FollowerWait, Progress};
 use crate::machine::CpuTicks;
 use crate::nodes::{SharedCluster, check_nodes};
 use labctl_clusters::ClusterError;
@@ -31,12 +31,20 @@ pub(super) struct RunWatch<'a> {
     writes: AtomicU64,
     quorum: Quorum,
     warn: fn(&str),
+    /// The run's place among the runs of this process.
+    pub(super) schedule: Option<&'a dyn Scheduled>,
+}
+
+/// Lets the runs of a round overlap their waits.
+pub(super) trait Scheduled: Sync {
+    fn awaits_followers(&self, wait: &FollowerWait);
+    fn must_yield(&self) -> bool;
 }
 
 impl<'a> RunWatch<'a> {
     pub(super) fn new(watched: &'a dyn Progress, quorum: Quorum, warn: fn(&str)) -> Self {
         let (write_failed, begun, cost, writes) = Default::default();
-        Self { watched, write_failed, begun, cost, writes, quorum, warn }
+        Self { watched, write_failed, begun, cost, writes, quorum, warn, schedule: None }
     }
 
     /// The CPU cost of the workload, or `None` until the workload has finished.
@@ -89,6 +97,21 @@ impl Progress for RunWatch<'_> {
 
     fn settling(&self, in_flight: u64) {
         self.watched.settling(in_flight);
+    }
+
+    fn awaits_followers(&self, wait: &FollowerWait) {
+        if let Some(schedule) = self.schedule {
+            schedule.awaits_followers(wait);
+        }
+        self.watched.awaits_followers(wait);
+    }
+
+    fn request_failed(&self) {
+        self.write_failed.notify_one();
+    }
+
+    fn must_yield(&self) -> bool {
+        self.schedule.is_some_and(Scheduled::must_yield)
     }
 }
 

@@ -25,6 +25,7 @@ use std::collections::BTreeMap;
 pub use faults::{Injector, NoFaults};
 pub(crate) use record::record_across_machines;
 pub use record::{await_ready, observe, record};
+pub use settle::FollowerWait;
 
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +49,16 @@ pub trait Progress: Send + Sync {
     fn load_ended(&self) {}
     /// Called while replication drains, with the number of messages still in flight.
     fn settling(&self, in_flight: u64);
+    /// Replaces [`Self::settling`] if the system does not report its messages, so that labctl has to watch the nodes.
+    fn awaits_followers(&self, _wait: &FollowerWait) {
+        self.settling(0);
+    }
+    /// Called when a node has failed to return its contents, which may mean that it has crashed.
+    fn request_failed(&self) {}
+    /// Whether another run is being measured, so that this run must not poll its nodes.
+    fn must_yield(&self) -> bool {
+        false
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -76,6 +87,8 @@ pub struct RunRecord {
     pub held_before: BTreeMap<NodeId, u64>,
     /// Whether a value of another run appeared on a node during this run.
     pub has_met_another_run: bool,
+    /// Whether a follower still lacked an acknowledged write at the end of the wait, without a fault to explain it.
+    pub has_lost_writes: bool,
     /// The extra load on the followers from polling them to measure replication lag. `None` if they were not polled.
     pub reading: Option<ReadingCost>,
     /// The contents of each node when the last write completed.

@@ -25,11 +25,13 @@ impl<'a> Owed<'a> {
         Self { entries: entries.collect_btree(), is_log, followers }
     }
 
-    /// Whether a follower has no value for an acknowledged entry that the leader still has.
-    pub(super) fn is_lacking(&self, dumps: &Snapshot) -> bool {
+    /// The followers that have no value for an acknowledged entry that the leader still has.
+    pub(super) fn lacking(&self, dumps: &Snapshot) -> Vec<NodeId> {
         let leader = dumps.get(&NodeId::Leader).map(|dump| self.held(dump));
         let owed = leader.as_ref().unwrap_or(&self.entries);
-        self.followers.iter().filter_map(|node| dumps.get(node)).any(|dump| !owed.is_subset(&self.held(dump)))
+        let mut followers = self.followers.clone();
+        followers.retain(|node| dumps.get(node).is_some_and(|dump| !owed.is_subset(&self.held(dump))));
+        followers
     }
 
     fn held(&self, dump: &StoreDump) -> BTreeSet<&'a str> {

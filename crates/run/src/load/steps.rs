@@ -23,7 +23,7 @@ use labctl_core::data::{FailoverRecord, HistoryRow, Unreadable, WriteOutcome, Wr
 use labctl_core::model::{
     Capabilities, FailoverFacts, FailoverKind, Key, Micros, NodeId, TimeSpan, WriteId, ignore_poison,
 };
-use labctl_systems::{Clock, Session, system_of};
+use labctl_systems::{Clock, LOSS_BOUND, Session, system_of};
 
 /// State shared by the phases of a run.
 pub(super) struct RunSteps<'a> {
@@ -209,10 +209,10 @@ impl<'a> RunSteps<'a> {
         let survives_leader =
             |facts: &FailoverFacts| matches!(facts.kind, FailoverKind::Election | FailoverKind::AnyNode);
         let survives_leader = self.failover.as_ref().is_some_and(survives_leader);
+        let owed = Owed::new(&loaded.writes, self.experiment, self.capabilities.append_log);
         let is_settled = match session.quiet() {
             _ if faults.is_unreachable(NodeId::Leader) && !survives_leader => false,
             Some(limits) => {
-                let owed = Owed::new(&loaded.writes, self.experiment, self.capabilities.append_log);
                 let stable_for =
                     settle_quietly(session, &dumpable, limits, &self.leftovers, &owed, self.clock, self.progress)
                         .await?;
@@ -224,6 +224,8 @@ impl<'a> RunSteps<'a> {
         let settled_us = self.now();
         self.is_over.send_replace(true);
         let settled = dump_all(session, &dumpable).await?;
+        let has_met_another_run = self.leftovers.has_grown(&settled);
+        let settled = self.leftovers.removed_from_all(settled);
         let is_unreadable = |node: &&NodeId| !faults.is_unreachable(**node);
         Ok(RunRecord {
             unreadable: absent_nodes
@@ -231,6 +233,7 @@ impl<'a> RunSteps<'a> {
                 .filter(is_unreadable)
                 .map(|node| (*node, Unreadable::NoRequest))
                 .collect_btree(),
+            has_lost_writes: is_settled && quiet >= Some(LOSS_BOUND) && !owed.lacking(&settled).is_empty(),
             writes: loaded.writes,
             faults: faults.rows(start_us),
             failover: loaded.failover,
@@ -238,8 +241,8 @@ impl<'a> RunSteps<'a> {
             run_token: self.plan.token().map(str::to_owned),
             held_before: self.leftovers.counts(),
             at_last_ack,
-            has_met_another_run: self.leftovers.has_grown(&settled),
-            settled: self.leftovers.removed_from_all(settled),
+            has_met_another_run,
+            settled,
             start_us,
             load_us: loaded.last_ack_us.since(start_us),
             settle_us: settled_us.since(loaded.last_ack_us),
@@ -265,6 +268,7 @@ impl<'a> RunSteps<'a> {
             sent: &self.sent,
             is_log: self.capabilities.append_log,
             leftovers: &self.leftovers,
+            progress: self.progress,
         };
         let probe = async { Ok(if is_probed { Some(readers.run(self.is_over.subscribe()).await) } else { None }) };
         let sessions = async { Ok(self.run_sessions(start_us).await) };

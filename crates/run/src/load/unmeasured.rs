@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::future::{join_all, try_join_all};
+use tokio::time::{Instant, sleep, sleep_until};
 
+use crate::visibility::{Goal, Patience, Shown, until_shown};
 use labctl_core::config::Experiment;
-use labctl_core::data::Snapshot;
+use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Hosting, NodeId, WriteId};
-use labctl_systems::{PlannedWrite, Session, System, WriteAnswer};
+use labctl_systems::{Clock, PlannedWrite, Session, System, WriteAnswer};
 
 /// The start of every key and value. It has only letters, so that any node that accepts the workload accepts it too.
 const PREFIX: &str = "labctlwarmup";
@@ -16,6 +18,7 @@ const PREFIX: &str = "labctlwarmup";
 const FIRST_BATCH_ID: u64 = 2_000_000_000;
 /// The longest wait for the replication messages of unmeasured writes.
 const DRAIN_LIMIT: Duration = Duration::from_secs(15);
+const BATCH_POLL: Duration = Duration::from_millis(50);
 
 /// Whether the nodes are a user's own program that labctl has started, and their W is possible. No other program receives
 /// an unmeasured write.
@@ -69,6 +72,10 @@ impl UnmeasuredWrites {
         self.write(FIRST_BATCH_ID / 2 + number, PREFIX)
     }
 
+    fn count_in(&self, dump: &StoreDump) -> u64 {
+        dump.store.values().filter(|value| value.starts_with(&self.marker)).count() as u64
+    }
+
     fn write(&self, id: u64, key: &str) -> PlannedWrite {
         PlannedWrite { id: WriteId::new(id), key: key.into(), value: format!("{}{id}", self.marker) }
     }
@@ -88,8 +95,22 @@ pub(crate) async fn warm_up_write_path(session: &dyn Session, experiment: &Exper
     let (series, size) = (UnmeasuredWrites::new(), super::plan::connections(&experiment.workload) as u64);
     let batch: Vec<_> = (0..size).map(|n| series.write(FIRST_BATCH_ID + n, &format!("{PREFIX}{n}"))).collect();
     join_all(batch.iter().map(|write| send_unmeasured(session, write))).await;
-    await_replication(experiment).await;
-    await_queue(session, experiment, &series, size).await;
+    let patience = Patience { goal: Goal::All, limit: drain_time(experiment), poll: BATCH_POLL };
+    let end = Instant::now() + patience.limit;
+    let followers = NodeId::followers(experiment.followers);
+    let answers =
+        until_shown(&Clock::at_zero(), followers, patience, |node| has_batch(session, node, &series, size)).await;
+    if !answers.values().all(Shown::is_yes) {
+        sleep_until(end).await;
+        await_queue(session, experiment, &series, size).await;
+    }
+}
+
+async fn has_batch(session: &dyn Session, node: NodeId, series: &UnmeasuredWrites, size: u64) -> Shown {
+    if !session.can_dump(node) {
+        return Shown::NoRequest;
+    }
+    session.dump(node).await.map_or_else(Shown::Failed, |dump| (series.count_in(&dump) >= size).into())
 }
 
 /// Waits while the followers are still receiving a batch of `size` writes. A leader that replicates one message at a time
@@ -99,8 +120,7 @@ pub(super) async fn await_queue(session: &dyn Session, experiment: &Experiment, 
         NodeId::followers(experiment.followers).filter(|node| session.can_dump(*node)).collect();
     let mut previous = 0;
     while let Ok(dumps) = try_join_all(followers.iter().map(|node| session.dump(*node))).await {
-        let values = dumps.iter().flat_map(|dump| dump.store.values());
-        let arrived = values.filter(|value| value.starts_with(&series.marker)).count() as u64;
+        let arrived: u64 = dumps.iter().map(|dump| series.count_in(dump)).sum();
         if arrived <= previous || arrived >= size * followers.len() as u64 {
             return;
         }
@@ -111,7 +131,18 @@ pub(super) async fn await_queue(session: &dyn Session, experiment: &Experiment, 
 
 /// Gives the unmeasured writes that have been sent time to reach the followers.
 pub(crate) async fn await_replication(experiment: &Experiment) {
-    tokio::time::sleep(experiment.network.longest_delay(experiment.followers.get()).min(DRAIN_LIMIT)).await;
+    sleep(drain_time(experiment)).await;
+}
+
+fn drain_time(experiment: &Experiment) -> Duration {
+    experiment.network.longest_delay(experiment.followers.get()).min(DRAIN_LIMIT)
+}
+
+/// Whether a node that has just started holds an unmeasured write, which only another cluster can have received.
+pub(crate) async fn holds_earlier_writes(session: &dyn Session, experiment: &Experiment) -> bool {
+    let nodes = NodeId::all(experiment.followers).filter(|node| session.can_dump(*node));
+    let dumps = join_all(nodes.map(|node| session.dump(node))).await;
+    dumps.iter().flatten().any(|dump| dump.store.values().any(|value| value.contains(PREFIX)))
 }
 
 #[cfg(test)]
@@ -119,7 +150,6 @@ mod tests {
     use super::*;
     use crate::load::record::tests::{OneStore, Unwatched};
     use crate::load::{NoFaults, record};
-    use labctl_systems::Clock;
 
     #[tokio::test(start_paused = true)]
     async fn the_batch_is_stored_but_appears_in_no_result() {

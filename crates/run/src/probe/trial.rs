@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use anyhow::Context;
+use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use crate::load::unmeasured::await_replication;
-use crate::nodes::SharedCluster;
+use crate::nodes::{SharedCluster, are_independent};
 use crate::sources::Sources;
 use crate::start::formation::Formation;
 use crate::start::{self, StartAttempts, Starting};
@@ -21,6 +22,8 @@ pub struct Trial {
     pub clock: Clock,
     pub(crate) followers: Followers,
     pub cluster: SharedCluster,
+    /// Whether the nodes started with the data of an earlier cluster.
+    pub has_earlier_data: bool,
     system: Arc<dyn System>,
     pub(crate) experiment: Experiment,
     cancel: CancellationToken,
@@ -40,6 +43,17 @@ impl PriorStarts {
     pub(crate) fn new(has_started: bool) -> Self {
         Self { has_started, ..Self::default() }
     }
+
+    /// Whether clusters may exist at the same time, as far as the starts so far show. Local nodes run in the user's
+    /// directory, so ask only after a cluster has received writes. A request that resets them implies a lasting store.
+    pub fn are_isolated(&self, experiment: &Experiment, backend: &dyn Backend) -> bool {
+        if self.formation.has_shared() || backend.only_one_at_a_time().is_some() {
+            return false;
+        }
+        let is_reset =
+            experiment.system.settings.parse::<Value>().is_ok_and(|settings| settings.get("reset").is_some());
+        are_independent(experiment, backend) || !is_reset && self.sources.is_directory_unchanged()
+    }
 }
 
 impl Trial {
@@ -55,8 +69,8 @@ impl Trial {
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
         let formation = &prior.formation;
-        let trial = Self::launch(prior, backend, name, experiment, cancel).await?;
-        trial.starting().form(formation).await;
+        let mut trial = Self::launch(prior, backend, name, experiment, cancel).await?;
+        trial.has_earlier_data = trial.starting().form(formation).await;
         if trial.sends_impossible_quorum() {
             // An error would look like a refusal to start, which passes the test of an impossible W.
             let _ = trial.await_write_at_one().await;
@@ -125,6 +139,7 @@ impl Trial {
                 clock,
                 followers: experiment.followers,
                 cluster: cluster.clone(),
+                has_earlier_data: false,
                 system,
                 experiment: experiment.clone(),
                 cancel: cancel.clone(),

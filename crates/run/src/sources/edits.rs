@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::time::SystemTime;
 
 use labctl_clusters::Backend;
 use labctl_core::model::file_list;
@@ -37,6 +38,8 @@ pub(super) struct WatchedFiles {
     /// The files as they were before any node started.
     pub(super) first: Selection,
     latest: Selection,
+    /// The modification times before local nodes started, also of the files that are not part of their version.
+    first_times: Option<BTreeSet<SystemTime>>,
     pub(super) outputs: BTreeSet<String>,
     /// Whether the outputs will be saved for later commands.
     has_record: bool,
@@ -57,6 +60,9 @@ impl WatchedFiles {
     /// The backend's build may have read any file, so every edit counts.
     pub(super) fn use_backend(&mut self, backend: &dyn Backend, notify: fn(&str)) -> Result<(), Edited> {
         self.is_local = backend.name() == "process";
+        if self.is_local && self.first_times.is_none() {
+            self.first_times = Some(self.search.modification_times());
+        }
         self.notify = Some(notify);
         let mut edits = self.read_again();
         for (image, id) in backend.external_images() {
@@ -105,6 +111,10 @@ impl WatchedFiles {
         self.outputs.extend(written);
         self.latest = now;
         self.latest.private_version(&self.outputs).changes_since(&self.first.private_version(&self.outputs))
+    }
+
+    pub(super) fn is_directory_unchanged(&self) -> bool {
+        self.first_times.as_ref().is_some_and(|first| self.search.modification_times().is_subset(first))
     }
 
     fn written_by_nodes(&self, now: &Selection) -> BTreeSet<String> {

@@ -92,6 +92,11 @@ impl Sources {
         self.watched().map_or(Ok(()), |mut files| files.advance(&mut phase, next))
     }
 
+    /// Whether local nodes have left their directory as the command found it. It is false for all other nodes.
+    pub(crate) fn is_directory_unchanged(&self) -> bool {
+        self.watched().is_some_and(|files| files.is_directory_unchanged())
+    }
+
     /// The source, build and Compose files.
     pub(crate) fn files(&self) -> Vec<String> {
         self.watched().map(|files| files.first.sources.keys().cloned().collect()).unwrap_or_default()

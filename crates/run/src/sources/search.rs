@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 use std::{env, fs};
 
 use labctl_clusters::{ProjectInputs, ProjectReader};
@@ -151,6 +152,13 @@ impl Search {
             files.insert(name, sum);
         }
         selection
+    }
+
+    /// The times at which the files were last modified, except those that labctl writes during a command. The names do not
+    /// matter, because labctl moves earlier results.
+    pub(super) fn modification_times(&self) -> BTreeSet<SystemTime> {
+        let files = self.candidates().into_iter().filter(|path| !is_labctls(path));
+        files.filter_map(|path| fs::metadata(path).ok()?.modified().ok()).collect_btree()
     }
 
     /// Whether an edit of the file reaches new containers without a build.

@@ -14,13 +14,13 @@ use tokio_util::sync::CancellationToken;
 
 use self::formation::{FORMATION_LIMIT, Formation, NodeStates, RETRY_PAUSE};
 use crate::load::await_ready;
-use crate::load::unmeasured::accepts_unmeasured_writes;
+use crate::load::unmeasured::{accepts_unmeasured_writes, holds_earlier_writes};
 use crate::machine;
 use crate::nodes::{SharedCluster, end_of_a_node, explain};
 use crate::sources::Phase;
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::Experiment;
-use labctl_core::model::Endpoints;
+use labctl_core::model::{Endpoints, Hosting};
 use labctl_systems::{Clock, Session, SessionError, System};
 
 /// The context of an error about nodes that kept running, but did not become ready.
@@ -146,11 +146,20 @@ impl Starting<'_> {
         Ok(true)
     }
 
-    /// Waits until a user's nodes have found each other. Other systems report that themselves.
-    pub(crate) async fn form(self, formation: &Formation) {
+    /// Waits until a user's nodes have found each other. Other systems report that themselves. Returns whether the nodes
+    /// started with the data of an earlier cluster.
+    pub(crate) async fn form(self, formation: &Formation) -> bool {
+        let is_started = matches!(self.system.hosting(self.experiment), Hosting::Started { .. });
+        let has_earlier_data = is_started
+            && self.experiment.system.kind.as_str() == "http"
+            && holds_earlier_writes(self.session, self.experiment).await;
+        if has_earlier_data {
+            formation.record_sharing();
+        }
         if accepts_unmeasured_writes(self.system, self.experiment) {
             self.await_formation(formation).await;
         }
+        has_earlier_data
     }
 
     pub(crate) async fn await_formation(self, formation: &Formation) {

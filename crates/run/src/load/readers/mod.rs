@@ -15,7 +15,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::watch;
 
+use super::Progress;
 use super::plan::Plan;
+use super::settle::yield_to_other_runs;
 use super::snapshot::Leftovers;
 use labctl_core::config::Experiment;
 use labctl_core::data::{ReadOutcome, ReadPurpose, ReadRow, ReadingCost};
@@ -74,6 +76,7 @@ pub(super) struct Readers<'a> {
     /// Whether the system's state is one list of messages.
     pub(super) is_log: bool,
     pub(super) leftovers: &'a Leftovers<'a>,
+    pub(super) progress: &'a dyn Progress,
 }
 
 /// The kind of request used to poll a follower.
@@ -212,6 +215,7 @@ impl<'a> Reader<'a> {
                 _ = over.wait_for(|over| *over) => break,
                 () = self.shared.clock.sleep_until_us(clock_us(next)) => {}
             }
+            yield_to_other_runs(self.shared.progress, self.shared.clock).await;
             self.note_sent();
             let now = self.now();
             let has_given_up = !self.was_answered && self.rows.len() >= MAX_INITIAL_FAILURES;

@@ -152,6 +152,7 @@ async fn probe_state(
         sent: &sent,
         is_log,
         leftovers: &leftovers,
+        progress: &crate::load::record::tests::Unwatched,
     };
     let (over, is_over) = watch::channel(false);
     let load = async {

@@ -2,12 +2,15 @@
 //! contents stop changing.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::time::Duration;
 
 use super::Progress;
 use super::owed::Owed;
 use super::snapshot::{Leftovers, dump_all};
 use super::unmeasured::UnmeasuredArrivals;
+use crate::visibility::poll_interval;
+use crate::waits::for_missing_writes;
 use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Micros, NodeId, TimeSpan};
 use labctl_systems::{Clock, Quiet, Session, SessionError, SettleLimits};
@@ -112,8 +115,33 @@ impl ProgressDeadline {
     }
 }
 
+/// The state of a wait for the nodes' contents to stop changing.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct FollowerWait {
+    /// The followers that have no value for an acknowledged write.
+    pub lacking: Vec<NodeId>,
+    /// The time for which the contents have not changed.
+    pub unchanged: Duration,
+    /// The wait ends when `unchanged` reaches this time.
+    pub needed: Duration,
+    /// The time since the last response.
+    pub(crate) waited: Duration,
+}
+
+impl fmt::Display for FollowerWait {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { lacking, unchanged, needed, .. } = self;
+        if lacking.is_empty() {
+            write!(f, "waiting for late writes ({} of {:.0} s)", unchanged.as_secs(), needed.as_secs_f64())
+        } else {
+            f.write_str(&for_missing_writes(lacking, *unchanged, *needed))
+        }
+    }
+}
+
 /// Waits until the dumps of `nodes` stop changing, and returns the required quiet period. Returns `None` if the wait
-/// times out or if no node can be dumped.
+/// times out or if no node can be dumped. Dumps may fail for as long as a follower may sleep.
 ///
 /// The arrival of an unmeasured write counts as a change and as progress, because measured writes may be queued behind it.
 /// Followers that have once received a write after a long silence get the long period for their stale values too.
@@ -131,20 +159,37 @@ pub(super) async fn settle_quietly(
     }
     let now = || Micros::from(clock.now_us());
     let timeout = TimeSpan::from(quiet.differing * QUIET_TIMEOUT_FACTOR + QUIET_MARGIN);
-    let mut deadline_us = now() + timeout;
+    let start_us = now();
+    let mut deadline_us = start_us + timeout;
+    let mut dumped_us = start_us;
     let mut previous: Option<Snapshot> = None;
     let mut since_us = Micros::ZERO;
     let mut minimum = u64::MAX;
     let mut unmeasured = UnmeasuredArrivals::default();
     let mut has_slept = false;
     loop {
+        // The time in which labctl did not look is no evidence against the nodes.
+        let paused = yield_to_other_runs(progress, clock).await;
+        deadline_us = deadline_us + paused;
+        dumped_us = dumped_us + paused;
         let requested_us = now();
-        // Timestamp a change after the dump, so that the time spent dumping does not count as quiet.
-        let dumped = dump_all(session, nodes).await?;
+        let dumped = match dump_all(session, nodes).await {
+            Ok(dumped) => dumped,
+            Err(error) if error.is_lasting || session.failure().is_some() => return Err(error),
+            Err(error) if requested_us.since(dumped_us) > quiet.lacking.into() => return Err(error),
+            Err(_) => {
+                progress.request_failed();
+                clock.sleep(RETRY).await;
+                continue;
+            }
+        };
         let has_new_arrival = unmeasured.record(&dumped);
         let dumped = leftovers.removed_from_all(dumped);
-        let (now_us, differing) = (now(), differing(&dumped));
-        let needed = if owed.is_lacking(&dumped) || has_slept && differing > 0 {
+        // Timestamp a change after the dump, so that the time spent dumping does not count as quiet.
+        dumped_us = now();
+        let differing = differing(&dumped);
+        let lacking = owed.lacking(&dumped);
+        let needed = if !lacking.is_empty() || has_slept && differing > 0 {
             quiet.lacking
         } else if differing > 0 {
             quiet.differing
@@ -154,21 +199,33 @@ pub(super) async fn settle_quietly(
         if has_new_arrival || previous.as_ref() != Some(&dumped) {
             has_slept |= previous.is_some() && requested_us.since(since_us) > quiet.differing.into();
             previous = Some(dumped);
-            since_us = now_us;
-        } else if now_us.since(since_us) >= needed.into() {
+            since_us = dumped_us;
+        } else if dumped_us.since(since_us) >= needed.into() {
             return Ok(Some(needed));
         }
         if has_new_arrival || differing < minimum {
             minimum = minimum.min(differing);
-            deadline_us = now_us + timeout;
+            deadline_us = dumped_us + timeout;
         }
-        if now_us > deadline_us {
+        if dumped_us > deadline_us {
             return Ok(None);
         }
-        progress.settling(0);
+        let unchanged = dumped_us.since(since_us).to_duration();
+        let waited = dumped_us.since(start_us).to_duration();
+        progress.awaits_followers(&FollowerWait { lacking, unchanged, needed, waited });
         // Pause for at least as long as the dump took, so that dumping does not starve replication.
-        clock.sleep(DUMP_POLL.min(quiet.alike).max(now_us.since(requested_us).to_duration())).await;
+        let interval = poll_interval(unchanged, DUMP_POLL.min(quiet.alike));
+        clock.sleep(interval.max(dumped_us.since(requested_us).to_duration())).await;
     }
+}
+
+/// Waits while another run is being measured, and returns the time that this took.
+pub(super) async fn yield_to_other_runs(progress: &dyn Progress, clock: &Clock) -> TimeSpan {
+    let start_us = Micros::from(clock.now_us());
+    while progress.must_yield() {
+        clock.sleep(DUMP_POLL).await;
+    }
+    Micros::from(clock.now_us()).since(start_us)
 }
 
 /// Counts the follower entries that are missing or differ from the leader's. Returns 0 without a leader dump.

@@ -53,6 +53,9 @@ pub struct Formation(Arc<Mutex<Shortfalls>>);
 struct Shortfalls {
     has_replicated: bool,
     has_timed_out: bool,
+    /// Whether one cluster has met the data or the ports of another.
+    has_shared: bool,
+    has_lost_writes: bool,
     unreached: BTreeSet<NodeId>,
     /// The smallest W at which no write succeeded.
     failing_quorum: Option<u32>,
@@ -122,6 +125,23 @@ impl Formation {
     /// if every leader so far accepted its first write.
     pub fn warm_up(&self) -> Duration {
         ignore_poison(self.0.lock()).warm_up * 3 / 2
+    }
+
+    /// Whether a run or a failed check has seen a follower lack a write for the whole of its wait.
+    pub fn has_lost_writes(&self) -> bool {
+        ignore_poison(self.0.lock()).has_lost_writes
+    }
+
+    pub fn record_loss(&self) {
+        ignore_poison(self.0.lock()).has_lost_writes = true;
+    }
+
+    pub(crate) fn has_shared(&self) -> bool {
+        ignore_poison(self.0.lock()).has_shared
+    }
+
+    pub(crate) fn record_sharing(&self) {
+        ignore_poison(self.0.lock()).has_shared = true;
     }
 
     pub(crate) fn record_warm_up(&self, elapsed: Duration) {
