@@ -15,7 +15,19 @@ use self::sources::Sources;
 const MODULE_ORDER: &[(&str, &[&str])] = &[
     (
         "crates/core/src",
-        &["collections", "paths", "platform", "programs", "suggestion", "output", "input", "model", "config", "data"],
+        &[
+            "collections",
+            "child",
+            "paths",
+            "platform",
+            "programs",
+            "suggestion",
+            "output",
+            "input",
+            "model",
+            "config",
+            "data",
+        ],
     ),
     ("crates/run/src", &["visibility", "waits", "load", "sim"]),
     ("src", &["cli", "container", "terminal", "exit", "analysis", "lab", "commands"]),

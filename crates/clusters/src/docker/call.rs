@@ -1,29 +1,21 @@
-//! Runs an external command with output capture, a timeout and cancellation.
-//!
-//! This is the only place that uses duct.
+//! A Docker command: its environment, its progress reports, and its failure as a [`ClusterError`].
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs::File;
-use std::io::{self, PipeReader, PipeWriter, Read, Seek};
+use std::io::{self, PipeReader, PipeWriter};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::ExitStatus;
+use std::process::{Command, ExitStatus};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process_group};
 use tokio_util::sync::CancellationToken;
 
 use crate::ClusterError;
 use crate::error::{plain_text, status_text};
+use labctl_core::child::{Capture, run_while};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::programs::shell_word;
-
-const POLL: Duration = Duration::from_millis(20);
-
-/// The time between SIGTERM and SIGKILL.
-const GRACE: Duration = Duration::from_secs(2);
 
 /// The delay before the first progress report, and the interval between later ones.
 const FIRST_PROGRESS: Duration = Duration::from_secs(1);
@@ -49,12 +41,6 @@ pub(crate) struct Call {
 struct Printed {
     stdout: Vec<u8>,
     stderr: Vec<u8>,
-}
-
-/// The reason for terminating a program.
-enum Stopped {
-    Cancelled,
-    TimedOut,
 }
 
 impl Call {
@@ -144,8 +130,8 @@ impl Call {
     pub(crate) fn spawn_piped(&self) -> Result<(PipeWriter, PipeReader), ClusterError> {
         let start = || {
             let ((stdin, input), (output, stdout)) = (io::pipe()?, io::pipe()?);
-            // duct reaps a program whose handle was dropped.
-            self.command().stdin_file(stdin).stdout_file(stdout).start()?;
+            let mut child = self.command().stdin(stdin).stdout(stdout).process_group(0).spawn()?;
+            thread::spawn(move || child.wait());
             Ok((input, output))
         };
         start().map_err(|source| ClusterError::Spawn { command: self.line(), source })
@@ -157,79 +143,50 @@ impl Call {
             return Err(ClusterError::Interrupted);
         }
         let spawn_error = |source| ClusterError::Spawn { command: self.line(), source };
-        // Files rather than pipes: a grandchild that outlives a killed program would hold a
-        // pipe open, and reading it to its end would wait for that grandchild.
-        let mut stdout = tempfile::tempfile().map_err(ClusterError::temporary)?;
-        let mut stderr = tempfile::tempfile().map_err(ClusterError::temporary)?;
-        let handle = self.expression(&stdout, &stderr).map_err(spawn_error)?.start().map_err(spawn_error)?;
-        let ended = self.watch(&handle, progress, cancel).map_err(spawn_error)?;
-        let stderr = contents(&mut stderr).map_err(spawn_error)?;
-        let stdout = contents(&mut stdout).map_err(spawn_error)?;
-        match ended {
-            Ok(status) if status.success() => Ok(Printed { stdout, stderr }),
-            Ok(status) => {
+        let stdout = Capture::new().map_err(ClusterError::temporary)?;
+        let stderr = Capture::new().map_err(ClusterError::temporary)?;
+        let status = self.watch(&stdout, &stderr, progress, cancel).map_err(spawn_error)?;
+        let stdout = stdout.into_bytes().map_err(spawn_error)?;
+        let stderr = stderr.into_bytes().map_err(spawn_error)?;
+        match status {
+            Some(status) if status.success() => Ok(Printed { stdout, stderr }),
+            Some(status) => {
                 // The `docker` script that Docker Desktop leaves in WSL prints its remedy on stdout.
                 let output = if stderr.trim_ascii().is_empty() { stdout } else { stderr };
                 let stderr = last_lines(&output, self.error_lines);
                 Err(ClusterError::Failed { command: self.line(), status: status_text(status), stderr })
             }
-            Err(Stopped::Cancelled) => Err(ClusterError::Interrupted),
-            Err(Stopped::TimedOut) => {
-                Err(ClusterError::Deadline { command: self.line(), limit: self.limit, stderr: tail(&stderr) })
-            }
+            None if cancel.is_cancelled() => Err(ClusterError::Interrupted),
+            None => Err(ClusterError::Deadline { command: self.line(), limit: self.limit, stderr: tail(&stderr) }),
         }
     }
 
-    fn expression(&self, stdout: &File, stderr: &File) -> io::Result<duct::Expression> {
-        let out = if self.merged { stderr } else { stdout };
-        Ok(self.command().stdout_file(out.try_clone()?).stderr_file(stderr.try_clone()?).stdin_null())
-    }
-
-    fn command(&self) -> duct::Expression {
-        let expression = duct::cmd(&self.program, &self.args)
-            .full_env(&self.env)
-            .unchecked()
-            // Use a separate process group, so that a second Ctrl-C cannot interrupt the cleanup.
-            .before_spawn(|command| {
-                command.process_group(0);
-                Ok(())
-            });
-        match &self.dir {
-            Some(dir) => expression.dir(dir),
-            None => expression,
+    fn command(&self) -> Command {
+        let mut command = Command::new(&self.program);
+        command.args(&self.args).env_clear().envs(&self.env);
+        if let Some(dir) = &self.dir {
+            command.current_dir(dir);
         }
+        command
     }
 
-    /// Waits for the program to exit, and terminates it on timeout or cancellation.
+    /// Returns `None` if the program timed out or was cancelled.
     fn watch(
         &self,
-        handle: &duct::Handle,
+        stdout: &Capture,
+        stderr: &Capture,
         progress: &dyn Fn(Duration),
         cancel: &CancellationToken,
-    ) -> io::Result<Result<ExitStatus, Stopped>> {
-        let started = Instant::now();
+    ) -> io::Result<Option<ExitStatus>> {
+        let stdout = if self.merged { stderr } else { stdout };
         let mut next_progress = self.first_progress;
-        let mut pause = Duration::from_millis(1);
-        loop {
-            if let Some(output) = handle.try_wait()? {
-                return Ok(Ok(output.status));
-            }
-            if started.elapsed() >= next_progress {
-                progress(started.elapsed());
+        run_while(self.command().stdout(stdout.stream()?).stderr(stderr.stream()?), |elapsed| {
+            if elapsed >= next_progress {
+                progress(elapsed);
                 next_progress += PROGRESS_INTERVAL;
             }
-            let stopped = if cancel.is_cancelled() {
-                Stopped::Cancelled
-            } else if started.elapsed() >= self.limit {
-                Stopped::TimedOut
-            } else {
-                thread::sleep(pause);
-                pause = POLL.min(pause * 2);
-                continue;
-            };
-            end(handle)?;
-            return Ok(Err(stopped));
-        }
+            elapsed < self.limit && !cancel.is_cancelled()
+        })
     }
 
     /// The command line, quoted for a shell.
@@ -238,34 +195,6 @@ impl Call {
         let quoted: Vec<String> = words.map(|word| shell_word(&word.to_string_lossy())).collect();
         quoted.join(" ")
     }
-}
-
-/// Terminates a process group. SIGTERM comes first, so that `docker` can stop its plugins.
-fn end(handle: &duct::Handle) -> io::Result<()> {
-    // Signalling fails if the group has just exited, which is harmless.
-    let signal = |signal| {
-        for pid in handle.pids().into_iter().filter_map(|pid| Pid::from_raw(pid.cast_signed())) {
-            let _ = kill_process_group(pid, signal);
-        }
-    };
-    signal(Signal::TERM);
-    let signalled = Instant::now();
-    while handle.try_wait()?.is_none() {
-        if signalled.elapsed() >= GRACE {
-            signal(Signal::KILL);
-            handle.wait()?;
-            break;
-        }
-        thread::sleep(POLL);
-    }
-    Ok(())
-}
-
-fn contents(file: &mut File) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    file.rewind()?;
-    file.read_to_end(&mut bytes)?;
-    Ok(bytes)
 }
 
 /// The last lines of output, excluding Compose's progress lines such as ` Container x  Started`.
@@ -290,6 +219,7 @@ fn is_progress(line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use std::assert_matches;
+    use std::time::Instant;
 
     use super::*;
 
@@ -337,7 +267,7 @@ mod tests {
 
     #[test]
     fn a_missing_program_is_named() {
-        let error = Call::new("no-such-program", POLL).read(&CancellationToken::new()).unwrap_err();
+        let error = Call::new("no-such-program", Duration::ZERO).read(&CancellationToken::new()).unwrap_err();
         assert!(error.to_string().starts_with("cannot run `no-such-program`: "), "{error}");
     }
 
