@@ -78,7 +78,7 @@ fn unescaped(written: &str, quote: char) -> String {
 }
 
 /// Expands `$NAME`, `${NAME}` and `${NAME:-default}`. An unknown variable is empty, and `$$` is a dollar sign.
-pub fn with_variables<'a>(text: &str, lookup: impl Fn(&str) -> Option<&'a String>) -> String {
+fn with_variables<'a>(text: &str, lookup: impl Fn(&str) -> Option<&'a String>) -> String {
     let mut expanded = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once('$') {

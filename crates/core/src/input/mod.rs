@@ -7,6 +7,7 @@
 mod command;
 mod credentials;
 mod decoder;
+mod dockerfile;
 mod dotenv;
 mod excerpt;
 mod file;
@@ -24,8 +25,9 @@ pub(crate) use credentials::{Credential, MASK, credentials, is_switch};
 pub use credentials::{is_secret_name, without_passwords};
 pub(crate) use decoder::Decoder;
 pub use decoder::{NotText, decode, decode_lossy, read_text, text_of, with_line_feeds};
+pub use dockerfile::{Dockerfile, ImageSettings};
+pub use dotenv::dotenv;
 pub(crate) use dotenv::dotenv_readings;
-pub use dotenv::{dotenv, with_variables};
 pub use excerpt::excerpt;
 pub use file::{MIB, read_file};
 pub(crate) use harmless::{is_harmless, is_path, is_prose};

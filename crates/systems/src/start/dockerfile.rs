@@ -1,4 +1,7 @@
 //! Derives a local command from a Dockerfile, for machines that cannot run containers.
+//!
+//! A container has its own addresses and file system, and a local process does not. The command and the variables therefore
+//! get placeholders in place of their addresses and ports, and the command runs in the directory that the image is built from.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -6,7 +9,7 @@ use std::path::{Component, Path, PathBuf};
 use super::template::Template;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Secrets;
-use labctl_core::input::with_variables;
+use labctl_core::input::{Dockerfile, ImageSettings};
 
 /// The program of a Dockerfile, as a local process.
 #[derive(Debug, Default, PartialEq)]
@@ -17,157 +20,52 @@ pub(super) struct ImageProgram {
     pub(super) folder: PathBuf,
 }
 
-/// The state of the build stage being parsed.
-#[derive(Debug, Default)]
-struct Stage {
-    workdir: PathBuf,
-    variables: BTreeMap<String, String>,
-    /// Build arguments, declared with `ARG`.
-    arguments: BTreeMap<String, String>,
-    entrypoint: Vec<String>,
-    command: Vec<String>,
-    ports: Vec<String>,
-    /// The source and destination of each `COPY` or `ADD`.
-    copied: Vec<(PathBuf, PathBuf)>,
-}
-
 impl ImageProgram {
-    /// Parses a Dockerfile, and remembers the credentials among its variables. Fails if its last stage has neither `CMD` nor `ENTRYPOINT`.
-    pub(super) fn read(text: &str) -> Result<Self, String> {
-        let mut stage = Stage { workdir: PathBuf::from("/"), ..Stage::default() };
-        for line in instructions(text) {
-            let (instruction, rest) = line.split_once(char::is_whitespace).unwrap_or((&line, ""));
-            stage.apply(&instruction.to_ascii_uppercase(), rest.trim());
-        }
-        Secrets::inherited(&stage.variables).remember();
-        let words: Vec<String> = stage.entrypoint.iter().chain(&stage.command).cloned().collect();
+    /// Parses a Dockerfile in the directory `context`, and remembers the credentials among its variables. Fails if the image
+    /// has neither `CMD` nor `ENTRYPOINT`.
+    pub(super) fn read(text: &str, context: &Path) -> Result<Self, String> {
+        let image = Dockerfile::parse(text.to_owned(), &BTreeMap::new(), None).settings();
+        Secrets::inherited(&image.variables).remember();
+        let words = image.program();
         if words.is_empty() {
             return Err(
                 "it has neither CMD nor ENTRYPOINT, and labctl cannot read the command from the base image".to_owned()
             );
         }
-        let ports: Vec<&str> = stage.ports.iter().map(String::as_str).collect();
-        let workdir = format!("{}/", stage.workdir.display());
-        // Make paths under `WORKDIR` relative, since the local directory is different.
-        let localize = |word: &str| if workdir == "//" { word.to_owned() } else { word.replace(&workdir, "./") };
+        let ports = ports_of(&image);
+        let environment = image.variables.iter().map(|(name, value)| (name.clone(), with_address(value, &ports)));
         Ok(Self {
-            command: words.iter().map(|word| with_address(&localize(word), &ports)).collect(),
-            environment: stage
-                .variables
-                .iter()
-                .map(|(name, value)| (name.clone(), with_address(value, &ports)))
-                .collect_btree(),
-            folder: stage.folder(),
+            command: words.iter().map(|word| with_address(&relative_to(&image.workdir, word), &ports)).collect(),
+            environment: environment.collect_btree(),
+            folder: source_of_workdir(&image, context).unwrap_or_default(),
         })
     }
 }
 
-impl Stage {
-    fn apply(&mut self, instruction: &str, rest: &str) {
-        match instruction {
-            "FROM" => {
-                *self = Self { workdir: PathBuf::from("/"), arguments: self.arguments.clone(), ..Self::default() }
-            }
-            "WORKDIR" => self.workdir = self.workdir.join(self.expanded(rest)),
-            "ARG" => {
-                let (name, value) = rest.split_once('=').unwrap_or((rest, ""));
-                let value = self.expanded(unquoted(value));
-                self.arguments.insert(name.to_owned(), value);
-            }
-            "ENV" => {
-                for (name, value) in pairs(rest) {
-                    let value = self.expanded(&value);
-                    if name.contains("PORT") && value.parse::<u16>().is_ok() {
-                        self.ports.push(value.clone());
-                    }
-                    self.variables.insert(name, value);
-                }
-            }
-            "EXPOSE" => {
-                let ports = self.expanded(rest);
-                let ports = ports.split_whitespace().map(|port| port.split('/').next().unwrap_or(port).to_owned());
-                self.ports.extend(ports);
-            }
-            "COPY" | "ADD" => {
-                let words: Vec<&str> = rest.split_whitespace().filter(|word| !word.starts_with("--")).collect();
-                if let [from, to] = words.as_slice()
-                    && !rest.contains("--from")
-                {
-                    self.copied.push((PathBuf::from(from), self.workdir.join(self.expanded(to))));
-                }
-            }
-            "CMD" => self.command = program(rest),
-            "ENTRYPOINT" => self.entrypoint = program(rest),
-            _ => {}
-        }
-    }
-
-    /// Expands `$PORT`, `${PORT}` and `${PORT:-8000}` from variables and build arguments.
-    fn expanded(&self, text: &str) -> String {
-        with_variables(text, |name| self.variables.get(name).or_else(|| self.arguments.get(name)))
-    }
-
-    /// The directory in the build context that is copied to `WORKDIR`.
-    fn folder(&self) -> PathBuf {
-        let normal = |path: &Path| -> PathBuf {
-            path.components().filter(|part| matches!(part, Component::Normal(_))).collect()
-        };
-        let workdir = normal(&self.workdir);
-        let source_directory = |(from, to): &(PathBuf, PathBuf)| {
-            let below = workdir.strip_prefix(normal(to)).ok()?;
-            // Copying a single file does not identify the source directory.
-            from.extension().is_none().then(|| normal(&from.join(below)))
-        };
-        self.copied.iter().filter_map(source_directory).next_back().unwrap_or_default()
-    }
+/// The exposed ports, and the values of variables that are named after a port.
+fn ports_of(image: &ImageSettings) -> Vec<&str> {
+    let named = image.variables.iter().filter(|(name, value)| name.contains("PORT") && value.parse::<u16>().is_ok());
+    named.map(|(_, value)| value).chain(&image.ports).map(String::as_str).collect()
 }
 
-/// Splits a Dockerfile into instructions, joining continuation lines and removing comments.
-fn instructions(text: &str) -> Vec<String> {
-    let mut found = Vec::new();
-    let mut open = String::new();
-    for line in text.lines().map(str::trim) {
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        match line.strip_suffix('\\') {
-            Some(part) => open += &format!("{} ", part.trim_end()),
-            None => found.push(std::mem::take(&mut open) + line),
-        }
-    }
-    found.extend((!open.is_empty()).then_some(open));
-    found
+/// Makes the paths below `WORKDIR` relative, since the local directory is different.
+fn relative_to(workdir: &Path, word: &str) -> String {
+    if workdir == Path::new("/") { word.to_owned() } else { word.replace(&format!("{}/", workdir.display()), "./") }
 }
 
-fn unquoted(text: &str) -> &str {
-    let inner = |quote| text.strip_circumfix(quote, quote);
-    inner('"').or_else(|| inner('\'')).unwrap_or(text)
+/// The directory in the build context that is copied to `WORKDIR`. Copying a single file does not identify one.
+fn source_of_workdir(image: &ImageSettings, context: &Path) -> Option<PathBuf> {
+    let workdir = names_of(&image.workdir);
+    let mut sources = image.copied.iter().rev().filter_map(|(from, to)| {
+        let below = workdir.strip_prefix(names_of(to)).ok()?;
+        Some(names_of(&from.join(below)))
+    });
+    sources.find(|source| context.join(source).is_dir())
 }
 
-/// Parses the arguments of `ENV`: `A=b C="d e"`, or the legacy form `A b`.
-fn pairs(rest: &str) -> Vec<(String, String)> {
-    let first = rest.split_whitespace().next().unwrap_or_default();
-    if !first.contains('=') {
-        let (name, value) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
-        return vec![(name.to_owned(), unquoted(value.trim()).to_owned())];
-    }
-    let mut pairs = Vec::new();
-    let mut rest = rest;
-    while let Some((name, after)) = rest.split_once('=') {
-        let quote = after.chars().next().filter(|c| ['"', '\''].contains(c));
-        let (value, left) = match quote {
-            Some(quote) => after[1..].split_once(quote).unwrap_or((&after[1..], "")),
-            None => after.split_once(char::is_whitespace).unwrap_or((after, "")),
-        };
-        pairs.push((name.trim().to_owned(), value.to_owned()));
-        rest = left.trim_start();
-    }
-    pairs
-}
-
-/// Parses a command in exec form (`["python", "node.py"]`) or shell form (`python node.py`).
-fn program(rest: &str) -> Vec<String> {
-    serde_json::from_str(rest).unwrap_or_else(|_| ["sh", "-c", rest].map(str::to_owned).to_vec())
+/// A path without its root, `.` and `..`.
+fn names_of(path: &Path) -> PathBuf {
+    path.components().filter(|part| matches!(part, Component::Normal(_))).collect()
 }
 
 /// Converts text to a template, with `{host}` in place of a wildcard address and `{port}` in place of the image's ports.
@@ -235,7 +133,12 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> (Vec<String>, Vec<String>, String) {
-        let program = ImageProgram::read(text).unwrap();
+        let context = tempfile::tempdir().unwrap();
+        std::fs::create_dir(context.path().join("app")).unwrap();
+        std::fs::create_dir(context.path().join("src")).unwrap();
+        std::fs::create_dir(context.path().join("v1.0")).unwrap();
+        std::fs::write(context.path().join("node"), "").unwrap();
+        let program = ImageProgram::read(text, context.path()).unwrap();
         let environment = program.environment.iter().map(|(name, value)| format!("{name}={value}"));
         let command = program.command.iter().map(ToString::to_string).collect();
         (command, environment.collect(), program.folder.display().to_string())
@@ -258,6 +161,12 @@ mod tests {
         let shell = "FROM node\nWORKDIR /app/src\nCOPY . /app\nENV MODE fast\nEXPOSE 80/tcp\nCMD node index.js --port=80 --size=800";
         let command = words(&["sh", "-c", "node index.js --port={port} --size=800"]);
         assert_eq!(read(shell), (command, words(&["MODE=fast"]), "src".to_owned()));
+    }
+
+    #[test]
+    fn only_a_copied_directory_becomes_the_working_directory() {
+        assert_eq!(read("FROM a\nCOPY node .\nCMD ./node").2, "");
+        assert_eq!(read("FROM a\nCOPY v1.0 .\nCOPY node .\nCMD ./node").2, "v1.0");
     }
 
     #[test]
@@ -285,7 +194,11 @@ mod tests {
 
     #[test]
     fn a_dockerfile_without_a_command_is_rejected() {
-        assert!(ImageProgram::read("FROM python\nCOPY . .").unwrap_err().contains("neither CMD nor ENTRYPOINT"));
+        assert!(
+            ImageProgram::read("FROM python\nCOPY . .", Path::new("."))
+                .unwrap_err()
+                .contains("neither CMD nor ENTRYPOINT")
+        );
     }
 
     #[test]
@@ -293,8 +206,13 @@ mod tests {
         labctl_test_support::unicode::for_each_variant(
             &[
                 "FROM a\nWORKDIR /app\nARG P=80\nENV A=\"b c\" D=${P:-1} \\\n E=$P\nCOPY src/ .\nEXPOSE 80/tcp\nENTRYPOINT [\"a\"]\nCMD b --port 80 /app/c",
+                "# escape=\\\nARG V=\"1\" W\nFROM --platform=x a:${V:-${W}} AS b\nCOPY --from=b <<E /\nx\nE\nRUN --mount=type=bind,\"from=$V\" \\\n y",
             ],
-            ImageProgram::read,
+            |text| {
+                let renamed =
+                    Dockerfile::parse(text.to_owned(), &BTreeMap::new(), None).renamed(|_| Some("x".to_owned()));
+                (renamed, ImageProgram::read(text, Path::new(".")))
+            },
         );
     }
 }

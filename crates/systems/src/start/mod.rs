@@ -97,8 +97,10 @@ impl StartSettings {
         };
         let refuse = |why: String| format!("{}: {why}", file.display());
         let text = input::read_text(&base.join(file), MIB).map_err(|error| refuse(error.to_string()))?;
-        let ImageProgram { command, environment: mut variables, folder } = ImageProgram::read(&text).map_err(refuse)?;
-        let folder = file.parent().unwrap_or(Path::new("")).join(folder);
+        let context = file.parent().unwrap_or(Path::new(""));
+        let ImageProgram { command, environment: mut variables, folder } =
+            ImageProgram::read(&text, &base.join(context)).map_err(refuse)?;
+        let folder = context.join(folder);
         variables.extend(environment.clone());
         Ok((Self { command, folder, ..self.clone() }, variables))
     }

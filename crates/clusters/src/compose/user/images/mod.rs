@@ -6,11 +6,8 @@
 //! `labctl-DIGEST-leader` from a copy of the Dockerfile that names the new base (`build_file.rs`). The leader and the
 //! followers run that image by its ID.
 
-mod arguments;
 mod build_file;
 mod builder;
-mod dockerfile;
-mod instructions;
 mod names;
 mod plan;
 mod recipe;

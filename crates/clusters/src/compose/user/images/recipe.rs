@@ -6,13 +6,12 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-use super::dockerfile::Dockerfile;
 use super::names::shortest;
 use crate::compose::user::hosts::words;
 use crate::compose::user::inputs::build_context;
 use crate::compose::user::services::assignments;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::input::text_of;
+use labctl_core::input::{Dockerfile, text_of};
 
 /// The prefixes of an additional context that is another service, or an image.
 const SERVICE_CONTEXT: &str = "service:";

@@ -9,8 +9,15 @@ pub(super) struct Word {
     pub(super) span: Range<usize>,
 }
 
-/// The words of each instruction, without comments, line continuations and the contents of here-documents.
-pub(super) fn instructions(text: &str) -> Vec<Vec<Word>> {
+#[derive(Debug)]
+pub(super) struct Instruction {
+    /// In capitals.
+    pub(super) keyword: String,
+    pub(super) operands: Vec<Word>,
+}
+
+/// The instructions, without comments, line continuations and the contents of here-documents.
+pub(super) fn instructions(text: &str) -> Vec<Instruction> {
     let escape = escape_character(text);
     let lines: Vec<&str> = text.split_inclusive('\n').collect();
     let mut found = Vec::new();
@@ -30,9 +37,11 @@ pub(super) fn instructions(text: &str) -> Vec<Vec<Word>> {
         let continued = line.trim_end().strip_suffix(escape);
         characters.extend(continued.unwrap_or(line).char_indices().map(|(offset, c)| (start + offset, c)));
         if continued.is_none() || position == text.len() {
-            let words = split(&std::mem::take(&mut characters));
+            let mut words = split(&std::mem::take(&mut characters), escape);
             skipped = here_document_lines(&words, &lines[number + 1..]);
-            found.push(words);
+            if !words.is_empty() {
+                found.push(Instruction { keyword: words.remove(0).text.to_uppercase(), operands: words });
+            }
         }
     }
     found
@@ -45,17 +54,22 @@ fn escape_character(text: &str) -> char {
     if has_backtick { '`' } else { '\\' }
 }
 
-/// Splits at the spaces outside quotes. Each character comes with its position.
-fn split(characters: &[(usize, char)]) -> Vec<Word> {
+/// Splits at the spaces that are neither quoted nor escaped. Each character comes with its position.
+fn split(characters: &[(usize, char)], escape: char) -> Vec<Word> {
     let mut words = Vec::new();
     let mut current: Option<Word> = None;
     let mut quote = None;
+    let mut is_escaped = false;
     for &(position, c) in characters {
-        if c.is_whitespace() && quote.is_none() {
+        if c.is_whitespace() && quote.is_none() && !is_escaped {
             words.extend(current.take());
             continue;
         }
-        if quote == Some(c) {
+        if is_escaped {
+            is_escaped = false;
+        } else if c == escape && quote != Some('\'') {
+            is_escaped = true;
+        } else if quote == Some(c) {
             quote = None;
         } else if quote.is_none() && ['"', '\''].contains(&c) {
             quote = Some(c);
