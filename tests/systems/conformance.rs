@@ -341,6 +341,19 @@ fn a_submission_in_a_subdirectory_is_discovered_and_graded() {
 }
 
 #[test]
+fn a_failed_start_gives_a_grade_with_a_command_but_none_with_a_dockerfile() {
+    let command = r#"start.command = ["python3", "node.py", "{port}"]"#;
+    for (start, expected) in [("start.command = ['false']", "fails"), ("start.dockerfile = 'Dockerfile'", "not judged")]
+    {
+        let lab = Lab::new(&CONFIG.replace(command, start));
+        fs::create_dir_all(lab.path("class/anna")).unwrap();
+        fs::write(lab.path("class/anna/Dockerfile"), "FROM python:3.11\nCMD [\"false\"]").unwrap();
+        conformance(&lab, "--class class --only unknown-key --write gradebook=grades.csv");
+        assert_grades(&lab, &[&format!("anna,{expected},")]);
+    }
+}
+
+#[test]
 fn grade_files_contain_no_credentials() {
     let logs_token = r#"["sh", "-c", "echo using $API_TOKEN; exit 1"]"#;
     let config = CONFIG.replace(r#"["python3", "node.py", "{port}"]"#, logs_token);

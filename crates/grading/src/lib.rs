@@ -31,7 +31,6 @@ mod candidate;
 mod checks;
 mod class;
 mod discovered;
-mod dockerfile;
 mod feedback;
 mod finding;
 mod formats;

@@ -86,6 +86,14 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
     }
 }
 
+/// Whether the nodes are local processes in place of containers. They then lack the image's interpreter, packages and build
+/// steps, so a failure to start says nothing about their code.
+pub(crate) fn runs_dockerfile_locally(experiment: &Experiment) -> bool {
+    setting(&experiment.system, "/start/dockerfile").is_string()
+        && setting(&experiment.system, "/start/command").is_null()
+        && compose_file(experiment).is_none()
+}
+
 fn has_invalid_project(experiment: &Experiment) -> bool {
     let (Some(project), Ok(system)) = (compose_project(experiment), system_of(experiment)) else { return false };
     is_invalid_project(&project, &system.nodes(experiment, Quorum::constant(1)))

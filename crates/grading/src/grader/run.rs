@@ -13,10 +13,10 @@ use labctl_run::systems::system_of;
 use super::lane::Lane;
 use super::state::GradingRun;
 use super::step::Step;
-use crate::candidate::{Candidate, compose_file};
 use crate::checks::{Check, CheckedQuorum, Coverage, Delays, PRECONDITION};
+use crate::hints;
+use crate::startup::runs_dockerfile_locally;
 use crate::verdict::{CheckReport, CheckVerdict};
-use crate::{dockerfile, hints};
 
 impl GradingRun<'_> {
     /// No node is running when this returns.
@@ -104,15 +104,16 @@ impl GradingRun<'_> {
         {
             return CheckVerdict::not_judged(format!("the first write failed, but {omissions}\n{}", broken.got));
         }
-        let Candidate { experiment, obstacle, .. } = self.candidate;
-        let is_local = obstacle.is_none() && compose_file(experiment).is_none();
-        match (verdict, dockerfile::limitation(&experiment.system).filter(|_| is_local)) {
-            (CheckVerdict::Fails(broken), Some(reason)) => CheckVerdict::not_judged(format!(
-                "{reason}, so it needs containers instead of start.dockerfile\n{}",
+        if let CheckVerdict::Fails(broken) = &verdict
+            && self.candidate.obstacle.is_none()
+            && runs_dockerfile_locally(&self.candidate.experiment)
+        {
+            return CheckVerdict::not_judged(format!(
+                "the nodes do not work with start.dockerfile, which does not build their image, so they need containers\n{}",
                 broken.got
-            )),
-            (verdict, _) => verdict,
+            ));
         }
+        verdict
     }
 
     fn supported_quorums(&self) -> Supported {
