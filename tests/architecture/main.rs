@@ -21,6 +21,7 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
             "paths",
             "platform",
             "programs",
+            "project_folders",
             "suggestion",
             "output",
             "input",

@@ -55,7 +55,7 @@ pub(crate) fn failed_checks(report: &Value) -> String {
 }
 
 #[track_caller]
-fn assert_grades(lab: &Lab, row_starts: &[&str]) {
+pub(crate) fn assert_grades(lab: &Lab, row_starts: &[&str]) {
     let grades = lab.read("grades.csv").replace('"', "");
     assert_eq!(grades.lines().count(), row_starts.len() + 1, "{grades}");
     assert!(grades.lines().skip(1).zip(row_starts).all(|(row, start)| row.starts_with(start)), "{grades}");
@@ -338,19 +338,6 @@ fn a_submission_in_a_subdirectory_is_discovered_and_graded() {
     }
     lab.ok(&["conformance", "--class", "class", "--only", "unknown-key", "--write", "gradebook=grades.csv"]);
     assert_grades(&lab, &["anna,passes,7,7,100,the number of followers is 2 instead of 5"]);
-}
-
-#[test]
-fn a_failed_start_gives_a_grade_with_a_command_but_none_with_a_dockerfile() {
-    let command = r#"start.command = ["python3", "node.py", "{port}"]"#;
-    for (start, expected) in [("start.command = ['false']", "fails"), ("start.dockerfile = 'Dockerfile'", "not judged")]
-    {
-        let lab = Lab::new(&CONFIG.replace(command, start));
-        fs::create_dir_all(lab.path("class/anna")).unwrap();
-        fs::write(lab.path("class/anna/Dockerfile"), "FROM python:3.11\nCMD [\"false\"]").unwrap();
-        conformance(&lab, "--class class --only unknown-key --write gradebook=grades.csv");
-        assert_grades(&lab, &[&format!("anna,{expected},")]);
-    }
 }
 
 #[test]

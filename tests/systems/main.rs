@@ -32,6 +32,7 @@ mod http_containers;
 mod isolation;
 mod kills;
 mod leader_data;
+mod local_dockerfile;
 mod logs;
 mod machine;
 mod marks;

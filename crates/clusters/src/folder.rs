@@ -21,6 +21,10 @@ const MARK: &str = "owner";
 const TRIES: u32 = 20;
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// The limits for all copies of a user's files in one cluster.
+pub(super) const MAX_COPIED_MIB: u64 = 1_024;
+pub(super) const MAX_COPIED_FILES: usize = 100_000;
+
 /// A temporary directory that is removed on drop.
 ///
 /// Next to it is a marker: a symbolic link whose target identifies the owner. Unlike a file, a link is created
@@ -51,6 +55,12 @@ impl OwnedFolder {
 
     pub fn path(&self) -> &Path {
         &self.path
+    }
+
+    /// Whether the path is such a directory of any labctl process, or its marker.
+    pub(super) fn is_one(path: &Path) -> bool {
+        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX))
+            && path.with_extension(MARK).is_symlink()
     }
 }
 

@@ -20,5 +20,6 @@ pub mod output;
 pub mod paths;
 pub mod platform;
 pub mod programs;
+pub mod project_folders;
 pub mod suggestion;
 mod test_delays;

@@ -14,9 +14,9 @@ use labctl_clusters::network::proxied_links;
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Isolation, Orphans, choose, end_orphans};
 use labctl_core::config::{BackendChoice, Experiment, FaultAction, SwarmSettings};
 use labctl_core::model::{
-    Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, SystemName, ignore_poison,
+    Endpoints, Hosting, NodeAction, NodeId, NodeSpec, Quorum, RestartState, StopSignal, SystemName, ignore_poison,
 };
-use labctl_systems::{Presence, Session, SessionError, System, presence_of};
+use labctl_systems::{Presence, Session, SessionError, System, presence_of, system_of};
 
 /// How long to wait for an exit status after a failed request. The kernel closes a dying process's sockets before the
 /// parent can reap it, and Docker takes longer still.
@@ -70,15 +70,20 @@ pub async fn choose_backend(
     Ok(chosen.await.context("choosing the backend")??)
 }
 
-/// Whether clusters of one experiment are small and known to share nothing. A user's local processes have the same working
-/// directory in every cluster, and may keep their data in it.
+/// Whether clusters of one experiment are small and known to share nothing. A user's local processes may keep their data in
+/// their working directory, so each needs a copy of it.
 pub fn are_independent(experiment: &Experiment, backend: &dyn Backend) -> bool {
     backend.only_one_at_a_time().is_none()
         && match experiment.system.kind.as_str() {
             SystemName::LABNODE => true,
-            "http" => backend.name() != BackendChoice::Process.to_string(),
+            "http" => backend.name() != BackendChoice::Process.to_string() || runs_in_copies(experiment),
             _ => false,
         }
+}
+
+fn runs_in_copies(experiment: &Experiment) -> bool {
+    let Ok(system) = system_of(experiment) else { return false };
+    system.nodes(experiment, Quorum::ZERO).iter().any(|node| node.lifecycle.copied_folder.is_some())
 }
 
 /// Checks that the system is installed locally. The error names the missing program and how to install it.

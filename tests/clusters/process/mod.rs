@@ -1,5 +1,6 @@
 //! Supervision of third-party nodes as local processes: descendants, logs, ports and cleanup.
 
+mod copies;
 mod nodes;
 mod pause;
 

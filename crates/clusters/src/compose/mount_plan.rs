@@ -15,14 +15,11 @@ use super::user::file::ResolvedFile;
 use super::user::hosts::words;
 use super::user::inputs::entries;
 use crate::ClusterError;
+use crate::folder::{MAX_COPIED_FILES, MAX_COPIED_MIB};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::MIB;
 use labctl_core::paths::resolve;
 use labctl_text::shown_path;
-
-/// The limits for all copies of one cluster together.
-const MAX_MIB: u64 = 1_024;
-const MAX_FILES: usize = 100_000;
 
 /// A place in a mounted directory at which a service mounts something else, and which does not exist yet.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,7 +51,7 @@ impl ResolvedFile {
         }
         // The engine cannot create a mount point in a read-only mount.
         sources.extend(self.missing_mount_points().into_iter().map(|point| point.source));
-        check_size(&sources, MAX_MIB * MIB, MAX_FILES)?;
+        check_size(&sources, MAX_COPIED_MIB * MIB, MAX_COPIED_FILES)?;
         Ok(sources)
     }
 
@@ -125,7 +122,7 @@ fn enclosing_target(service: &Value, path: &Path) -> Option<String> {
 fn fits(sources: &BTreeSet<PathBuf>, more: &Path) -> bool {
     let mut all = sources.clone();
     all.insert(more.to_owned());
-    check_size(&all, MAX_MIB * MIB, MAX_FILES).is_ok()
+    check_size(&all, MAX_COPIED_MIB * MIB, MAX_COPIED_FILES).is_ok()
 }
 
 /// Stops at the first file beyond a limit, so that a huge directory is refused quickly.

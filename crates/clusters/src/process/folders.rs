@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
 
+use super::project_copy::{CopiedSize, ProjectCopy};
 use crate::ClusterError;
 use crate::folder::OwnedFolder;
 use labctl_core::model::{NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
@@ -16,6 +17,8 @@ use labctl_core::platform;
 const USERS: &str = "/etc/passwd";
 /// The subdirectory for a node's persistent data.
 const STORAGE: &str = "storage";
+/// The subdirectory for a node's copy of the user's project.
+const PROJECT: &str = "labctl-project";
 
 /// The directories of a cluster's nodes. They survive node restarts, and are removed on drop.
 #[derive(Debug, Default)]
@@ -24,6 +27,7 @@ pub(super) struct NodeFolders {
     disk: Option<OwnedFolder>,
     /// The parent of data directories on a memory file system.
     memory: Option<OwnedFolder>,
+    copied: CopiedSize,
 }
 
 #[derive(Debug, Default)]
@@ -32,6 +36,8 @@ pub(super) struct NodeFolder {
     pub(super) own: PathBuf,
     /// The data directory. The path is empty if the node has none.
     pub(super) storage: PathBuf,
+    /// The working directory, if the node has one besides its private directory.
+    pub(super) start_in: Option<PathBuf>,
 }
 
 impl NodeFolders {
@@ -49,7 +55,21 @@ impl NodeFolders {
                 subdirectory(&mut self.memory, platform::memory_dir().map_err(ClusterError::temporary)?, &name, user)?
             }
         };
-        Ok(NodeFolder { own, storage })
+        let start_in = self.working_directory(spec, &own)?;
+        Ok(NodeFolder { own, storage, start_in })
+    }
+
+    fn working_directory(&mut self, spec: &NodeSpec, own: &Path) -> Result<Option<PathBuf>, ClusterError> {
+        let Some(start_in) = &spec.start_in else { return Ok(None) };
+        if !start_in.is_dir() {
+            let start_in = std::path::absolute(start_in).unwrap_or_else(|_| start_in.clone());
+            let reason = format!("the working directory {} does not exist", start_in.display());
+            return Err(ClusterError::of_node(&spec.node.to_string(), reason, b""));
+        }
+        match &spec.lifecycle.copied_folder {
+            Some(project) => ProjectCopy::new(project, start_in, &own.join(PROJECT)).make(&mut self.copied).map(Some),
+            None => Ok(Some(start_in.clone())),
+        }
     }
 }
 

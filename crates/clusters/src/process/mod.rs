@@ -10,6 +10,7 @@ pub(crate) mod listener;
 mod log;
 mod orphans;
 mod ports;
+mod project_copy;
 mod protocol;
 mod running;
 mod session;
@@ -134,17 +135,12 @@ impl ProcessCluster {
             write_node_file(&folder.own.join(name), &self.fill(spec, text, &folder))
                 .map_err(ClusterError::temporary)?;
         }
-        if let Some(start_in) = spec.start_in.as_deref().filter(|start_in| !start_in.is_dir()) {
-            let start_in = std::path::absolute(start_in).unwrap_or_else(|_| start_in.to_owned());
-            let reason = format!("the working directory {} does not exist", start_in.display());
-            return Err(ClusterError::of_node(&spec.node.to_string(), reason, b""));
-        }
         let mut variables = inherited_variables(&spec.program);
         let own = spec.environment.iter().map(|(name, text)| (name.into(), self.fill(spec, text, &folder).into()));
         variables.extend(own);
         let mut path = match &spec.program {
             NodeProgram::Labctl => self.labctl.clone(),
-            NodeProgram::Executable(program) => find_program(program, spec.start_in.as_deref())?,
+            NodeProgram::Executable(program) => find_program(program, folder.start_in.as_deref())?,
         };
         let mut arguments: Vec<String> = spec.arguments.iter().map(|text| self.fill(spec, text, &folder)).collect();
         if !lifecycle.setup.is_empty() {
@@ -154,7 +150,7 @@ impl ProcessCluster {
         }
         let supervisor = (spec.program != NodeProgram::Labctl).then(|| Supervisor {
             labctl: self.labctl.clone(),
-            start_in: spec.start_in.clone().unwrap_or_else(|| folder.own.clone()),
+            start_in: folder.start_in.unwrap_or_else(|| folder.own.clone()),
             folder: folder.own,
             supervision: Supervision { user, stop_signal: lifecycle.stop.signal },
         });

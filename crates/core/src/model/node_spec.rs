@@ -100,6 +100,8 @@ pub struct Lifecycle {
     /// Whether the node starts concurrently with its peers and waits for them itself. Otherwise nodes start in
     /// sequence.
     pub starts_beside_others: bool,
+    /// A directory that contains [`NodeSpec::start_in`]. A local process runs in a copy of its own, which survives restarts.
+    pub copied_folder: Option<PathBuf>,
 }
 
 /// The user that runs a node in a container, or locally when labctl runs as root.

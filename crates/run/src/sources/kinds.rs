@@ -5,6 +5,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use labctl_core::input::text_of;
+use labctl_core::project_folders::{has_dependencies, has_runs};
 
 const EXTENSIONS: &[&str] = &[
     "c", "cc", "cjs", "clj", "cpp", "cs", "csproj", "dart", "erl", "ex", "exs", "fs", "go", "h", "hpp", "hs", "java",
@@ -29,10 +30,8 @@ const BUILD_FILES: &[&str] = &[
 const DOCUMENTS: &[&str] = &["bak", "gif", "jpeg", "jpg", "log", "md", "orig", "pdf", "png", "svg", "txt", "webp"];
 /// The extensions of other files that programs write.
 const OUTPUTS: &[&str] = &["csv", "db", "html", "jsonl", "pid", "sqlite"];
-/// Directories of dependencies and archive metadata.
-const DEPENDENCIES: &[&str] = &["__MACOSX", "__pycache__", "node_modules", "venv"];
 /// Directories of build output if they are beside a build file. Elsewhere, they may be packages of the project.
-const BUILT: &[&str] = &["build", "dist", "obj", "target", "vendor"];
+const BUILT: &[&str] = &["build", "dist", "obj"];
 
 /// The extensions of settings and lock files, other than JSON.
 const SETTINGS: &[&str] =
@@ -56,10 +55,7 @@ const LABCTL_FILES: &[&str] = &[
 /// Whether the search skips a directory. `is_top` is whether it is directly in a build context or beside a build file.
 pub(super) fn is_skipped(folder: &Path, is_top: bool) -> bool {
     let name = name_of(folder);
-    let is_python_environment = folder.join("pyvenv.cfg").exists() || folder.join("conda-meta").exists();
-    let is_dependency = DEPENDENCIES.contains(&name) || is_top && BUILT.contains(&name) || is_python_environment;
-    let has_results = folder.join("aside.json").exists() || folder.join("at-last-ack").exists();
-    name.starts_with('.') || is_dependency || has_results
+    name.starts_with('.') || has_dependencies(folder, is_top) || is_top && BUILT.contains(&name) || has_runs(folder)
 }
 
 pub(super) fn is_build_file(name: &str) -> bool {

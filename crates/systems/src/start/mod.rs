@@ -89,10 +89,15 @@ impl StartSettings {
         !self.command.is_empty() || self.dockerfile.is_some()
     }
 
+    /// A command takes precedence over the Dockerfile.
+    fn used_dockerfile(&self) -> Option<&Path> {
+        if self.command.is_empty() { self.dockerfile.as_deref() } else { None }
+    }
+
     /// Fills in the command, environment and working directory from the Dockerfile, unless a command is set. Variables
     /// in `environment` override the Dockerfile's. `base` is the directory of experiments.toml.
     fn with_dockerfile(&self, environment: &Environment, base: &Path) -> Result<(Self, Environment), String> {
-        let Some(file) = self.dockerfile.as_ref().filter(|_| self.command.is_empty()) else {
+        let Some(file) = self.used_dockerfile() else {
             return Ok((self.clone(), environment.clone()));
         };
         let refuse = |why: String| format!("{}: {why}", file.display());

@@ -8,7 +8,7 @@ use crate::server_program::server_node;
 use crate::traits::Presence;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Network};
-use labctl_core::model::{ContainerSpec, Endpoints, Hosting, NodeId, NodeSpec, Place, Text};
+use labctl_core::model::{ContainerSpec, Endpoints, Hosting, Lifecycle, NodeId, NodeSpec, Place, Text};
 use labctl_core::programs::{NoProgram, find_program};
 
 /// Python buffers output that is not a terminal, so the log of a hung or killed node would otherwise be empty.
@@ -23,6 +23,7 @@ impl StartSettings {
         let (start, environment) =
             self.with_dockerfile(environment, &base).unwrap_or_else(|_| (self.clone(), environment.clone()));
         let folder = base.join(&start.folder);
+        let copied_folder = self.used_dockerfile().and_then(Path::parent).map(|context| base.join(context));
         let spec = |node: NodeId| {
             let text = |placeholder: &str| start.text(placeholder, node, experiment, quorum);
             let other = environment.iter().map(|(name, value)| (name.clone(), value.text(text)));
@@ -30,6 +31,7 @@ impl StartSettings {
                 arguments: start.command.iter().skip(1).map(|argument| argument.text(text)).collect(),
                 environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(other).collect_btree(),
                 start_in: Some(folder.clone()),
+                lifecycle: Lifecycle { copied_folder: copied_folder.clone(), ..Lifecycle::default() },
                 ..server_node(node, start.program(node).unwrap_or_default(), self.start_limit())
             }
         };

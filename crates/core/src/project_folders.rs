@@ -1,0 +1,25 @@
+//! Recognizes the directories of a user's project that its author did not write.
+//!
+//! The fingerprint of a project skips them, and a node's copy of the project links to them or omits them.
+
+use std::path::Path;
+
+/// Directories of dependencies and archive metadata.
+const DEPENDENCIES: &[&str] = &["__MACOSX", "__pycache__", "node_modules", "venv"];
+/// Directories of dependencies if they are beside a build file. Elsewhere, they may be packages of the project.
+const TOP_DEPENDENCIES: &[&str] = &["target", "vendor"];
+
+/// `is_top` is whether the directory is directly in a build context or beside a build file.
+pub fn has_dependencies(folder: &Path, is_top: bool) -> bool {
+    let is_python_environment = folder.join("pyvenv.cfg").exists() || folder.join("conda-meta").exists();
+    is_named(folder, DEPENDENCIES) || is_top && is_named(folder, TOP_DEPENDENCIES) || is_python_environment
+}
+
+/// Whether the directory is a saved run or an archive of runs.
+pub fn has_runs(folder: &Path) -> bool {
+    folder.join("aside.json").exists() || folder.join("at-last-ack").exists()
+}
+
+pub fn is_named(path: &Path, names: &[&str]) -> bool {
+    names.iter().any(|name| path.ends_with(name))
+}
