@@ -64,7 +64,7 @@ impl ResolvedFile {
             self.replace_source(&source, &replacement);
             let mount_points: Vec<MountPoint> =
                 missing.iter().filter(|point| point.source == source).cloned().collect();
-            if source.is_dir() || !source.exists() && !mount_points.is_empty() {
+            if source.is_dir() || !source.exists() && (!mount_points.is_empty() || ignores_owners(&source)) {
                 let mut mount = replacement;
                 mount["target"] = json!(format!("/{name}"));
                 copier_mounts.push(mount);
@@ -107,7 +107,7 @@ fn copy_file(source: &Path, copy: &Path) -> Result<(), ClusterError> {
         fs::copy(source, copy).and_then(|_| source.metadata()).map_err(|error| unreadable(source, &error))?;
     // Only root can give a file away. Other users usually own the original anyway.
     let _ = chown(copy, Some(original.uid()), Some(original.gid()));
-    if mounts_ignore_owners() {
+    if ignores_owners(source) {
         allow_writes(copy, &original).map_err(ClusterError::temporary)?;
     }
     Ok(())
@@ -152,16 +152,17 @@ pub(in crate::compose) fn fill(
     let copier = copier.ok_or_else(|| ClusterError::Setup(format!("no container found for {COPIER}")))?;
     for MountCopy { source, name, mount_points } in copies {
         // The source comes second, so that its directories keep their modes.
-        if !mount_points.is_empty() {
+        if !mount_points.is_empty() || !source.exists() {
             let staging = OwnedFolder::new().map_err(ClusterError::temporary)?;
             let staged = staging.path().join(name);
-            create_mount_points(&staged, mount_points).map_err(ClusterError::temporary)?;
+            let mode = if ignores_owners(source) { 0o777 } else { 0o755 };
+            create_missing(&staged, mount_points, mode).map_err(ClusterError::temporary)?;
             copy_to_root(project, &staged, &copier.id, cancel)?;
         }
         if source.exists() {
             let staging = OwnedFolder::new().map_err(ClusterError::temporary)?;
             let staged = staging.path().join(name);
-            if mounts_ignore_owners() {
+            if ignores_owners(source) {
                 copy_writable(source, &staged).map_err(|error| unreadable(source, &error))?;
             } else {
                 symlink(source, &staged).map_err(ClusterError::temporary)?;
@@ -172,7 +173,11 @@ pub(in crate::compose) fn fill(
     Ok(())
 }
 
-fn create_mount_points(folder: &Path, points: &[MountPoint]) -> io::Result<()> {
+/// Creates a directory and its mount points, as the engine would. The nodes may run as any user, so `mode` overrides
+/// labctl's umask.
+fn create_missing(folder: &Path, points: &[MountPoint], mode: u32) -> io::Result<()> {
+    fs::create_dir(folder)?;
+    fs::set_permissions(folder, fs::Permissions::from_mode(mode))?;
     for point in points {
         let path = folder.join(&point.path);
         if point.is_file {
@@ -181,9 +186,8 @@ fn create_mount_points(folder: &Path, points: &[MountPoint]) -> io::Result<()> {
         } else {
             fs::create_dir_all(&path)?;
         }
-        // The nodes may run as any user, whatever labctl's umask is.
         for created in path.ancestors().take_while(|created| created.starts_with(folder)) {
-            fs::set_permissions(created, fs::Permissions::from_mode(0o755))?;
+            fs::set_permissions(created, fs::Permissions::from_mode(mode))?;
         }
     }
     Ok(())
@@ -201,14 +205,20 @@ fn copy_to_root(
     call.args([format!("{container}:/")]).read(cancel).map(drop)
 }
 
-/// Whether any user of a container could write to the original mounts, as in Docker Desktop's shared folders. In labctl's
+/// Whether any user of a container could write to the original mount, as in Docker Desktop's shared folders. In labctl's
 /// image, those folders appear to belong to root, so labctl has remained root.
-fn mounts_ignore_owners() -> bool {
+fn ignores_owners(source: &Path) -> bool {
     match Host::this() {
         Host::MacOs => true,
         Host::Image => geteuid().is_root(),
-        Host::Linux | Host::Wsl => false,
+        Host::Wsl => is_on_windows_drive(source),
+        Host::Linux => false,
     }
+}
+
+/// WSL mounts the drive `C:` at `/mnt/c`.
+fn is_on_windows_drive(path: &Path) -> bool {
+    path.strip_prefix("/mnt").is_ok_and(|rest| rest.iter().next().is_some_and(|drive| drive.len() == 1))
 }
 
 #[cfg(test)]
@@ -233,6 +243,23 @@ mod tests {
         assert_eq!(leader[1]["source"], files.path().join("labctl-copy-1").to_str().unwrap());
         assert_eq!(fs::read_to_string(files.path().join("labctl-copy-1")).unwrap(), "mine");
         assert_eq!([&leader[2], &leader[3], &reader[1]], ["/dev/null:/c", "named:/d", &(path("") + ":/b:ro")]);
+    }
+
+    #[test]
+    fn a_missing_source_and_its_mount_points_get_the_mode() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| folder.path().join(name);
+        let point = MountPoint { source: PathBuf::new(), path: "a/b".into(), is_file: false };
+        create_missing(&path("empty"), &[], 0o777).unwrap();
+        create_missing(&path("shared"), std::slice::from_ref(&point), 0o777).unwrap();
+        create_missing(&path("linux"), &[point], 0o755).unwrap();
+        let modes =
+            ["empty", "shared/a", "linux", "linux/a/b"].map(|name| path(name).metadata().unwrap().mode() & 0o777);
+        assert_eq!(modes, [0o777, 0o777, 0o755, 0o755]);
+        assert_eq!(
+            ["/mnt/c/lab", "/mnt/wsl/lab", "/c"].map(|path| is_on_windows_drive(Path::new(path))),
+            [true, false, false]
+        );
     }
 
     #[test]
