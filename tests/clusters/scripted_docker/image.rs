@@ -42,6 +42,8 @@ fn image_contains_only_the_program() {
     assert_eq!(fs::read(fake.path("context/root/labctl")).unwrap(), b"abc");
     // The classic builder needs no plugin, so it overrides the user's `DOCKER_BUILDKIT`.
     assert_eq!(fake.env("build", "DOCKER_BUILDKIT").as_deref(), Some("0"));
+    assert_eq!(fake.env("build", "BUILDX_BAKE_ENTITLEMENTS_FS").as_deref(), Some("0"));
+    assert_eq!(fake.env("build", "BUILDX_NO_DEFAULT_ATTESTATIONS").as_deref(), Some("1"));
 }
 
 #[test]

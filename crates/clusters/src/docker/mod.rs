@@ -331,8 +331,14 @@ impl Docker {
 /// A command that inherits only the variables needed to reach the engine, so that the user's environment cannot affect
 /// a measurement.
 fn tool(program: &OsString, limit: Duration) -> Call {
-    // Without a locale, Compose 1.x (Python) assumes that file names are ASCII.
-    Call::new(program, limit).keep_env(passes).env("LANG", "C.UTF-8")
+    Call::new(program, limit)
+        .keep_env(passes)
+        // Without a locale, Compose 1.x (Python) assumes that file names are ASCII.
+        .env("LANG", "C.UTF-8")
+        // Compose runs in a temporary directory, so Bake would refuse to read the project's files outside a build context.
+        .env("BUILDX_BAKE_ENTITLEMENTS_FS", "0")
+        // A provenance record gives even a cached build a new ID, and the engine then deletes the image that another labctl uses.
+        .env("BUILDX_NO_DEFAULT_ATTESTATIONS", "1")
 }
 
 /// Whether Docker commands inherit this variable.
