@@ -75,6 +75,7 @@ impl ResolvedFile {
         resolved.keep_container_names();
         resolved.drop_inactive_dependencies(project, active);
         resolved.select_services(project, isolation);
+        resolved.check_isolation()?;
         resolved.user_resources = UserResources::separate(&mut resolved.content, name, project).map_err(|what| {
             let (file, setting) = (shown_path(&file), &project.setting);
             ClusterError::Setup(format!("{file} (set in {setting}): {what}"))
@@ -209,6 +210,26 @@ impl ResolvedFile {
         Ok(())
     }
 
+    /// Refuses the settings that name images or mounts in places where labctl does not replace them. They would run the user's
+    /// old image, or write to the user's files.
+    fn check_isolation(&self) -> Result<(), ClusterError> {
+        for (name, service) in self.services() {
+            let (setting, advice) = if !service["pre_start"][0].is_null() {
+                ("a pre_start hook", "move the hook to a service of its own, and wait for it with depends_on")
+            } else if service["volumes"].as_array().into_iter().flatten().any(|mount| mount["type"] == "image") {
+                ("a volume of type image", "copy the image's files in the Dockerfile instead, with COPY --from")
+            } else {
+                continue;
+            };
+            let file = shown_path(&self.file);
+            return Err(ClusterError::Unusable {
+                found: format!("the service {name} of {file} has {setting}, which labctl cannot isolate"),
+                advice: advice.to_owned(),
+            });
+        }
+        Ok(())
+    }
+
     /// The networks to which a service is attached when it runs in `project`.
     pub(in crate::compose) fn networks(&self, service: &str, project: &str) -> Vec<JoinedNetwork> {
         let own = self.service(service);
@@ -292,6 +313,17 @@ pub(in crate::compose) mod tests {
         }));
         file.drop_inactive_dependencies(&project(), ["db".to_owned()].into());
         assert_eq!(words(&file.service("leader").unwrap()["depends_on"]), ["db", "lab", "needed"]);
+    }
+
+    #[test]
+    fn hooks_and_image_volumes_are_refused() {
+        for (service, is_refused) in [
+            (json!({ "pre_start": [{ "command": ["migrate"] }] }), true),
+            (json!({ "volumes": ["a:/a", { "type": "image", "source": "kv" }] }), true),
+            (json!({ "pre_start": [], "post_start": [{}], "volumes": ["image:/a", { "type": "volume" }] }), false),
+        ] {
+            assert_eq!(file(json!({ "db": service })).check_isolation().is_err(), is_refused, "{service}");
+        }
     }
 
     #[test]
