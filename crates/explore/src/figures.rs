@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use super::grid::Point;
-use super::replay::{ReplayMetrics, TracedRun, to_u32};
+use super::traces::{ReplayMetrics, TracedRun, to_u32};
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::Micros;
 use labctl_metrics::{RunConsistency, Sample, is_enough};

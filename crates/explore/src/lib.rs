@@ -9,11 +9,11 @@
 mod figures;
 mod grid;
 mod parts;
-mod replay;
 mod report;
 mod results;
 #[cfg(test)]
 mod tests;
+mod traces;
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, mpsc};

@@ -1,10 +1,11 @@
 //! Simulates the arrival times and final follower states of one run.
 //!
 //! Every prediction in a report repeats this model thousands of times. It is a separate crate so that the quick build
-//! can optimize it without optimizing the rest of the analysis.
+//! can optimize it without optimizing the rest of the analysis. [`Holdings`] also replays the simulated runs of a sweep.
 //!
 //! This crate is internal to labctl, and its interface may change in any release.
 
+mod holdings;
 mod loss;
 
 use std::cmp::Reverse;
@@ -19,6 +20,7 @@ use labctl_core::model::{
     Distribution, LinkDelays, LinkOrder, Micros, OrderedLink, Quorum, ReplicationOrder, TimeSpan,
 };
 
+pub use self::holdings::Holdings;
 pub use self::loss::Loss;
 
 /// An arrival that never happens.
