@@ -2,7 +2,7 @@
 
 use std::future::pending;
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::{env, io, thread};
 
 use anyhow::Context;
@@ -30,6 +30,27 @@ impl Activity {
 
     fn get(&self) -> &'static str {
         *self.0.borrow()
+    }
+}
+
+/// Handles the signals only once a command has something to clean up. Until then, they end labctl at once.
+pub(super) struct Interrupts {
+    pub(super) activity: Activity,
+    token: OnceLock<CancellationToken>,
+}
+
+impl Interrupts {
+    pub(super) fn new() -> Self {
+        Self { activity: Activity::new("exiting"), token: OnceLock::new() }
+    }
+
+    /// See [`cancel_on_signal`].
+    pub(super) fn token(&self) -> anyhow::Result<CancellationToken> {
+        if let Some(token) = self.token.get() {
+            return Ok(token.clone());
+        }
+        let token = cancel_on_signal(self.activity.clone())?;
+        Ok(self.token.get_or_init(|| token).clone())
     }
 }
 

@@ -8,7 +8,7 @@ use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Hints, Located, SAVE_ADVICE};
 use tokio_util::sync::CancellationToken;
 
-use crate::cli::{Exit, ExperimentSelection, Paths, Run};
+use crate::cli::{ExperimentSelection, Paths, Run};
 use crate::commands::signals::Activity;
 use crate::lab::own_nodes;
 use crate::terminal::output::{note, say};
@@ -38,10 +38,9 @@ pub(super) fn lab(paths: &Paths, args: &Run) -> anyhow::Result<Option<PathBuf>> 
 }
 
 /// The output of `--dry-run`, which must not start the nodes.
-pub(super) fn describe(file: &Path) -> Exit {
+pub(super) fn describe(file: &Path) {
     say!("would start the nodes of {}, discover their API, and measure them at each W", file.display());
     say!("for the details, run `labctl init` and then this command again");
-    Exit::Success
 }
 
 pub(super) async fn config(file: &Path, activity: &Activity, cancel: &CancellationToken) -> anyhow::Result<Config> {

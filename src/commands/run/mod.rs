@@ -1,23 +1,29 @@
-//! `labctl run`: turns the arguments into plans, runs them with [`Schedule::run`], and writes the reports.
+//! `labctl run`: the lab, from the command line to the report.
+//!
+//! [`run_plans`] takes the same steps as a student: choose the experiments, check that they can run, measure, grade and
+//! report. Everything that can be refused is refused before the first node starts, because measurements take minutes. After
+//! that, an error no longer ends the command at once: the runs that have finished still get their report, and the closing
+//! lines say how to continue. Advice that changes no result is collected in `notices`.
 
 mod discovered;
 mod drawn_seed;
 mod expectations;
 mod grade;
 mod list;
+mod notices;
 mod plan;
 mod progress;
 mod quick_build;
 mod terminal;
 mod unused_compose;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context;
 use labctl_clusters::ClusterError;
 use labctl_core::config::Config;
-use labctl_core::data::{DataFolder, SavedExperiment};
+use labctl_core::data::{DataFolder, Lock, SavedExperiment};
 use labctl_core::suggestion::Suggestion;
 use labctl_report::Presentation;
 use labctl_run::execute::{Plan, Schedule};
@@ -27,14 +33,14 @@ use tokio_util::sync::CancellationToken;
 
 use self::grade::Grading;
 use self::plan::report_folder;
-use self::terminal::{Archived, Outcome, RoundResult, Terminal};
+use self::terminal::{Outcome, RoundResult, Terminal};
 use super::report;
-use super::signals::{self, Activity};
-use crate::cli::{Exit, Format, Paths, Run, Seed};
+use super::signals::Interrupts;
+use crate::cli::{Exit, Format, Paths, Run};
 use crate::lab::cover::ChosenCover;
 use crate::lab::{self, Lab, Results, experiments, own_text};
 use crate::terminal::heartbeat;
-use crate::terminal::output::{self, note, say, say_json};
+use crate::terminal::output::{self, say, say_json};
 
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
@@ -44,101 +50,165 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
 }
 
 async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
-    let paths = &lab.paths;
-    let activity = Activity::new("exiting");
     let _heartbeat = heartbeat::start();
-    let compose_file = discovered::lab(paths, args)?;
-    let (config, cancel) = match &compose_file {
-        Some(file) if args.dry_run => return Ok(discovered::describe(file)),
-        Some(file) => {
-            let cancel = signals::cancel_on_signal(activity.clone())?;
-            (discovered::config(file, &activity, &cancel).await?, Some(cancel))
+    let interrupts = Interrupts::new();
+    let Some(chosen) = choose(lab, args, &interrupts).await? else { return Ok(Exit::Success) };
+    let command = RunCommand::check(lab, args, chosen, interrupts)?;
+    if args.dry_run {
+        return command.print_schedule();
+    }
+    let _locks = command.claim_directories()?;
+    let cancel = command.interrupts.token()?;
+    let earlier = command.earlier_results();
+    let (mut outcome, mut result) = command.measure(&cancel).await;
+    if args.grade && result.is_ok() && !cancel.is_cancelled() {
+        result = command.grade(&mut outcome, &cancel).await;
+    }
+    let reported = command.report(&mut outcome).await;
+    let exit = result.and(reported).and_then(|()| conclude(&outcome.rounds, &command.plans, args, &cancel));
+    command.close(&outcome, earlier.as_ref(), exit)
+}
+
+/// The configuration from which the arguments select experiments.
+struct Chosen {
+    config: Config,
+    /// The Compose file from which `config` was discovered.
+    compose_file: Option<PathBuf>,
+}
+
+/// Returns `None` if the command has only listed or described its choice.
+async fn choose(lab: &Lab, args: &Run, interrupts: &Interrupts) -> anyhow::Result<Option<Chosen>> {
+    let compose_file = discovered::lab(&lab.paths, args)?;
+    let config = match &compose_file {
+        Some(file) if args.dry_run => {
+            discovered::describe(file);
+            return Ok(None);
         }
-        None => (lab.file.clone().map_or_else(|| experiments::built_in(paths), Ok)?, None),
+        Some(file) => discovered::config(file, &interrupts.activity, &interrupts.token()?).await?,
+        None => lab.file.clone().map_or_else(|| experiments::built_in(&lab.paths), Ok)?,
     };
     if args.list {
-        list::print(&config, paths, args.format)?;
-        return Ok(Exit::Success);
+        list::print(&config, &lab.paths, args.format)?;
+        return Ok(None);
     }
-    let plans = plan::from_arguments(&config, paths, args)?;
-    for plan in &plans {
-        plan.check_memory(!args.no_report)?;
-    }
-    if args.grade {
-        grade::check_plans(&plans)?;
-    }
-    let schedule = Schedule::new(&plans)?;
-    for plan in &plans {
-        output::hide_credentials(&plan.experiment);
-        plan::warn_of_impossible_quorums(plan);
-        lab.remark_on_similar_names(&plan.name);
-        if let Some(line) = lab.experiment(&plan.name).and_then(|file| unused_compose::overridden(paths, &file, plan)) {
-            lab.remark(line);
-        }
-    }
-    let presentation = report::presentation(lab, &args.presentation)?;
-    let default_plan = plans.iter().find(|plan| plan.name == config.default);
-    let unused = [unused_compose::edit(paths, &plans), unused_compose::own_project(paths, default_plan)];
-    unused.into_iter().flatten().for_each(|line| lab.remark(line));
-    if !args.no_report && default_plan.is_some() {
-        // This refuses oversized notes early. The report reads them again, because they may be edited during the run.
-        own_text::read(paths, &presentation)?;
-    }
-    if args.dry_run {
-        print_schedule(&schedule, &config, paths, args)?;
-        return Ok(Exit::Success);
-    }
+    Ok(Some(Chosen { config, compose_file }))
+}
 
-    machine::raise_open_files();
-    if let Some(others) = DataFolder::at(&paths.data).other_files().filter(|names| names != super::measure::DIRECTORY) {
-        note!("{} contains {others}, which labctl did not write and will not change", paths.data.display());
-    }
-    let _data_lock = DataFolder::lock(&paths.data)?;
-    check_folders(&plans, &config, paths, args)?;
-    let _report_lock = if args.no_report { None } else { Some(report::lock(paths)?) };
-    if presentation.title.is_some() || presentation.author.is_some() {
-        // These flags must outlast an interruption and `--no-report`.
+/// A command whose arguments have been accepted.
+struct RunCommand<'a> {
+    lab: &'a Arc<Lab>,
+    args: &'a Run,
+    chosen: Chosen,
+    plans: Vec<Plan>,
+    schedule: Schedule,
+    presentation: Presentation,
+    interrupts: Interrupts,
+}
+
+impl<'a> RunCommand<'a> {
+    /// Refuses what could not be measured, graded or reported. It changes no file.
+    fn check(lab: &'a Arc<Lab>, args: &'a Run, chosen: Chosen, interrupts: Interrupts) -> anyhow::Result<Self> {
+        let plans = plan::from_arguments(&chosen.config, &lab.paths, args)?;
         for plan in &plans {
-            ChosenCover::new(lab, &plan.name, &presentation)?.remember()?;
+            plan.check_memory(!args.no_report)?;
         }
-    }
-    if let Some(seed) = args.seed.map(Seed::get)
-        && plans.iter().any(|plan| plan.experiment.seed == seed)
-    {
-        note!("seed {seed}");
-    }
-    let cancel = match cancel {
-        Some(cancel) => cancel,
-        None => signals::cancel_on_signal(activity.clone())?,
-    };
-
-    let earlier = default_plan.and_then(|_| lab::results(lab, &DataFolder::at(&paths.data)));
-    let mut terminal = Terminal::new(lab, args, &config, &activity);
-    let result = schedule.run(&mut terminal, &cancel).await;
-    let mut outcome = terminal.into_outcome();
-    let mut result = result.and(plans.iter().try_for_each(|plan| drawn_seed::remember(plan, args)));
-    if args.grade && result.is_ok() && !cancel.is_cancelled() {
-        activity.set("stopping the nodes");
-        let grading = Grading { lab, args, config: &config, compose_file: compose_file.as_deref(), cancel: &cancel };
-        result = grading.grade_all(&schedule, &mut outcome.rounds).await;
+        if args.grade {
+            grade::check_plans(&plans)?;
+        }
+        let schedule = Schedule::new(&plans)?;
+        for plan in &plans {
+            output::hide_credentials(&plan.experiment);
+        }
+        let presentation = report::presentation(lab, &args.presentation)?;
+        let command = Self { lab, args, chosen, plans, schedule, presentation, interrupts };
+        notices::about_plans(lab, &command.plans, command.default_plan());
+        if !args.no_report && command.default_plan().is_some() {
+            // This refuses oversized notes early. The report reads them again, because they may be edited during the run.
+            own_text::read(&lab.paths, &command.presentation)?;
+        }
+        Ok(command)
     }
 
-    // Each report compares its experiment with the others, so the reports follow all runs.
-    activity.set("finishing the report");
-    let reported = write_reports(&schedule, &config, lab, args, &presentation, &mut outcome).await;
-    let result = result.and(reported).and_then(|()| conclude(&outcome.rounds, &plans, args, &cancel));
-    for Archived { name, difference, path } in &outcome.archives {
-        let is_edit =
-            *name == config.default && lab.file.is_some() && earlier.as_ref().is_some_and(Results::predates_edit);
-        let cause = if is_edit { format!("{} was edited, so ", paths.config.display()) } else { String::new() };
-        lab.remark(format!("{cause}the earlier results ({difference}) were archived in {}", path.display()));
-        if let Some(suggestion) = super::before::suggestion(paths, path) {
-            lab.remark(suggestion);
-        }
+    fn default_plan(&self) -> Option<&Plan> {
+        self.plans.iter().find(|plan| plan.name == self.chosen.config.default)
     }
-    match default_plan {
-        Some(plan) => lab::end_run(lab, plan, earlier.as_ref(), outcome.saved.contains(&plan.name), result),
-        None => result,
+
+    /// The output of `--dry-run`.
+    fn print_schedule(&self) -> anyhow::Result<Exit> {
+        for round in self.schedule.rounds() {
+            round.check_saved_runs()?;
+        }
+        for round in self.schedule.rounds() {
+            say!("{}", plan::describe(round));
+            if self.args.grade && round.number == round.plan.rounds {
+                say!("  then the checks of `labctl conformance`");
+            }
+            if !self.args.no_report {
+                say!("  report -> {}", report_folder(&round.plan.name, &self.chosen.config, &self.lab.paths).display());
+            }
+        }
+        Ok(Exit::Success)
+    }
+
+    /// Locks the output directories, and checks that they are writable, so that a permission error appears before the runs.
+    fn claim_directories(&self) -> anyhow::Result<Vec<Lock>> {
+        let Self { lab, args, chosen: Chosen { config, .. }, presentation, .. } = self;
+        let paths = &lab.paths;
+        notices::about_other_files(&paths.data);
+        let mut locks = vec![DataFolder::lock(&paths.data)?];
+        for plan in &self.plans {
+            check_folder(DataFolder::for_experiment(&paths.data, &plan.name, &config.default).path(), "runs")?;
+            if !args.no_report {
+                check_folder(&report_folder(&plan.name, config, paths), "the report")?;
+            }
+        }
+        if !args.no_report {
+            locks.push(report::lock(paths)?);
+        }
+        if presentation.title.is_some() || presentation.author.is_some() {
+            // These flags must outlast an interruption and `--no-report`.
+            for plan in &self.plans {
+                ChosenCover::new(lab, &plan.name, presentation)?.remember()?;
+            }
+        }
+        Ok(locks)
+    }
+
+    /// The state of the lab before this command, which the closing lines compare with its state afterwards.
+    fn earlier_results(&self) -> Option<Results> {
+        self.default_plan().and_then(|_| lab::results(self.lab, &DataFolder::at(&self.lab.paths.data)))
+    }
+
+    /// The outcome has the runs that finished, even if a later one failed.
+    async fn measure(&self, cancel: &CancellationToken) -> (Outcome, anyhow::Result<()>) {
+        machine::raise_open_files();
+        notices::about_seed(self.args, &self.plans);
+        let mut terminal = Terminal::new(self.lab, self.args, &self.chosen.config, &self.interrupts.activity);
+        let measured = self.schedule.run(&mut terminal, cancel).await;
+        let remembered = self.plans.iter().try_for_each(|plan| drawn_seed::remember(plan, self.args));
+        (terminal.into_outcome(), measured.and(remembered))
+    }
+
+    async fn grade(&self, outcome: &mut Outcome, cancel: &CancellationToken) -> anyhow::Result<()> {
+        self.interrupts.activity.set("stopping the nodes");
+        let Self { lab, args, chosen: Chosen { config, compose_file }, .. } = self;
+        let grading = Grading { lab, args, config, compose_file: compose_file.as_deref(), cancel };
+        grading.grade_all(&self.schedule, &mut outcome.rounds).await
+    }
+
+    /// Each report compares its experiment with the others, so the reports follow all runs.
+    async fn report(&self, outcome: &mut Outcome) -> anyhow::Result<()> {
+        self.interrupts.activity.set("finishing the report");
+        write_reports(&self.schedule, &self.chosen.config, self.lab, self.args, &self.presentation, outcome).await
+    }
+
+    /// Says what became of the earlier results, and what the lab still lacks.
+    fn close(&self, outcome: &Outcome, earlier: Option<&Results>, exit: anyhow::Result<Exit>) -> anyhow::Result<Exit> {
+        notices::about_archives(self.lab, &outcome.archives, &self.chosen.config.default, earlier);
+        match self.default_plan() {
+            Some(plan) => lab::end_run(self.lab, plan, earlier, outcome.saved.contains(&plan.name), exit),
+            None => exit,
+        }
     }
 }
 
@@ -156,34 +226,6 @@ fn conclude(rounds: &[RoundResult], plans: &[Plan], args: &Run, cancel: &Cancell
         say!("\nCompare the experiments: {compare}");
     }
     Ok(rounds.iter().flat_map(|round| round.exits.iter().copied()).min().unwrap_or(Exit::Success))
-}
-
-/// The output of `--dry-run`.
-fn print_schedule(schedule: &Schedule, config: &Config, paths: &Paths, args: &Run) -> anyhow::Result<()> {
-    for round in schedule.rounds() {
-        round.check_saved_runs()?;
-    }
-    for round in schedule.rounds() {
-        say!("{}", plan::describe(round));
-        if args.grade && round.number == round.plan.rounds {
-            say!("  then the checks of `labctl conformance`");
-        }
-        if !args.no_report {
-            say!("  report -> {}", report_folder(&round.plan.name, config, paths).display());
-        }
-    }
-    Ok(())
-}
-
-/// Checks that the output directories are writable, so that a permission error appears before the run instead of after it.
-fn check_folders(plans: &[Plan], config: &Config, paths: &Paths, args: &Run) -> anyhow::Result<()> {
-    for plan in plans {
-        check_folder(DataFolder::for_experiment(&paths.data, &plan.name, &config.default).path(), "runs")?;
-        if !args.no_report {
-            check_folder(&report_folder(&plan.name, config, paths), "the report")?;
-        }
-    }
-    Ok(())
 }
 
 fn check_folder(folder: &Path, what: &str) -> anyhow::Result<()> {
