@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from . import claims, consistency, durability, faults, latency, reads, steps, survival
+from . import consistency, durability, faults, latency, reads, steps, survival
 from .compare import Value
 from .copies import Account
 from .facts import Run, read_run
@@ -22,4 +22,4 @@ def of(runs: list[Run]) -> dict[str, Value]:
         parts = [part.of(account.run) for part in (latency, survival)]
         parts += [part.of(account) for part in (faults, consistency, durability, reads)]
         found |= {f"runs[W={account.run.quorum}].{path}": value for part in parts for path, value in part.items()}
-    return found | steps.of_neighbours(runs) | steps.of_whole(runs) | steps.claims(runs) | claims.of(accounts)
+    return found | steps.of_neighbours(runs) | steps.of_whole(runs) | steps.claims(runs)

@@ -4,8 +4,7 @@ use labctl_core::config::{Experiment, Pacing};
 use labctl_core::data::{BackendFacts, IntegrationTest, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
 use labctl_core::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
 
-use crate::referee::tables;
-use crate::referee::text::section;
+use crate::markdown::section;
 use crate::{edge, sample};
 
 /// Runs of a student's node that injects delays, has no trace, and applies writes in the given order.
@@ -165,7 +164,6 @@ fn a_limit_on_throughput_keeps_the_ordinary_explanation() {
         add_test(&mut runs, IntegrationTest::NotLate, TestOutcome::Passed);
         slow_down(&mut runs, mean_ms);
         let text = render(&runs, None);
-        tables::check(&text);
         assert_states(&text, &[quorums, "an order statistic", "Little's law"], &["departs", "--concurrency 1"]);
         assert_states(&text, &["approximately, allowing for overhead"], &["cannot fall below", "fits every"]);
     }

@@ -13,6 +13,7 @@ mod lab_report;
 mod legends;
 mod logs;
 mod losses;
+mod markdown;
 mod networks;
 mod own_nodes;
 mod referee;

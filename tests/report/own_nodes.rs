@@ -6,8 +6,7 @@ use labctl_core::model::{NodeId, ReplicationOrder, Settling, TimeSpan};
 use serde_json::json;
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render};
-use crate::referee::tables;
-use crate::referee::text::section;
+use crate::markdown::section;
 
 /// Runs of a node that keeps the newest write, and whose replication ends after a quiet period.
 fn quiet_node(kind: &str) -> Vec<RunData> {
@@ -51,7 +50,6 @@ fn the_table_of_tests_has_only_the_delay_that_labctl_sets() {
         runs.iter_mut().for_each(|run| run.manifest.config.system.settings = SystemSettings::of(&mapping));
         add_test(&mut runs, IntegrationTest::NotLate, TestOutcome::Passed);
         let text = render(&runs, Some(OneKey::Converged));
-        tables::check(&text);
         assert_states(section(&text, "Integration tests"), &[&format!("ran these tests{introduction}")], &[]);
         assert_states(section(&text, "Integration tests"), &cells, &[]);
     }

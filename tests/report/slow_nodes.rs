@@ -7,7 +7,7 @@ use labctl_core::model::{ReplicationOrder, TimeSpan};
 
 use crate::causes::{add_test, assert_states, leave_behind, own_node, render, slow_down};
 use crate::golden::saved_runs;
-use crate::referee::text::section;
+use crate::markdown::section;
 use crate::verdicts::{self, on_busy_machine};
 
 /// Runs at W = 1, 3 and 5 whose latencies are spread evenly around these means.

@@ -7,8 +7,8 @@ use labctl_report::Rendered;
 
 use crate::assumptions::simulated_lab;
 use crate::causes::assert_states;
+use crate::markdown::section;
 use crate::networks::{rendered, simulated};
-use crate::referee::text::section;
 use crate::{edge, sample, verdicts};
 
 #[test]

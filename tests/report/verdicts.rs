@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::causes::assert_states;
 use crate::edge;
-use crate::referee::text::section;
+use crate::markdown::section;
 
 pub(crate) fn runs(seed: u64, change: impl FnOnce(&mut Experiment)) -> Vec<RunData> {
     let mut experiment = Experiment { seed, ..edge::with_quorums(&[1, 3, 5]) };

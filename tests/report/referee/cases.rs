@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use labctl_core::config;
 use labctl_core::data::{LoadCost, OneKey, RunData, without_trace};
 use labctl_core::model::{ReplicationOrder, TimeSpan};
-use labctl_report::Rendered;
+use labctl_metrics::{AnalyzedRuns, ExperimentAnalysis, RunAnalysis};
 use labctl_run::sim::simulate;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -57,8 +57,8 @@ pub(super) struct Case {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fault {
     pub(super) node: &'static str,
-    pub(super) kind: &'static str,
-    pub(super) at: u32,
+    kind: &'static str,
+    at: u32,
     until: Option<u32>,
     is_promoted: bool,
 }
@@ -182,8 +182,8 @@ impl Case {
         if is_bounded && !self.has_graded_delays { Some((bounds[0], bounds[bounds.len() - 1])) } else { None }
     }
 
-    pub(super) fn has_uniform_delays(&self) -> bool {
-        self.delay.contains("uniform") && !self.has_graded_delays
+    pub(super) fn has_constant_delays(&self) -> bool {
+        self.delay.contains("constant") || self.has_graded_delays
     }
 
     fn shipped_toml(&self) -> String {
@@ -251,12 +251,12 @@ impl Case {
         root.join(format!("{round}/W{quorum}"))
     }
 
-    /// Simulates every run, saves it below `root`, and returns the report on the saved files.
-    pub(super) fn report(&self, root: &Path) -> Rendered {
+    /// Simulates every run, saves it below `root`, and returns the analysis of the saved files.
+    pub(super) fn analyze(&self, root: &Path) -> ExperimentAnalysis {
         let config =
             config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl_run::systems::KINDS).unwrap();
         let mut experiment = config.experiments[&config.default].clone();
-        let mut all = Vec::new();
+        let mut runs = Vec::new();
         for round in 1..=self.rounds {
             for quorum in &experiment.quorums {
                 let dir = Self::run_dir(root, round, quorum.get());
@@ -273,11 +273,11 @@ impl Case {
                 if self.is_users_node {
                     data = as_users_node(data);
                 }
-                all.push(data);
+                runs.push(RunAnalysis::for_report(&data));
             }
             experiment.seed += 1;
         }
-        crate::altered::with_one_key(&all, self.one_key)
+        ExperimentAnalysis::new(AnalyzedRuns { runs, one_key: self.one_key, ..AnalyzedRuns::default() }).unwrap()
     }
 }
 

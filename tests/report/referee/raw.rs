@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use labctl_metrics::{CauseCounts, Exclusion};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde::Deserialize;
@@ -30,7 +31,6 @@ pub(super) struct Write {
 pub(super) struct Message {
     pub(super) version: u64,
     follower: String,
-    pub(super) delay_us: u64,
     pub(super) outcome: String,
 }
 
@@ -172,8 +172,8 @@ impl Run {
         (divergent * self.followers.len()) as f64 / TRIALS as f64
     }
 
-    pub(super) fn lost_messages(&self) -> usize {
-        self.messages.iter().filter(|message| message.outcome != "acked").count()
+    pub(super) fn timed_out_messages(&self) -> usize {
+        self.messages.iter().filter(|message| message.outcome == "timeout").count()
     }
 
     pub(super) fn took_time(&self) -> bool {
@@ -205,27 +205,45 @@ impl Run {
         })
     }
 
-    /// The cause of each compared value's mismatch, or `None` where it matches. Empty if the run cannot be compared.
-    fn comparisons(&self) -> Vec<Option<&'static str>> {
+    /// The compared values, each with its follower and key. Empty if the run cannot be compared.
+    fn comparisons(&self) -> Vec<(&str, &String, Option<&String>)> {
         let Some(leader) = self.leader.as_ref().filter(|_| self.is_settled) else { return Vec::new() };
-        let mut comparisons = Vec::new();
+        let mut values = Vec::new();
         for (name, dump) in self.followers.iter().filter_map(|(name, dump)| Some((name, dump.as_ref()?))) {
-            for (key, value) in &leader.store {
-                comparisons.push((dump.store.get(key) != Some(value)).then(|| self.cause(name, leader.versions[key])));
-            }
+            values.extend(leader.store.keys().map(|key| (name.as_str(), key, dump.store.get(key))));
         }
-        comparisons
+        values
     }
 
-    pub(super) fn cause(&self, follower: &str, newest: u64) -> &'static str {
+    /// The cause of each divergent value, and whether the leader's or the follower's write failed.
+    fn divergent(&self) -> Vec<(CauseCounts, bool)> {
+        let mut divergent = Vec::new();
+        for (follower, key, value) in self.comparisons() {
+            let leader = self.leader.as_ref().unwrap();
+            if value != Some(&leader.store[key]) {
+                let mut values = value.into_iter().chain([&leader.store[key]]);
+                let has_failed = values.any(|value| self.acknowledged().all(|write| write.value != *value));
+                divergent.push((self.cause(follower, leader.versions[key]), has_failed));
+            }
+        }
+        divergent
+    }
+
+    /// A restart is another cause.
+    pub(super) fn values_of_failed_writes(&self) -> usize {
+        self.divergent().iter().filter(|(cause, has_failed)| *has_failed && cause.erased == 0).count()
+    }
+
+    fn cause(&self, follower: &str, newest: u64) -> CauseCounts {
+        let none = CauseCounts::default();
         if self.arrivals.iter().any(|row| row.follower == follower && row.version == newest) {
-            return "out-of-order arrival";
+            return CauseCounts { reordered: 1, ..none };
         }
         let message = self.messages.iter().find(|row| row.follower == follower && row.version == newest).unwrap();
         match message.outcome.as_str() {
-            "timeout" => "replication timeouts",
-            "failed" => "failed replication requests",
-            _ => "follower restarts",
+            "timeout" => CauseCounts { timed_out: 1, ..none },
+            "failed" => CauseCounts { failed: 1, ..none },
+            _ => CauseCounts { erased: 1, ..none },
         }
     }
 
@@ -294,12 +312,12 @@ impl Level {
     }
 
     /// Why this W has a latency but may not be used for a trend.
-    pub(super) fn exclusion(&self) -> Option<&'static str> {
+    pub(super) fn exclusion(&self) -> Option<Exclusion> {
         match self.latencies_ms().len() {
             0 => None,
-            _ if self.is_interrupted() => Some("a fault interrupted writes"),
-            count if count < self.failed() => Some("most writes failed"),
-            count => (count < 10).then_some("too few writes were acknowledged"),
+            _ if self.is_interrupted() => Some(Exclusion::Interrupted),
+            count if count < self.failed() => Some(Exclusion::MostFailed),
+            count => (count < 10).then_some(Exclusion::TooFewWrites),
         }
     }
 
@@ -308,19 +326,19 @@ impl Level {
         self.quantile_ms(0.0) > lower.quantile_ms(1.0)
     }
 
-    pub(super) fn causes(&self) -> Vec<&'static str> {
-        self.runs.iter().flat_map(Run::comparisons).flatten().collect()
+    pub(super) fn causes(&self) -> CauseCounts {
+        self.runs.iter().flat_map(Run::divergent).map(|(cause, _)| cause).sum()
     }
 
     /// The divergent and the compared values. `None` if none diverged but some round could not be compared.
     pub(super) fn divergence(&self) -> Option<(usize, usize)> {
-        let divergent = self.causes().len();
+        let divergent = self.causes().total() as usize;
         (divergent > 0 || self.runs.iter().all(Run::is_compared))
             .then(|| (divergent, self.sum(|run| run.comparisons().len())))
     }
 
     pub(super) fn has_diverged(&self) -> bool {
-        !self.causes().is_empty()
+        self.causes().total() > 0
     }
 
     pub(super) fn has_matched(&self) -> bool {
@@ -340,7 +358,7 @@ impl Level {
     }
 
     pub(super) fn has_lost_messages(&self) -> bool {
-        self.sum(Run::lost_messages) > 0
+        self.runs.iter().flat_map(|run| &run.messages).any(|message| message.outcome != "acked")
     }
 }
 
@@ -354,27 +372,12 @@ impl Results {
         Self { case: case.clone(), levels }
     }
 
-    pub(super) fn at(&self, quorum: &str) -> &Level {
-        self.levels.iter().find(|level| level.quorum.to_string() == quorum).unwrap_or_else(|| panic!("no W = {quorum}"))
-    }
-
-    pub(super) fn quorums(&self, condition: impl Fn(&Level) -> bool) -> Vec<usize> {
-        self.levels.iter().filter(|level| condition(level)).map(|level| level.quorum).collect()
-    }
-
-    pub(super) fn has_faults(&self) -> bool {
-        self.levels.iter().flat_map(|level| &level.runs).any(|run| !run.faults.is_empty())
+    pub(super) fn at(&self, quorum: u32) -> &Level {
+        self.levels.iter().find(|level| level.quorum == quorum as usize).unwrap()
     }
 
     pub(super) fn is_nothing_written(&self) -> bool {
         self.levels.iter().all(|level| level.acknowledged() == 0)
-    }
-
-    /// Whether the machine was busy and the latency can exceed the prediction, although processing takes no time.
-    pub(super) fn may_have_overhead(&self) -> bool {
-        let case = &self.case;
-        case.is_machine_busy
-            && (case.pacing == "open" || case.link == "ordered" || case.is_users_node || case.fault.is_some())
     }
 
     /// The quorums from which a trend in latency may be stated.
@@ -382,19 +385,8 @@ impl Results {
         self.levels.iter().filter(|level| !level.latencies_ms().is_empty() && level.exclusion().is_none()).collect()
     }
 
-    /// Whether a complete separation of two runs' latencies must be reported as a rise. A run on ordered links with
-    /// random delays may contain only a few independent samples, and a run with a fault or a queue has no prediction.
-    pub(super) fn is_separation_conclusive(&self) -> bool {
-        let case = &self.case;
-        case.fault.is_none()
-            && case.pacing != "open"
-            && (case.link != "ordered" || case.has_graded_delays || case.delay.contains("constant"))
-    }
-
     /// The number of divergent values with each cause.
-    pub(super) fn causes(&self) -> BTreeMap<&'static str, usize> {
-        let mut counts = BTreeMap::new();
-        self.levels.iter().flat_map(Level::causes).for_each(|cause| *counts.entry(cause).or_default() += 1);
-        counts
+    pub(super) fn causes(&self) -> CauseCounts {
+        self.levels.iter().map(Level::causes).sum()
     }
 }
