@@ -1,8 +1,8 @@
 //! The way from saved runs to a report, which the commands and other programs share.
 
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::data::{DataError, LabSample, RunData, SavedExperiment};
-use labctl_metrics::{AnalyzedRuns, BeforeAfter, ExperimentAnalysis, RunAnalysis, sample_of};
+use labctl_core::data::{DataError, RunData, SavedExperiment};
+use labctl_metrics::{AnalyzedRuns, BeforeAfter, ExperimentAnalysis, RunAnalysis, lab_sample, sample_of};
 use labctl_report::{Presentation, Rendered, ReportError};
 use labctl_run::systems::documented_guarantee;
 
@@ -38,7 +38,7 @@ pub fn analyze(
     }
     let input = AnalyzedRuns {
         none_lost_from: documented_guarantee(&first.manifest.config),
-        before: earlier.and_then(|earlier| BeforeAfter::new(&earlier, &LabSample::new(&first.manifest, samples))),
+        before: earlier.and_then(|earlier| BeforeAfter::new(&earlier, &lab_sample(&runs, samples)?)),
         runs,
         others: compared,
         left_out: saved.left_out.iter().cloned().chain(saved.skipped_runs()).collect(),

@@ -6,7 +6,7 @@ use anyhow::{Context, bail};
 use labctl_core::data::{DataFolder, LabSample, SavedExperiment};
 use labctl_core::paths::resolve;
 use labctl_core::suggestion::Suggestion;
-use labctl_metrics::sample_of;
+use labctl_metrics::{Depth, RunAnalysis, lab_sample, sample_of};
 
 use super::saved;
 use crate::cli::{Paths, ReportArgs};
@@ -41,10 +41,11 @@ fn read(directory: &Path, present: &SavedExperiment<'_>) -> anyhow::Result<LabSa
             present.folder.path().display()
         );
     }
-    let runs = earlier.read(|run| sample_of(&run))?;
+    let (runs, samples): (Vec<_>, _) =
+        earlier.read(|run| (RunAnalysis::of(&run, Depth::Totals, None), sample_of(&run)))?.into_iter().unzip();
     saved::warn(&earlier);
     earlier.check_sound()?;
-    Ok(LabSample::new(&earlier.first_round.first().context("there are no runs")?.manifest, runs))
+    lab_sample(&runs, samples).context("there are no runs")
 }
 
 fn has_common_quorum(earlier: &SavedExperiment<'_>, present: &SavedExperiment<'_>) -> bool {

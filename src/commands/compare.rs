@@ -9,9 +9,9 @@ use labctl_metrics::{
     Bounds, Comparison, Depth, ExperimentFigures, LastAckTotals, Origin, PairAgreement, RunAnalysis, RunComparison,
     Shift, SideBySide, compare,
 };
-use labctl_report::labels;
 use labctl_report::number::bounds;
 use labctl_report::side_by_side::{NamedSystems, Noted};
+use labctl_report::{group_quorums, labels};
 use labctl_run::sim::simulate;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
@@ -158,33 +158,27 @@ fn lost(run: &RunComparison) -> Vec<String> {
 
 /// Explains any missing latencies and confidence intervals.
 fn missing_value_notes(comparison: &Comparison) -> String {
-    let at = |matches: fn(&RunComparison) -> bool| {
-        let matching = comparison.runs.iter().filter(|run| matches(run));
-        let quorums: Vec<String> = matching.map(|run| run.quorum.to_string()).collect();
-        (!quorums.is_empty()).then(|| quorums.join(", "))
-    };
-    let cut_off = at(|run| run.is_cut_off).map(|quorums| {
-        format!(
-            "Latencies are not compared at W = {quorums}: a fault interrupted the slowest writes, so the results \
-             would be biased."
-        )
-    });
-    let dependent = at(|run| run.is_dependent && !run.is_cut_off).map(|quorums| {
-        format!(
-            "No confidence intervals at W = {quorums}: latencies within a run are correlated, so one run each of A \
-             and B is not enough."
-        )
-    });
-    let is_unbounded = |run: &RunComparison| {
-        let ends = run.p99.interval_ms;
-        !run.is_dependent && run.p99.difference_ms.is_some() && (ends.lower.is_none() || ends.upper.is_none())
-    };
-    let few = at(is_unbounded).map(|quorums| {
-        format!(
-            "The p99 confidence interval is unbounded (shown as - or ?) at W = {quorums}: there are too few writes."
-        )
-    });
-    [cut_off, dependent, few].into_iter().flatten().map(|sentence| format!("\n{sentence}\n")).collect()
+    let notes = comparison.runs.iter().filter_map(|run| Some((run.quorum, missing_values(run)?)));
+    let mut text = String::new();
+    for ((missing, reason), quorums) in group_quorums(notes) {
+        let quorums: Vec<String> = quorums.iter().map(ToString::to_string).collect();
+        text += &format!("\n{missing} at W = {}: {reason}.\n", quorums.join(", "));
+    }
+    text
+}
+
+/// What is missing at one W, and why.
+fn missing_values(run: &RunComparison) -> Option<(&'static str, &'static str)> {
+    let ends = run.p99.interval_ms;
+    if run.is_cut_off {
+        Some(("Latencies are not compared", "a fault interrupted the slowest writes, so the results would be biased"))
+    } else if let Some(reason) = run.usability.obstacle() {
+        Some(("No confidence intervals", reason))
+    } else if ends.lower.is_none() || ends.upper.is_none() {
+        Some(("The p99 confidence interval is unbounded (shown as - or ?)", "there are too few writes"))
+    } else {
+        None
+    }
 }
 
 /// Lists the quorums that only one side has.

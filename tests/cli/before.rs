@@ -64,6 +64,36 @@ fn other_settings_are_named_and_nothing_is_attributed_to_the_code() {
 }
 
 #[test]
+fn failed_writes_a_busy_machine_and_an_older_sample_are_named() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "all", "--backend", "sim", "--writes", "20"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--writes", "20", "--data", "earlier", "--no-report"]);
+    lab.ok(&["report", "--before", "earlier"]);
+    let text = section(&lab).unwrap();
+    assert!(text.contains("did not change beyond chance") && text.contains("`--rounds`"), "{text}");
+    assert!(!text.contains("busy") && !text.contains("failed writes") && !text.contains("has no confidence"), "{text}");
+
+    let mut sample: serde_json::Value = serde_json::from_str(&lab.read("data/before.json")).unwrap();
+    sample["quorums"][0]["was_busy"] = true.into();
+    sample["quorums"][0]["failed_writes"] = 12.into();
+    sample["quorums"][0]["usability"]["exclusion"] = "most_failed".into();
+    lab.edit("data/before.json", |_| sample.to_string());
+    lab.ok(&["report"]);
+    let text = section(&lab).unwrap();
+    for expected in ["busy during the earlier lab", "because most writes failed", "12 before and 0 after", "| 12 | 0 |"]
+    {
+        assert!(text.contains(expected), "{text}");
+    }
+
+    sample.as_object_mut().unwrap().remove("quorums");
+    sample["runs"][0]["is_dependent"] = false.into();
+    lab.edit("data/before.json", |_| sample.to_string());
+    lab.ok(&["report"]);
+    let text = section(&lab).unwrap();
+    assert!(text.contains("an older labctl saved the earlier lab") && !text.contains("did not change"), "{text}");
+}
+
+#[test]
 fn an_unsuitable_directory_is_refused_and_changes_nothing() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--backend", "sim"]);

@@ -55,7 +55,9 @@ pub use analysis::{
 pub use arrivals::ArrivalFigures;
 pub use claims::{Claim, ClaimFinding, ClaimKind, Counterexample, Divergence, Evidence, Step, TailShape};
 pub use client_reads::{ClientReads, UnmetGuarantee};
-pub use comparison::before::{BeforeAfter, Change, DivergenceChange, QuorumChange, ValueCounts, sample_of};
+pub use comparison::before::{
+    BeforeAfter, DivergenceChange, QuorumChange, Significance, ValueCounts, lab_sample, sample_of,
+};
 pub use comparison::conditions::{Concern, ConditionDifference, DifferingCondition};
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};
@@ -78,6 +80,7 @@ pub use findings::{
     LastWrites, LatencyCause, LatencyFit, LatencyTrend, LatencyVerdict, MissingEvidence, Spacing, ThroughputLimit,
     Verdicts, WriteFailures,
 };
+pub use labctl_core::data::{Correlation, Exclusion, Usability};
 pub use latency::change::{Direction, LatencyChange};
 pub use latency::distortion::Distortion;
 pub use latency::distribution::{Latency, ok_latencies};
@@ -85,7 +88,7 @@ pub use latency::open_loop::{LATE_MS, OpenLoop};
 pub use latency::overhead::{
     CLIENT_BOUND, DriverCost, Load, MACHINE_SATURATED, Overhead, WarmUp, WriteOverhead, write_overheads,
 };
-pub use latency::pooled::{Exclusion, PooledLatency};
+pub use latency::pooled::PooledLatency;
 pub(crate) use latency::samples::LatencySamples;
 pub(crate) use latency::timeline::write_timelines;
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline};

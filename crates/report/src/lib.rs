@@ -36,6 +36,7 @@ pub use layout::{document, figures, number, page};
 pub use notes::{Notes, NotesError};
 pub use options::Presentation;
 pub use prose::labels;
+pub use prose::several_runs::group_quorums;
 pub use prose::warnings::warnings;
 pub use rendered::{Rendered, ReportFiles};
 pub use summary::answer::Answer;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::{invalid, read_json, replace_json};
 use super::own_files::BEFORE_FILE;
-use super::{DataError, DataFolder, Manifest};
+use super::{DataError, DataFolder, Manifest, Usability};
 use crate::model::{NodeVersion, Project, Quorum, TIME_LIMIT, TimeSpan};
 
 const REMEDY: &str = "run `labctl report` with `--before DIR` or `--no-before`";
@@ -22,6 +22,19 @@ pub struct LabSample {
     version: NodeVersion,
     /// The runs of every round.
     pub runs: Vec<RunSample>,
+    /// Empty in a file of labctl 0.6.
+    #[serde(default)]
+    pub quorums: Vec<QuorumSample>,
+}
+
+/// What the analysis of the lab found at one W, over all rounds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuorumSample {
+    pub quorum: Quorum,
+    pub failed_writes: u64,
+    /// Whether the machine was busy or stalled, even if the latencies remain usable.
+    pub was_busy: bool,
+    pub usability: Usability,
 }
 
 /// The measurements of one run that a comparison of two labs needs.
@@ -30,8 +43,6 @@ pub struct RunSample {
     pub quorum: Quorum,
     /// The latencies of the acknowledged writes, by write. Empty if a fault interrupted writes, which biases them.
     pub latencies_us: Vec<TimeSpan>,
-    /// Whether consecutive latencies are correlated.
-    pub is_dependent: bool,
     /// The final values that were compared with the leader's. Empty if the run has no verdict on them.
     pub keys: Vec<KeyGroup>,
 }
@@ -45,10 +56,10 @@ pub struct KeyGroup {
 }
 
 impl LabSample {
-    pub fn new(first_run: &Manifest, runs: Vec<RunSample>) -> Self {
+    pub fn new(first_run: &Manifest, runs: Vec<RunSample>, quorums: Vec<QuorumSample>) -> Self {
         // The command line may contain the paths of the user's machine.
         let manifest = Manifest { argv: Vec::new(), integration_tests: None, ..first_run.clone() };
-        Self { version: first_run.node_version().clone(), manifest, runs }
+        Self { version: first_run.node_version().clone(), manifest, runs, quorums }
     }
 
     /// The manifest of the first run, with the version of its node.

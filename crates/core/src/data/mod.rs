@@ -26,6 +26,7 @@ mod saved;
 mod staging;
 #[cfg(test)]
 mod tests;
+mod usability;
 mod versions;
 mod without_trace;
 mod write;
@@ -49,7 +50,7 @@ pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
 pub use inputs::{DifferingInput, differing_inputs};
 pub use integration::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
 pub use lab_archive::LabArchive;
-pub use lab_sample::{KeyGroup, LabSample, RunSample};
+pub use lab_sample::{KeyGroup, LabSample, QuorumSample, RunSample};
 pub use left_out::LeftOut;
 pub use lock::{Lock, command_line};
 pub use manifest::{
@@ -60,6 +61,7 @@ pub use placement::{NewRuns, Placement};
 pub use requests::{RequestKind, ServedRequests};
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 pub use saved::{SavedExperiment, SavedRun};
+pub use usability::{Correlation, Exclusion, Usability};
 pub use versions::OutdatedRuns;
 pub use write::StagedRun;
 

@@ -4,8 +4,10 @@ use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
 use super::claim::{Claim, ClaimKind, Evidence, Step, TailShape, duration, quorum_list};
 use crate::findings::LatencyTrend;
 use crate::latency::change::{Direction, LatencyChange};
-use crate::latency::pooled::{Correlation, Exclusion, PooledLatency};
+use crate::latency::pooled::PooledLatency;
 use crate::rounds::AllRounds;
+use labctl_core::data::{Correlation, Exclusion};
+use labctl_text::capitalized;
 
 const NOTHING_TO_COMPARE: &str = "Too few quorums can be compared to test this hypothesis.";
 const NO_EXTREMES: &str = "These runs do not allow a comparison of W = 1 with W = N.";
@@ -58,7 +60,7 @@ fn describe(change: &LatencyChange) -> String {
             None => format!("{changed}."),
         },
         Direction::Unknown => {
-            let reason = change.correlation.unwrap_or(Correlation::Consecutive).reason();
+            let reason = capitalized(change.correlation.unwrap_or(Correlation::Consecutive).reason());
             if change.has_several_rounds {
                 format!("{changed}. {reason}, and these rounds do not give a confidence interval.")
             } else {
@@ -209,7 +211,10 @@ fn evaluate_tails(low: &TailShape, high: &TailShape, correlation: Option<Correla
     if shapes.iter().all(|shape| shape.median_ms == shape.p99_ms) {
         (NotTestable, format!("{numbers} The latencies have no tail."))
     } else if let Some(correlation) = correlation {
-        (NotTestable, format!("{numbers} {}, so percentiles have no confidence interval.", correlation.reason()))
+        (
+            NotTestable,
+            format!("{numbers} {}, so percentiles have no confidence interval.", capitalized(correlation.reason())),
+        )
     } else if low.is_wider_than(high) {
         (Confirmed, numbers)
     } else if high.is_wider_than(low) {

@@ -8,7 +8,8 @@ use serde::Serialize;
 
 use crate::evidence::Need;
 use crate::latency::change::{Direction, LatencyChange};
-use crate::latency::pooled::{MIN_WRITES_FOR_TREND, PooledLatency, predicted_deviation_ms};
+use crate::latency::pooled::PooledLatency;
+use crate::latency::usability::{MIN_WRITES_FOR_TREND, predicted_deviation_ms};
 use crate::prediction::theory::{PredictedFigures, Prediction};
 use crate::run::RunAnalysis;
 use labctl_core::config::{Experiment, Pacing};

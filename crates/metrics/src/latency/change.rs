@@ -1,6 +1,8 @@
 //! Decides whether mean latency differs between two quorums.
 
-use super::pooled::{Correlation, PooledLatency, interval_of_rounds};
+use labctl_core::data::Correlation;
+
+use super::pooled::{PooledLatency, interval_of_rounds};
 use crate::comparison::paired::Paired;
 use crate::statistics::descriptive::{Difference, Interval};
 

@@ -8,3 +8,4 @@ pub(crate) mod overhead;
 pub(crate) mod pooled;
 pub(crate) mod samples;
 pub(crate) mod timeline;
+pub(crate) mod usability;

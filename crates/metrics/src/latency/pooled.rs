@@ -1,99 +1,11 @@
 //! The write latency at one quorum, over all rounds.
 
-use std::collections::BTreeSet;
-
-use crate::evidence::Need;
+use super::usability::{drawn_mean_ms, has_repeated_delays, is_constant, usability};
 use crate::prediction::theory::PredictedFigures;
 use crate::run::RunAnalysis;
 use crate::statistics::descriptive::{Interval, Mean, Quantile, Sample};
-use labctl_core::collections::CollectBTree as _;
+use labctl_core::data::{Correlation, Exclusion, Usability};
 use labctl_core::model::Micros;
-
-/// The smallest number of acknowledged writes from which a trend is stated.
-pub(crate) const MIN_WRITES_FOR_TREND: u64 = 10;
-
-/// Why the latency at one quorum is excluded from comparisons with other quorums.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Exclusion {
-    /// A fault interrupted writes. Slow writes are more likely to be in flight, so the others are a biased sample.
-    Interrupted,
-    /// More than half of the writes failed. The survivors are typically the fastest writes.
-    MostFailed,
-    /// Fewer than `MIN_WRITES_FOR_TREND` writes were acknowledged.
-    TooFewWrites,
-}
-
-impl Exclusion {
-    /// Describes the reason in a clause that can follow "because".
-    pub const fn reason(self) -> &'static str {
-        match self {
-            Self::Interrupted => "a fault interrupted writes",
-            Self::MostFailed => "most writes failed",
-            Self::TooFewWrites => "too few writes were acknowledged",
-        }
-    }
-}
-
-/// Why the writes at one quorum are not independent samples. With several reasons, the first is reported.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Correlation {
-    BusyMachine,
-    Queueing,
-    Consecutive,
-    /// Several rounds drew the same delays.
-    RepeatedSeed,
-}
-
-impl Correlation {
-    fn of(run: &RunAnalysis) -> Option<Self> {
-        if was_saturated(run) == Some(true) && !has_small_overhead(run) {
-            Some(Self::BusyMachine)
-        } else if !run.latency.dependence.is_dependent {
-            None
-        } else if run.load.is_some_and(|load| load.is_saturated == Some(true)) {
-            Some(Self::Queueing)
-        } else {
-            Some(Self::Consecutive)
-        }
-    }
-
-    /// Describes the reason at the start of a sentence.
-    pub(crate) const fn reason(self) -> &'static str {
-        match self {
-            Self::BusyMachine => "The machine's CPUs were saturated",
-            Self::Queueing => "Under this load, latencies are correlated",
-            Self::Consecutive => "The latencies of consecutive writes are correlated",
-            Self::RepeatedSeed => "Several rounds used the same seed",
-        }
-    }
-}
-
-fn was_saturated(run: &RunAnalysis) -> Option<bool> {
-    let measured = run.load.and_then(|load| load.driver?.is_machine_saturated);
-    if run.manifest.backend.is_virtual_time() { measured.or(Some(false)) } else { measured }
-}
-
-/// Whether the overhead is less than half of the delays' standard deviation, so that the delays decide the statistics.
-fn has_small_overhead(run: &RunAnalysis) -> bool {
-    let delay_ms = drawn_mean_ms(run).or(run.latency.predicted.map(|predicted| predicted.mean_ms));
-    let (Some(mean), Some(delay_ms)) = (run.latency.mean, delay_ms) else { return false };
-    predicted_deviation_ms(run).is_some_and(|deviation_ms| mean.value_ms - delay_ms < deviation_ms / 2.0)
-}
-
-/// A rough standard deviation of the predicted latency.
-pub(crate) fn predicted_deviation_ms(run: &RunAnalysis) -> Option<f64> {
-    let prediction = run.latency.prediction.as_ref().ok()?;
-    Some((prediction.quantile_ms(0.99) - prediction.quantile_ms(0.01)) / 4.0)
-}
-
-/// The mean latency without overhead. `None` unless the trace has the independent delays of every acknowledged write.
-fn drawn_mean_ms(run: &RunAnalysis) -> Option<f64> {
-    let is_known = run.withheld.iter().all(|missing| !matches!(missing.need(), Need::Delays | Need::IndependentWrites));
-    if !is_known || run.overhead.figures.n != run.latency.n {
-        return None;
-    }
-    Some(run.latency.mean?.value_ms * (1.0 - run.overhead.figures.share_of_latency.unwrap_or(0.0)))
-}
 
 /// The latency of the acknowledged writes at one quorum. Every statement about latency across quorums uses these values.
 #[derive(Debug, Clone, PartialEq)]
@@ -141,9 +53,9 @@ impl PooledLatency {
         self.correlation == Some(Correlation::BusyMachine)
     }
 
-    /// Why the mean has no confidence interval, as the start of a sentence. `None` if it has one.
+    /// Why the mean has no confidence interval, in a clause that can follow "because". `None` if it has one.
     pub fn missing_interval(&self) -> Option<&'static str> {
-        let reason = self.correlation.map_or("Too few writes succeeded", Correlation::reason);
+        let reason = self.correlation.map_or("too few writes succeeded", Correlation::reason);
         if self.mean.interval_ms.lower.is_none() { Some(reason) } else { None }
     }
 
@@ -166,9 +78,7 @@ impl PooledLatency {
         let first = runs.first()?;
         let deviation_ms = mean.standard_error_ms.unwrap_or(0.0) * (mean.n as f64).sqrt();
         let is_repeated = has_repeated_delays(runs);
-        let correlation = runs.iter().filter_map(|run| Correlation::of(run)).min();
-        let correlation = correlation.or(is_repeated.then_some(Correlation::RepeatedSeed));
-        let correlation = correlation.filter(|_| !is_constant(runs));
+        let Usability { exclusion, correlation } = usability(runs);
         let round_means = runs.iter().map(|run| Some((run.manifest.seed, run.latency.mean?.value_ms)));
         let mut round_means_ms = round_means.collect::<Option<Vec<_>>>().filter(|_| !is_repeated).unwrap_or_default();
         round_means_ms.sort_by_key(|(seed, _)| *seed);
@@ -187,10 +97,10 @@ impl PooledLatency {
             p95,
             p99,
             predicted: first.latency.predicted.filter(|_| runs.iter().all(|run| run.latency.predicted.is_some())),
-            exclusion: exclusion(runs, mean.n),
+            exclusion,
             drawn_mean_ms: drawn_ms.sum(),
-            was_disturbed: runs.iter().any(|run| was_saturated(run) == Some(true) || !run.manifest.gaps.is_empty()),
-            had_spare_cpu: runs.iter().all(|run| was_saturated(run) == Some(false)),
+            was_disturbed: runs.iter().any(|run| run.was_disturbed()),
+            had_spare_cpu: runs.iter().all(|run| had_spare_cpu(run)),
             correlation,
             deviation_ms,
             ceiling_ms: None,
@@ -214,27 +124,7 @@ pub(crate) fn interval_of_rounds(value_ms: f64, rounds_ms: impl Iterator<Item = 
     Interval::around(value_ms, half_width_ms)
 }
 
-/// Whether every write took the same virtual time, so that there is no sampling error.
-fn is_constant(runs: &[&RunAnalysis]) -> bool {
-    let first_ms = runs.first().and_then(|run| run.latency.min_ms);
-    runs.iter().all(|run| {
-        run.manifest.backend.is_virtual_time() && run.latency.min_ms == first_ms && run.latency.max_ms == first_ms
-    })
-}
-
-fn has_repeated_delays(runs: &[&RunAnalysis]) -> bool {
-    let seeds: BTreeSet<u64> = runs.iter().map(|run| run.manifest.seed).collect_btree();
-    let mut configs = runs.iter().map(|run| &run.manifest.config);
-    seeds.len() < runs.len() && configs.any(|config| !config.network.has_constant_delays(config.followers.get()))
-}
-
-fn exclusion(runs: &[&RunAnalysis], acknowledged: u64) -> Option<Exclusion> {
-    let failed: u64 = runs.iter().map(|run| run.latency.failed + run.latency.unknown).sum();
-    if runs.iter().any(|run| run.latency.cut_off > 0) {
-        Some(Exclusion::Interrupted)
-    } else if failed > acknowledged {
-        Some(Exclusion::MostFailed)
-    } else {
-        (acknowledged < MIN_WRITES_FOR_TREND).then_some(Exclusion::TooFewWrites)
-    }
+fn had_spare_cpu(run: &RunAnalysis) -> bool {
+    let is_saturated = run.load.and_then(|load| load.driver?.is_machine_saturated);
+    is_saturated.map_or(run.manifest.backend.is_virtual_time(), |is_saturated| !is_saturated)
 }

@@ -1,10 +1,11 @@
 //! The variables of the section that compares the lab with an earlier one.
 
-use labctl_metrics::{BeforeAfter, Change, ValueCounts};
+use labctl_metrics::{BeforeAfter, Significance, ValueCounts};
 use labctl_text::{count, grouped, listed};
 use serde::Serialize;
 
 use super::user_text::code_in_paragraph;
+use crate::prose::several_runs::group_quorums;
 
 /// The section names this many changed files, and counts the rest.
 const MAX_NAMED_FILES: usize = 12;
@@ -28,6 +29,14 @@ pub(super) struct Before {
     faster_at: String,
     unchanged_at: String,
     inconclusive_at: String,
+    /// The reasons for `inconclusive_at`, each with its quorums. There is none if labctl 0.6 saved the earlier lab.
+    obstacles: Vec<(&'static str, String)>,
+    /// Whether the machine was busy in the earlier lab, and in the present one.
+    was_busy: [bool; 2],
+    /// The failed writes of the earlier lab and of the present one. `None` if there are none, or a count is unknown.
+    failed_writes: Option<[String; 2]>,
+    /// Whether the labs may be too small to show a change.
+    needs_rounds: bool,
 }
 
 #[derive(Serialize)]
@@ -48,6 +57,7 @@ impl Before {
             names.push(count(more as u64, "other file"));
         }
         let conditions: Vec<String> = changes.other_conditions.iter().map(|text| without_markup(text)).collect();
+        let obstacles = changes.quorums.iter().filter_map(|row| Some((row.quorum, row.usability?.obstacle()?)));
         Self {
             has_code: changes.changed_files.is_some(),
             has_other_binary: changes.has_other_binary,
@@ -58,15 +68,25 @@ impl Before {
                 before: share(divergence.before),
                 after: share(divergence.after),
                 is_absent: divergence.before.divergent + divergence.after.divergent == 0,
-                rose: divergence.change == Change::Rose,
-                fell: divergence.change == Change::Fell,
+                rose: divergence.change == Significance::Rose,
+                fell: divergence.change == Significance::Fell,
             }),
-            slower_at: quorums_with(changes, Change::Rose),
-            faster_at: quorums_with(changes, Change::Fell),
-            unchanged_at: quorums_with(changes, Change::WithinChance),
-            inconclusive_at: quorums_with(changes, Change::Inconclusive),
+            slower_at: quorums_with(changes, Significance::Rose),
+            faster_at: quorums_with(changes, Significance::Fell),
+            unchanged_at: quorums_with(changes, Significance::WithinChance),
+            inconclusive_at: quorums_with(changes, Significance::Inconclusive),
+            obstacles: group_quorums(obstacles).into_iter().map(|(reason, at)| (reason, listed(at))).collect(),
+            was_busy: changes.was_busy,
+            failed_writes: failed_writes(changes).map(|totals| totals.map(grouped)),
+            needs_rounds: changes.needs_rounds(),
         }
     }
+}
+
+fn failed_writes(changes: &BeforeAfter) -> Option<[u64; 2]> {
+    let [before, after] =
+        [0, 1].map(|lab| changes.quorums.iter().map(|row| row.failed_writes[lab]).sum::<Option<u64>>());
+    Some([before?, after?]).filter(|totals| *totals != [0, 0])
 }
 
 fn one_line(text: &str) -> String {
@@ -82,6 +102,6 @@ fn share(counts: ValueCounts) -> String {
     format!("{} of {}", grouped(counts.divergent), grouped(counts.compared))
 }
 
-fn quorums_with(changes: &BeforeAfter, change: Change) -> String {
+fn quorums_with(changes: &BeforeAfter, change: Significance) -> String {
     listed(changes.quorums.iter().filter(|row| row.latency == change).map(|row| row.quorum))
 }

@@ -9,7 +9,7 @@ use labctl_metrics::{
     Direction, Exclusion, ExperimentAnalysis, LatencyChange, LatencyTrend, PooledLatency, RunAnalysis, SummaryRow,
     tail_narrows,
 };
-use labctl_text::{grouped, listed};
+use labctl_text::{capitalized, grouped, listed};
 use serde::Serialize;
 
 use super::lists::{per_quorum, quorums, total_share};
@@ -72,7 +72,7 @@ pub(super) struct Latency {
     has_predictions: bool,
     has_intervals: bool,
     /// Each reason for a missing interval, with its quorums. Empty if a quiet machine gave no interval at all.
-    missing_intervals: Vec<(&'static str, String)>,
+    missing_intervals: Vec<(String, String)>,
     /// The quorums at which the confidence interval excludes the predicted mean, by the drawn delays' deviation.
     shorter_at: String,
     longer_at: String,
@@ -160,9 +160,9 @@ impl Latency {
     }
 }
 
-fn missing_intervals(all: &[PooledLatency]) -> Vec<(&'static str, String)> {
+fn missing_intervals(all: &[PooledLatency]) -> Vec<(String, String)> {
     let reasons = group_quorums(all.iter().filter_map(|latency| Some((latency.quorum, latency.missing_interval()?))));
-    reasons.into_iter().map(|(reason, quorums)| (reason, listed(quorums))).collect()
+    reasons.into_iter().map(|(reason, quorums)| (capitalized(reason), listed(quorums))).collect()
 }
 
 /// Why the confidence interval of a mean excludes the prediction: the drawn delays were `shorter` or `longer`, or `other`.

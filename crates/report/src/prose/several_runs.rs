@@ -15,7 +15,7 @@ pub(crate) fn quorums_where(runs: &[RunAnalysis], matches: impl Fn(&RunAnalysis)
 }
 
 /// Groups quorums by equal values, in order of first appearance.
-pub(crate) fn group_quorums<T: PartialEq>(values: impl IntoIterator<Item = (u32, T)>) -> Vec<(T, Vec<u32>)> {
+pub fn group_quorums<T: PartialEq>(values: impl IntoIterator<Item = (u32, T)>) -> Vec<(T, Vec<u32>)> {
     let mut groups: Vec<(T, Vec<u32>)> = Vec::new();
     for (quorum, value) in values {
         match groups.iter_mut().find(|(known, _)| *known == value) {

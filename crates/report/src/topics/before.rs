@@ -30,6 +30,8 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
             "Mean before (ms)",
             "Mean after (ms)",
             "95% CI of the change",
+            "Failed before",
+            "Failed after",
             "Divergent before",
             "Divergent after",
         ])
@@ -70,6 +72,8 @@ fn cells(row: &QuorumChange) -> Vec<String> {
         maybe(row.mean.left_ms, compact_ms),
         maybe(row.mean.right_ms, compact_ms),
         interval,
+        maybe(row.failed_writes[0], grouped),
+        maybe(row.failed_writes[1], grouped),
         before,
         after,
     ]

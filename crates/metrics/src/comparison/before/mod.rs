@@ -2,19 +2,26 @@
 //!
 //! Each W has a test of its mean latency, and all W share one test of divergence. The significance level is divided among
 //! these tests (Bonferroni), so that at most 5% of the edits that change nothing appear to change something.
+//!
+//! The earlier lab's runs may be gone when the report is rendered again, so its sample also saves the decision on whether
+//! its latencies are usable. A W whose latencies are unusable in either lab has no test. The test of divergence needs no
+//! latencies, so it also applies on a busy machine.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{Conditions, KeyGroup, LabSample, Manifest, RunData, RunSample, WriteOutcome};
+use labctl_core::data::{
+    Conditions, KeyGroup, LabSample, Manifest, QuorumSample, RunData, RunSample, Usability, WriteOutcome,
+};
 use labctl_core::model::{Micros, Quorum, SystemName, TimeSpan};
 use statrs::distribution::{ContinuousCDF as _, Normal};
 
 use super::data_sets::{Shift, mean_shift};
 use crate::consistency::{RunConsistency, pairs};
 use crate::findings::Convergence;
-use crate::latency::distribution::{cut_off_us, latency_series};
-use crate::latency::pooled::MIN_WRITES_FOR_TREND;
+use crate::latency::distribution::cut_off_us;
+use crate::latency::usability::{failed_writes, usability};
+use crate::run::RunAnalysis;
 use crate::statistics::descriptive::CONFIDENCE;
 
 #[cfg(test)]
@@ -29,6 +36,8 @@ pub struct BeforeAfter {
     pub has_other_binary: bool,
     /// How the earlier lab's conditions differ. If they do, no change can be attributed to the code.
     pub other_conditions: Vec<String>,
+    /// Whether the machine was busy in the earlier lab, and in the present one.
+    pub was_busy: [bool; 2],
     /// The quorums of both labs, in ascending order.
     pub quorums: Vec<QuorumChange>,
     /// The change in divergence, at the quorums for which both labs have a count. `None` if there is none.
@@ -40,7 +49,11 @@ pub struct QuorumChange {
     pub quorum: u32,
     /// The mean latency before (left) and after (right).
     pub mean: Shift,
-    pub latency: Change,
+    pub latency: Significance,
+    /// The usability of both labs' latencies. `None` if the earlier lab was saved without it.
+    pub usability: Option<Usability>,
+    /// The failed writes before and after.
+    pub failed_writes: [Option<u64>; 2],
     /// `None` unless every round has a count.
     pub before: Option<ValueCounts>,
     pub after: Option<ValueCounts>,
@@ -50,7 +63,7 @@ pub struct QuorumChange {
 pub struct DivergenceChange {
     pub before: ValueCounts,
     pub after: ValueCounts,
-    pub change: Change,
+    pub change: Significance,
 }
 
 /// Follower values that were compared with the leader's after replication had finished.
@@ -61,11 +74,11 @@ pub struct ValueCounts {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
+pub enum Significance {
     Rose,
     Fell,
     WithinChance,
-    /// The latencies are correlated, missing or too few.
+    /// The latencies are not known to be usable.
     Inconclusive,
 }
 
@@ -87,9 +100,24 @@ pub fn sample_of(run: &RunData) -> RunSample {
     RunSample {
         quorum: run.manifest.quorum,
         latencies_us: if cut_off_us(run).is_empty() { acknowledged_latencies(run) } else { Vec::new() },
-        is_dependent: latency_series(run, |_| true).dependence().is_dependent,
         keys: groups.into_iter().map(|((compared, divergent), keys)| KeyGroup { keys, compared, divergent }).collect(),
     }
+}
+
+/// Joins the samples of a lab with the analysis of the same runs. Returns `None` if there are no runs.
+pub fn lab_sample(runs: &[RunAnalysis], samples: Vec<RunSample>) -> Option<LabSample> {
+    let mut quorums = Vec::new();
+    for quorum in quorums_of(&samples) {
+        let rounds: Vec<&RunAnalysis> = runs.iter().filter(|run| run.manifest.quorum == quorum).collect();
+        let was_busy = rounds.iter().any(|run| run.was_disturbed() || run.distortion.is_some());
+        quorums.push(QuorumSample {
+            quorum,
+            failed_writes: failed_writes(&rounds),
+            was_busy,
+            usability: usability(&rounds),
+        });
+    }
+    Some(LabSample::new(&runs.first()?.manifest, samples, quorums))
 }
 
 fn acknowledged_latencies(run: &RunData) -> Vec<TimeSpan> {
@@ -100,21 +128,23 @@ impl BeforeAfter {
     /// Returns `None` if the labs have no W in common.
     pub fn new(before: &LabSample, after: &LabSample) -> Option<Self> {
         let (earlier, present) = (before.first_run(), after.first_run());
-        let common: Vec<Quorum> = quorums_of(before).intersection(&quorums_of(after)).copied().collect();
+        let common: Vec<Quorum> = quorums_of(&before.runs).intersection(&quorums_of(&after.runs)).copied().collect();
         let critical = critical_value(common.len() + 1);
         let mut quorums = Vec::new();
         let (mut keys_before, mut keys_after) = (Vec::new(), Vec::new());
         for quorum in common {
             let [left, right] = [before, after].map(|lab| pooled(lab, quorum));
             let [left_us, right_us] = [&left, &right].map(latencies_us);
-            // The bootstrap understates the variance of a very small sample.
-            let is_small = (left_us.len().min(right_us.len()) as u64) < MIN_WRITES_FOR_TREND;
-            let lacks_interval = is_small || left.is_dependent || right.is_dependent;
+            let findings = [before, after].map(|lab| lab.quorums.iter().find(|found| found.quorum == quorum));
+            let usability = findings[0].zip(findings[1]).map(|(old, new)| old.usability.and(new.usability));
+            let lacks_interval = usability.is_none_or(|usability| usability.obstacle().is_some());
             let mean = mean_shift(&left_us, &right_us, lacks_interval, earlier.seed, quorum);
             quorums.push(QuorumChange {
                 quorum: quorum.get(),
                 mean,
                 latency: latency_change(&mean, critical),
+                usability,
+                failed_writes: findings.map(|found| Some(found?.failed_writes)),
                 before: ValueCounts::of(&left.keys),
                 after: ValueCounts::of(&right.keys),
             });
@@ -138,14 +168,25 @@ impl BeforeAfter {
             changed_files: if has_code || !changed.is_empty() { Some(changed) } else { None },
             has_other_binary: has_other_binary(&earlier, &present),
             other_conditions,
+            was_busy: [before, after].map(|lab| lab.quorums.iter().any(|found| found.was_busy)),
             quorums,
             divergence: DivergenceChange::new(&keys_before, &keys_after, critical),
         })
     }
+
+    /// Whether more writes could show a change that these labs do not.
+    pub fn needs_rounds(&self) -> bool {
+        let latency = self.quorums.iter().map(|row| row.latency);
+        let mut all = latency.chain(self.divergence.map(|divergence| divergence.change));
+        !all.any(|change| matches!(change, Significance::Rose | Significance::Fell))
+            || self
+                .divergence
+                .is_some_and(|found| found.change == Significance::WithinChance && found.before != found.after)
+    }
 }
 
-fn quorums_of(lab: &LabSample) -> BTreeSet<Quorum> {
-    lab.runs.iter().map(|run| run.quorum).collect_btree()
+fn quorums_of(runs: &[RunSample]) -> BTreeSet<Quorum> {
+    runs.iter().map(|run| run.quorum).collect_btree()
 }
 
 fn latencies_us(run: &RunSample) -> Vec<Micros> {
@@ -155,8 +196,7 @@ fn latencies_us(run: &RunSample) -> Vec<Micros> {
 /// Joins the rounds of one W. A result that one round lacks is unknown for all of them.
 fn pooled(lab: &LabSample, quorum: Quorum) -> RunSample {
     let rounds: Vec<&RunSample> = lab.runs.iter().filter(|run| run.quorum == quorum).collect();
-    let is_dependent = rounds.iter().any(|run| run.is_dependent);
-    let mut pooled = RunSample { quorum, latencies_us: Vec::new(), is_dependent, keys: Vec::new() };
+    let mut pooled = RunSample { quorum, latencies_us: Vec::new(), keys: Vec::new() };
     if rounds.iter().all(|run| !run.latencies_us.is_empty()) {
         pooled.latencies_us.extend(rounds.iter().flat_map(|run| &run.latencies_us));
     }
@@ -172,19 +212,19 @@ fn critical_value(tests: usize) -> f64 {
 }
 
 /// Widens the 95% confidence interval of the difference to `critical` standard errors.
-fn latency_change(mean: &Shift, critical: f64) -> Change {
+fn latency_change(mean: &Shift, critical: f64) -> Significance {
     let (Some(difference), Some(lower), Some(upper)) =
         (mean.difference_ms, mean.interval_ms.lower, mean.interval_ms.upper)
     else {
-        return Change::Inconclusive;
+        return Significance::Inconclusive;
     };
     let widening = critical / critical_value(1);
     if difference - widening * (difference - lower) > 0.0 {
-        Change::Rose
+        Significance::Rose
     } else if difference + widening * (upper - difference) < 0.0 {
-        Change::Fell
+        Significance::Fell
     } else {
-        Change::WithinChance
+        Significance::WithinChance
     }
 }
 
@@ -210,11 +250,11 @@ impl DivergenceChange {
         let correction = (1.0 / counts.0.compared as f64 + 1.0 / counts.1.compared as f64) / 2.0;
         let difference = mean_of(after, |share| share) - mean_of(before, |share| share);
         let change = if difference.abs() - correction <= critical * standard_error {
-            Change::WithinChance
+            Significance::WithinChance
         } else if difference > 0.0 {
-            Change::Rose
+            Significance::Rose
         } else {
-            Change::Fell
+            Significance::Fell
         };
         Some(Self { before: counts.0, after: counts.1, change })
     }

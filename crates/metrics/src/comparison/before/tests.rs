@@ -2,8 +2,9 @@ use labctl_core::config::Experiment;
 use labctl_core::model::{Fingerprint, NodeVersion, Project, ReplicationOrder, uniform_ms};
 
 use super::*;
-use crate::compare;
 use crate::fixture::{RunBuilder, right_leader};
+use crate::{Correlation, Depth, Exclusion, compare};
+use labctl_core::data::LoadCost;
 
 fn runs(seed: u64, configure: impl Fn(&mut Experiment)) -> Vec<RunData> {
     let run = |w| RunBuilder::new(w).configure(|config| config.seed = seed).configure(&configure).load(right_leader);
@@ -11,14 +12,15 @@ fn runs(seed: u64, configure: impl Fn(&mut Experiment)) -> Vec<RunData> {
 }
 
 fn lab(runs: &[RunData]) -> LabSample {
-    LabSample::new(&runs[0].manifest, runs.iter().map(sample_of).collect())
+    let analyzed: Vec<_> = runs.iter().map(|run| RunAnalysis::of(run, Depth::Totals, None)).collect();
+    lab_sample(&analyzed, runs.iter().map(sample_of).collect()).unwrap()
 }
 
 fn changes(before: &[RunData], after: &[RunData]) -> BeforeAfter {
     BeforeAfter::new(&lab(before), &lab(after)).unwrap()
 }
 
-fn latency_changes(found: &BeforeAfter) -> Vec<Change> {
+fn latency_changes(found: &BeforeAfter) -> Vec<Significance> {
     found.quorums.iter().map(|quorum| quorum.latency).collect()
 }
 
@@ -27,9 +29,12 @@ fn version_checks_change_only_the_divergence() {
     let (before, after) = (runs(1, |_| {}), runs(2, |config| config.network.order = ReplicationOrder::Version));
     let found = changes(&before, &after);
     let divergence = found.divergence.unwrap();
-    assert_eq!((divergence.change, divergence.after), (Change::Fell, ValueCounts { divergent: 0, compared: 250 }));
-    assert_eq!(changes(&after, &before).divergence.unwrap().change, Change::Rose);
-    assert_eq!(latency_changes(&found), [Change::WithinChance; 5]);
+    assert_eq!(
+        (divergence.change, divergence.after),
+        (Significance::Fell, ValueCounts { divergent: 0, compared: 250 })
+    );
+    assert_eq!(changes(&after, &before).divergence.unwrap().change, Significance::Rose);
+    assert_eq!(latency_changes(&found), [Significance::WithinChance; 5]);
     let compared = compare(&before, &after).unwrap();
     assert!(found.quorums.iter().zip(&compared.runs).all(|(ours, theirs)| ours.mean == theirs.mean));
 }
@@ -37,8 +42,8 @@ fn version_checks_change_only_the_divergence() {
 #[test]
 fn longer_delays_raise_the_latency() {
     let (before, after) = (runs(1, |_| {}), runs(2, |config| config.network.delay = uniform_ms(200, 1200).unwrap()));
-    assert_eq!(latency_changes(&changes(&before, &after)), [Change::Rose; 5]);
-    assert_eq!(latency_changes(&changes(&after, &before)), [Change::Fell; 5]);
+    assert_eq!(latency_changes(&changes(&before, &after)), [Significance::Rose; 5]);
+    assert_eq!(latency_changes(&changes(&after, &before)), [Significance::Fell; 5]);
 }
 
 #[test]
@@ -49,7 +54,7 @@ fn other_seeds_are_rarely_a_change() {
     for pair in labs.chunks(2) {
         let found = BeforeAfter::new(&pair[0], &pair[1]).unwrap();
         let mut all = latency_changes(&found).into_iter().chain([found.divergence.unwrap().change]);
-        alarms += usize::from(all.any(|change| matches!(change, Change::Rose | Change::Fell)));
+        alarms += usize::from(all.any(|change| matches!(change, Significance::Rose | Significance::Fell)));
     }
     assert!(alarms <= 2, "{alarms} of 20");
 }
@@ -59,25 +64,70 @@ fn a_few_values_or_one_key_are_within_chance() {
     let group = |keys, divergent| KeyGroup { keys, compared: 5, divergent };
     let change =
         |before: &[KeyGroup]| DivergenceChange::new(before, &[group(50, 0)], critical_value(6)).unwrap().change;
-    assert_eq!(change(&[group(50, 0)]), Change::WithinChance);
-    assert_eq!(change(&[group(47, 0), group(3, 1)]), Change::WithinChance);
-    assert_eq!(change(&[group(48, 0), group(2, 5)]), Change::WithinChance);
-    assert_eq!(change(&[group(40, 0), group(10, 1)]), Change::Fell);
+    assert_eq!(change(&[group(50, 0)]), Significance::WithinChance);
+    assert_eq!(change(&[group(47, 0), group(3, 1)]), Significance::WithinChance);
+    assert_eq!(change(&[group(48, 0), group(2, 5)]), Significance::WithinChance);
+    assert_eq!(change(&[group(40, 0), group(10, 1)]), Significance::Fell);
 }
 
 #[test]
-fn correlated_latencies_and_unfinished_replication_give_no_verdict() {
+fn an_unknown_usability_and_unfinished_replication_give_no_verdict() {
     let before = runs(1, |_| {});
     let mut unsettled = before.clone();
     unsettled.iter_mut().for_each(|run| run.manifest.settled = false);
     let mut after = lab(&unsettled);
-    after.runs[0].is_dependent = true;
+    after.quorums.clear();
     let found = BeforeAfter::new(&lab(&before), &after).unwrap();
     assert_eq!(
         (found.quorums[0].latency, found.quorums[0].after, found.divergence),
-        (Change::Inconclusive, None, None)
+        (Significance::Inconclusive, None, None)
     );
     assert_eq!(BeforeAfter::new(&lab(&before[..2]), &lab(&before[2..])), None);
+}
+
+/// Whether `--before` and `compare` give an interval for the change at each W. They must agree, in both directions.
+fn has_intervals(before: &[RunData], after: &[RunData]) -> Vec<bool> {
+    let found: Vec<bool> =
+        changes(before, after).quorums.iter().map(|row| row.mean.interval_ms.lower.is_some()).collect();
+    assert!(
+        changes(after, before).quorums.iter().map(|row| row.latency != Significance::Inconclusive).eq(found.clone())
+    );
+    assert!(
+        compare(before, after).unwrap().runs.iter().map(|run| run.mean.interval_ms.lower.is_some()).eq(found.clone())
+    );
+    found
+}
+
+#[test]
+fn failed_writes_are_no_gain_in_latency() {
+    let (before, mut after) = (runs(1, |_| {}), runs(2, |_| {}));
+    let slow = after[3].writes.iter_mut().filter(|write| write.latency_us > TimeSpan::new(600_000));
+    let failed = slow.map(|write| write.outcome = WriteOutcome::Failed).count() as u64;
+    assert_eq!(has_intervals(&before, &after), [true, true, true, false, true]);
+    let row = changes(&before, &after).quorums[3];
+    assert_eq!(row.usability.unwrap().exclusion, Some(Exclusion::MostFailed));
+    assert_eq!(row.failed_writes, [Some(0), Some(failed)]);
+}
+
+#[test]
+fn a_busy_machine_hides_a_change_in_latency_but_not_version_checks() {
+    let (mut before, after) = (runs(1, |_| {}), runs(2, |config| config.network.order = ReplicationOrder::Version));
+    for run in &mut before {
+        run.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::new(1), machine_busy: Some(1.0) });
+    }
+    before[1].writes.iter_mut().for_each(|write| write.latency_us += TimeSpan::new(200_000));
+    assert_eq!(has_intervals(&before, &after), [true, false, true, true, true]);
+    let found = changes(&before, &after);
+    assert_eq!(found.quorums[1].usability.unwrap().correlation, Some(Correlation::BusyMachine));
+    assert_eq!((found.was_busy, found.divergence.unwrap().change), ([true, false], Significance::Fell));
+    assert!(!found.needs_rounds());
+}
+
+#[test]
+fn labs_that_show_no_change_need_more_rounds() {
+    let few = |config: &mut Experiment| config.workload.writes = 8.try_into().unwrap();
+    assert_eq!(has_intervals(&runs(1, few), &runs(2, few)), [false; 5]);
+    assert!(changes(&runs(1, few), &runs(2, few)).needs_rounds());
 }
 
 #[test]

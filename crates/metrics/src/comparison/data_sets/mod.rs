@@ -8,13 +8,14 @@ use self::bootstrap::{Bootstrap, FIGURES};
 use crate::comparison::conditions::{ConditionDifference, differences};
 use crate::comparison::paired::{Pairable, Paired};
 use crate::consistency::{Cell, CellState, RunConsistency, Verdict};
-use crate::latency::distribution::{cut_off_us, latency_series};
-use crate::loss::survival::Survival;
+use crate::latency::distribution::latency_series;
+use crate::latency::usability::usability;
+use crate::run::{Depth, RunAnalysis};
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Interval, Series};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::ExperimentName;
-use labctl_core::data::{RunData, WriteOutcome};
+use labctl_core::data::{Correlation, Exclusion, RunData, Usability, WriteOutcome};
 use labctl_core::model::{Micros, NodeId, Quorum, WriteId, named_stream};
 
 mod bootstrap;
@@ -50,12 +51,15 @@ pub struct RunComparison {
     /// Whether both runs acknowledged the same writes with the same delays. If so, they are resampled in pairs, which
     /// removes delay noise from the intervals.
     pub paired: bool,
-    /// Whether either run's latencies, or their differences, are autocorrelated. If so, there are no intervals, because
+    /// Whether either run's latencies, or their differences, are correlated. If so, there are no intervals, because
     /// the bootstrap assumes independence.
     pub is_dependent: bool,
     /// Whether a fault interrupted writes in either run. If so, latency is not compared, because the slowest writes are
     /// missing from the sample.
     pub is_cut_off: bool,
+    /// Any obstacle leaves the differences without intervals.
+    #[serde(skip)]
+    pub usability: Usability,
     /// Mean latency.
     pub mean: Shift,
     /// Median latency.
@@ -140,34 +144,37 @@ impl RunComparison {
         let (left_us, right_us) = (latencies(left), latencies(right));
         let writes = Paired::between(&Pairable::from_any_run(left), &Pairable::from_any_run(right));
         let paired = writes.is_paired() && [left_us.len(), right_us.len()].iter().all(|n| *n as u64 == writes.n);
-        let series = [left, right].map(|run| latency_series(run, |_| true));
-        let is_dependent =
-            writes.dependence.is_dependent || series.iter().any(|series| series.dependence().is_dependent);
-        let is_cut_off = [left, right].into_iter().any(|run| !cut_off_us(run).is_empty());
+        let [left_run, right_run] = [left, right].map(|run| RunAnalysis::of(run, Depth::Totals, None));
+        let mut usability = usability(&[&left_run]).and(usability(&[&right_run]));
+        if writes.dependence.is_dependent {
+            usability.correlation.get_or_insert(Correlation::Consecutive);
+        }
+        let is_cut_off = usability.exclusion == Some(Exclusion::Interrupted);
         let bootstrap = Bootstrap::new(&left_us, &right_us, paired);
-        let [mean, median, p95, p99] = match (is_cut_off, is_dependent) {
-            (true, _) => [Shift::NONE; FIGURES],
-            (false, true) => shifts(&bootstrap, [Interval::OPEN; FIGURES]),
-            (false, false) => {
-                let intervals = intervals(&bootstrap, left.manifest.seed, left.manifest.quorum);
-                let [left, right] = series.each_ref().map(single_run_intervals);
-                shifts(&bootstrap, std::array::from_fn(|i| intervals[i].supported_by(left[i], right[i])))
-            }
+        let [mean, median, p95, p99] = if is_cut_off {
+            [Shift::NONE; FIGURES]
+        } else if usability.obstacle().is_some() {
+            shifts(&bootstrap, [Interval::OPEN; FIGURES])
+        } else {
+            let intervals = intervals(&bootstrap, left.manifest.seed, left.manifest.quorum);
+            let [left, right] = [left, right].map(|run| single_run_intervals(&latency_series(run, |_| true)));
+            shifts(&bootstrap, std::array::from_fn(|i| intervals[i].supported_by(left[i], right[i])))
         };
         Self {
             quorum: left.manifest.quorum.get(),
             left_n: left_us.len() as u64,
             right_n: right_us.len() as u64,
             paired,
-            is_dependent,
+            is_dependent: usability.correlation.is_some(),
             is_cut_off,
+            usability,
             mean,
             median,
             p95,
             p99,
             pairs: PairAgreement::between(&RunConsistency::of(left), &RunConsistency::of(right)),
-            left_lost: Survival::of(left).lost,
-            right_lost: Survival::of(right).lost,
+            left_lost: left_run.survival.lost,
+            right_lost: right_run.survival.lost,
         }
     }
 }

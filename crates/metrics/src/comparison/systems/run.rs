@@ -6,12 +6,14 @@ use super::throughput::{MIN_WRITES, SystemUnderTest, Throughput};
 use crate::arrivals::ArrivalFigures;
 use crate::consistency::Verdict;
 use crate::evidence::Need;
-use crate::latency::distribution::Latency;
+use crate::latency::pooled::PooledLatency;
+use crate::latency::usability::usability;
 use crate::prediction::theory::{PredictedFigures, PredictionMethod};
 use crate::run::RunAnalysis;
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Mean, Quantile};
 use labctl_core::config::ExperimentName;
+use labctl_core::data::Correlation;
 
 /// A value, or the reason that it is unavailable.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Known_of_{T}"))]
@@ -138,8 +140,8 @@ impl SystemRun {
             n: figures.latency.n,
             mean_ms: figures.summary.mean_ms,
             predicted_mean_ms: figures.summary.predicted_mean_ms,
-            latency: latency(&figures.latency),
-            no_interval: figures.latency.dependence.is_dependent.then(|| NO_INTERVAL.to_owned()),
+            latency: latency(figures),
+            no_interval: usability(&[figures]).correlation.map(|correlation| no_interval(correlation).to_owned()),
             predicted: figures.latency.predicted,
             own_cost: Known::from_result(SystemOverhead::from_run(figures)),
             throughput_per_s: Known::or(fastest(figures, throughput), without_delays),
@@ -160,16 +162,21 @@ impl SystemRun {
     }
 }
 
-const NO_INTERVAL: &str = "latencies within a run are correlated, so a confidence interval requires several runs";
+const fn no_interval(correlation: Correlation) -> &'static str {
+    match correlation {
+        Correlation::BusyMachine => correlation.reason(),
+        _ => "latencies within a run are correlated, so a confidence interval requires several runs",
+    }
+}
 
-fn latency(latency: &Latency) -> Known<SystemLatency> {
-    let figures =
-        || Some(SystemLatency { mean: latency.mean?, median: latency.median?, p95: latency.p95?, p99: latency.p99? });
-    let why = match latency.n {
+fn latency(run: &RunAnalysis) -> Known<SystemLatency> {
+    let pooled = PooledLatency::of_run(run);
+    let figures = pooled.map(|PooledLatency { mean, median, p95, p99, .. }| SystemLatency { mean, median, p95, p99 });
+    let why = match run.latency.n {
         0 => "no write was acknowledged",
         _ => "a fault interrupted the slowest writes, so the acknowledged writes are a biased sample",
     };
-    Known::or(figures(), why)
+    Known::or(figures, why)
 }
 
 /// The system's median throughput without delays, at the highest concurrency measured.
