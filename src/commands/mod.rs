@@ -9,6 +9,7 @@ mod compare;
 mod completions;
 mod conformance;
 mod doctor;
+mod expectations;
 mod explore;
 mod init;
 mod measure;

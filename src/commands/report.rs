@@ -7,7 +7,7 @@ use anyhow::Context;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{DataError, DataFolder, LeftOut, Lock, SavedExperiment};
 use labctl_core::programs::shell_word;
-use labctl_metrics::QuorumChoice;
+use labctl_metrics::{ExperimentAnalysis, QuorumChoice};
 use labctl_report::{Answer, Presentation, Rendered, ReportError, Templates};
 
 use super::saved;
@@ -37,7 +37,7 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     for saved in &mut all {
         let is_default = saved.folder.path() == paths.data;
         let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
-        reports.push(write(saved, lab, &folder, presentation.clone(), false)?);
+        reports.push(write(analysis(saved, lab)?, saved, lab, &folder, presentation.clone(), false)?);
     }
     let files = reports.iter().flat_map(|report| &report.files);
     match args.format {
@@ -123,17 +123,9 @@ fn limits_exit(answer: &Answer) -> Option<Exit> {
     }
 }
 
-/// Analyzes one experiment and writes its report, including its comparison with other saved experiments. If the command
-/// `has_archived` the earlier runs, the notice about them also covers their report.
-pub(super) fn write(
-    saved: &mut SavedExperiment<'_>,
-    lab: &Lab,
-    folder: &Path,
-    mut presentation: Presentation,
-    has_archived: bool,
-) -> anyhow::Result<Written> {
-    let paths = &lab.paths;
-    let mut others = other_experiments(&paths.data, &saved.name)?;
+/// Analyzes one experiment, including its comparison with other saved experiments.
+pub(super) fn analysis(saved: &mut SavedExperiment<'_>, lab: &Lab) -> anyhow::Result<ExperimentAnalysis> {
+    let mut others = other_experiments(&lab.paths.data, &saved.name)?;
     let configured = lab.experiment(&saved.name);
     let analysis = analyze(saved, &mut others, configured.as_ref());
     saved::warn_about_excluded(saved);
@@ -145,6 +137,19 @@ pub(super) fn write(
     for unreachable in analysis.left_out.iter().filter(|runs| matches!(runs, LeftOut::Unreachable { .. })) {
         note!("{unreachable}");
     }
+    Ok(analysis)
+}
+
+/// If the command `has_archived` the earlier runs, the notice about them also covers their report.
+pub(super) fn write(
+    analysis: ExperimentAnalysis,
+    saved: &SavedExperiment<'_>,
+    lab: &Lab,
+    folder: &Path,
+    mut presentation: Presentation,
+    has_archived: bool,
+) -> anyhow::Result<Written> {
+    let paths = &lab.paths;
     let mut cover = ChosenCover::new(lab, &saved.name, &presentation)?;
     (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
     presentation.locate(folder, saved.folder.path());

@@ -82,17 +82,14 @@ pub struct UnmetGuarantee {
 }
 
 impl UnmetGuarantee {
-    pub fn find(run: &RunData, expected: &[Guarantee]) -> Vec<Self> {
-        if expected.is_empty() {
-            return Vec::new();
-        }
+    pub fn find(quorum: u32, reads: &[ClientReads], expected: &[Guarantee]) -> Vec<Self> {
         let mut all = Vec::new();
-        for ClientReads { quorum, read_quorum, observed, .. } in ClientReads::from_run(run) {
-            all.extend(observed.map(|result| Self { quorum, read_quorum, result }));
+        for ClientReads { read_quorum, observed, .. } in reads {
+            all.extend(observed.clone().map(|result| Self { quorum, read_quorum: *read_quorum, result }));
         }
         // A run without reads has tested no guarantee.
         if all.is_empty() {
-            all.extend(expected.iter().map(|&guarantee| Self::untested(run, guarantee)));
+            all.extend(expected.iter().map(|&guarantee| Self::untested(quorum, guarantee)));
         }
         all.retain(|Self { result, .. }| {
             expected.contains(&result.guarantee) && (result.violations > 0 || result.eligible_reads == 0)
@@ -100,10 +97,10 @@ impl UnmetGuarantee {
         all
     }
 
-    fn untested(run: &RunData, guarantee: Guarantee) -> Self {
+    fn untested(quorum: u32, guarantee: Guarantee) -> Self {
         let result =
             GuaranteeResult { guarantee, violations: 0, eligible_reads: 0, counterexample: None, undecided_keys: 0 };
-        Self { quorum: run.manifest.quorum.get(), read_quorum: ReadQuorum::ONE.get(), result }
+        Self { quorum, read_quorum: ReadQuorum::ONE.get(), result }
     }
 }
 
@@ -162,16 +159,24 @@ mod tests {
     fn an_untested_guarantee_does_not_meet_an_expectation() {
         let mut run = run();
         run.manifest.config.expect.guarantees = vec![Guarantee::Linearizable, Guarantee::ReadYourWrites];
-        let unmet: Vec<_> = UnmetGuarantee::find(&run, &run.manifest.config.expect.guarantees)
-            .iter()
-            .map(|unmet| unmet.result.guarantee)
-            .collect();
+        let unmet: Vec<_> = UnmetGuarantee::find(
+            run.manifest.quorum.get(),
+            &ClientReads::from_run(&run),
+            &run.manifest.config.expect.guarantees,
+        )
+        .iter()
+        .map(|unmet| unmet.result.guarantee)
+        .collect();
         assert_eq!(unmet, [Guarantee::ReadYourWrites]);
         run.history.rows.clear();
-        let unmet: Vec<_> = UnmetGuarantee::find(&run, &run.manifest.config.expect.guarantees)
-            .iter()
-            .map(|unmet| unmet.result.verdict())
-            .collect();
+        let unmet: Vec<_> = UnmetGuarantee::find(
+            run.manifest.quorum.get(),
+            &ClientReads::from_run(&run),
+            &run.manifest.config.expect.guarantees,
+        )
+        .iter()
+        .map(|unmet| unmet.result.verdict())
+        .collect();
         assert_eq!(unmet, ["not tested", "not tested"]);
     }
 }

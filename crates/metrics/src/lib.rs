@@ -113,8 +113,8 @@ pub use run::excerpts::{
     ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries,
 };
 pub use run::{
-    Depth, FaultReport, FinalValue, FinalValues, Listings, OverheadReport, Race, RacingWrite, RunAnalysis, Summary,
-    TracedWrite, guaranteed_from,
+    Depth, FaultReport, FinalValue, FinalValues, Listings, Messages, OverheadReport, Race, RacingWrite, RunAnalysis,
+    Summary, TracedWrite, guaranteed_from,
 };
 pub use staleness::lag::{Lag, LagFigures, PredictedLagFigures};
 pub use staleness::polling::{LagEstimate, LagPoint, PollingResults};

@@ -60,7 +60,8 @@ impl<'a> AllRounds<'a> {
         let mut findings = Vec::new();
         for first in &self.first.runs {
             let later = self.later.iter().filter(|run| run.quorum == first.quorum);
-            let rounds: Vec<Convergence> = [first].into_iter().chain(later).map(Convergence::of_figures).collect();
+            let rounds: Vec<Convergence> =
+                [first].into_iter().chain(later).map(|run| run.convergence.clone()).collect();
             findings.extend(Convergence::of_rounds(&rounds));
         }
         findings

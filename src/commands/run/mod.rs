@@ -260,8 +260,9 @@ async fn write_reports(
         let rendering = spawn_blocking(move || {
             let mut saved = SavedExperiment::load(name, data)?;
             saved.declare(plan.experiment.system.settings.declaration);
-            let written = report::write(&mut saved, &lab, &folder, presentation, has_archived)?;
-            let violations = expectations::saved_violations(&mut saved, &plan)?;
+            let analysis = report::analysis(&mut saved, &lab)?;
+            let violations = expectations::in_further_rounds(&analysis, &plan);
+            let written = report::write(analysis, &saved, &lab, &folder, presentation, has_archived)?;
             violations.iter().for_each(|violation| lab.remark(violation.text.clone()));
             anyhow::Ok((written, violations, saved.check_sound()))
         });

@@ -87,7 +87,11 @@ impl ComparedRun {
             diverged: figures.summary.diverged,
             expected_diverged: expected.map(|expected| expected.diverged.mean),
             chance_of_any: expected.map(|expected| expected.chance_of_any),
-            mechanism: if figures.consistency.verdict == Verdict::Inconsistent { None } else { figures.mechanism },
+            mechanism: if figures.consistency.verdict == Verdict::Inconsistent {
+                None
+            } else {
+                figures.convergence.mechanism
+            },
         }
     }
 }

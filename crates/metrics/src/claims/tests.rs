@@ -107,24 +107,27 @@ fn no_verdict_on_consistency_depends_on_the_seed() {
     assert!(versions.iter().all(|(found, _)| found[..] == [Refuted, Confirmed, Refuted]), "{versions:?}");
 }
 
+/// Removes every counterexample.
+fn make_lucky(run: &mut crate::RunAnalysis) {
+    let finding = &mut run.convergence;
+    finding.state = crate::ConvergenceState::Matched;
+    finding.overwritten = Some(0);
+    finding.simulated_probability = None;
+}
+
 #[test]
 fn a_single_consistent_run_of_an_unknown_design_is_inconclusive() {
     let mut matched = with_seed(0, |_| {});
-    for run in &mut matched.runs {
-        run.consistency.verdict = Verdict::Consistent;
-        (run.consistency.settled.total.stale, run.consistency.settled.total.missing) = (0, 0);
-        (run.replaced, run.expected) = (Some(0), None);
-    }
+    matched.runs.iter_mut().for_each(make_lucky);
     // labnode is known to allow the race, whereas the design of another system is unknown.
     let found = findings(&matched, &[]);
     assert_eq!(found[BELOW_N..=AT_N], [ClaimFinding::Confirmed, ClaimFinding::Refuted]);
-    let system = crate::fixture::without_trace(RunBuilder::new(1).build()).manifest.system;
-    matched.runs.iter_mut().for_each(|run| run.manifest.system.clone_from(&system));
+    matched.runs.iter_mut().for_each(|run| run.convergence.allows_race = false);
     let found = claims(&matched, &[]);
     assert_eq!(found[BELOW_N..].iter().map(|claim| claim.finding).collect::<Vec<_>>(), [ClaimFinding::NotTestable; 3]);
     assert!(found[AT_N].sentence.ends_with("that does not establish a guarantee."), "{}", found[AT_N].sentence);
     // Even a temporary overwrite by an older write refutes the claim.
-    matched.runs[1].replaced = Some(3);
+    matched.runs[1].convergence.overwritten = Some(3);
     let found = claims(&matched, &[]);
     assert_eq!(found[AT_N].finding, ClaimFinding::Refuted);
     assert!(
@@ -163,9 +166,7 @@ fn only_a_guarantee_below_n_refutes_that_w_n_is_necessary() {
 #[test]
 fn one_counterexample_confirms_that_convergence_is_not_guaranteed() {
     let mut lab = quorum();
-    for run in &mut lab.runs[1..] {
-        (run.consistency.settled.total.stale, run.replaced, run.expected) = (0, None, None);
-    }
+    lab.runs[1..].iter_mut().for_each(make_lucky);
     let claim = &claims(&lab, &[])[BELOW_N];
     assert_eq!((claim.finding, claim.sentence.as_str()), (ClaimFinding::Confirmed, "Followers diverged at W = 1."));
 }

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use hashbrown::HashSet;
 use serde::Serialize;
 
 pub use self::cell::{Cause, CauseCounts, Cell, CellState, Overtaking, RacingCopy};
 use self::history::History;
 pub(crate) use self::history::send_order;
 pub use self::mechanism::{Mechanism, can_be_replaced};
+pub use self::run::RunConsistency;
 use labctl_core::collections::join_by_key;
 use labctl_core::data::{RunData, Snapshot};
 use labctl_core::model::{Micros, NodeId, SmolStr, Version, WriteId};
@@ -18,6 +18,7 @@ use labctl_core::model::{Micros, NodeId, SmolStr, Version, WriteId};
 mod cell;
 mod history;
 mod mechanism;
+mod run;
 #[cfg(test)]
 mod tests;
 
@@ -121,45 +122,6 @@ pub enum Verdict {
     Unknown,
 }
 
-/// A run's consistency at the last acknowledgement and in the final state.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct RunConsistency {
-    /// W.
-    pub quorum: u32,
-    /// When the last write completed.
-    pub at_last_ack: Consistency,
-    /// After replication finished.
-    pub settled: Consistency,
-    /// The verdict on the final state.
-    pub verdict: Verdict,
-}
-
-impl RunConsistency {
-    /// Compares a run's followers with their leader.
-    pub fn of(run: &RunData) -> Self {
-        Self::listing(run, |_| true)
-    }
-
-    /// Like [`Self::of`], but only counts the pairs that match. With many keys, this saves most of the time and memory.
-    pub fn without_matches(run: &RunData) -> Self {
-        Self::listing(run, |pair| !pair.matches)
-    }
-
-    fn listing(run: &RunData, is_listed: fn(&Pair<'_>) -> bool) -> Self {
-        let at_last_ack = Selection::of(&run.at_last_ack, is_listed);
-        let settled = Selection::of(&run.settled, is_listed);
-        let keys: HashSet<&SmolStr> = at_last_ack.listed.iter().chain(&settled.listed).map(|pair| pair.key).collect();
-        let history = History::new(run, &keys);
-        let settled = compare(run, &history, Moment::Settled, &settled);
-        Self {
-            quorum: run.manifest.quorum.get(),
-            at_last_ack: compare(run, &history, Moment::AtLastAck, &at_last_ack),
-            verdict: verdict(run, &settled),
-            settled,
-        }
-    }
-}
-
 /// A follower, and a key that it or the leader has.
 pub(crate) struct Pair<'a> {
     pub(crate) follower: NodeId,
@@ -199,19 +161,6 @@ impl<'a> Selection<'a> {
             }
         }
         selection
-    }
-}
-
-/// An unreachable follower prevents a verdict of consistent, but does not hide divergence on other followers.
-fn verdict(run: &RunData, settled: &Consistency) -> Verdict {
-    if !run.contradictions.is_empty() || !run.manifest.settled || settled.total.pairs() == 0 {
-        Verdict::Unknown
-    } else if settled.total.differing() > 0 {
-        Verdict::Inconsistent
-    } else if settled.absent.is_empty() && !run.manifest.has_shared_store() {
-        Verdict::Consistent
-    } else {
-        Verdict::Unknown
     }
 }
 

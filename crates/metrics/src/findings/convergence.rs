@@ -1,10 +1,17 @@
-//! Whether the followers converged at one quorum, and whether they had to.
+//! Decides whether the followers converged at one quorum, and whether they had to.
+//!
+//! Counting the values that differ answers neither question. If replication had not finished, or the leader could not be
+//! read, the count means nothing. If it is zero, the followers may have been lucky: in the default lab, more than half of
+//! the runs at W = N end without a divergent value, although nothing prevents one. A [`ConvergenceState`] therefore
+//! separates a match from a guarantee, which needs a [`Mechanism`], and both from [`MissingEvidence`].
+//!
+//! This is the only place that decides. [`Convergence::of_run`] judges a run, and [`Convergence::of_rounds`] combines the
+//! runs at one W. The shorter [`Verdict`], the exit codes, the claims and the report's answers only read the result, so
+//! they cannot disagree.
 
 use serde::Serialize;
 
-use crate::consistency::{CauseCounts, Mechanism, RunConsistency, Verdict, can_be_replaced};
-use crate::run::RunAnalysis;
-use crate::run::excerpts::ConsistencyReport;
+use crate::consistency::{CauseCounts, Consistency, Mechanism, Verdict, can_be_replaced};
 use labctl_core::data::{Manifest, RunData};
 use labctl_core::model::NodeId;
 
@@ -86,60 +93,40 @@ pub struct Convergence {
 
 impl Convergence {
     /// The finding for one run, without the trace's overwrites or a simulation.
-    pub fn of_run(run: &RunData, consistency: &RunConsistency) -> Self {
-        Self::new(
-            &run.manifest,
-            &ConsistencyReport::totals(consistency),
-            run.contradictions.is_empty(),
-            Mechanism::of(run),
-            None,
-        )
-    }
-
-    pub(crate) fn of_figures(run: &RunAnalysis) -> Self {
-        let is_sound = run.summary.diverged.is_some();
-        Self {
-            behind_at_last_ack: run.summary.behind_at_last_ack,
-            simulated_probability: run.expected.as_ref().map(|model| model.chance_of_any),
-            simulated_runs: run.expected.as_ref().map(|model| model.trials),
-            ..Self::new(&run.manifest, &run.consistency, is_sound, run.mechanism, run.replaced)
-        }
-    }
-
-    fn new(
-        manifest: &Manifest,
-        consistency: &ConsistencyReport,
-        is_sound: bool,
-        mechanism: Option<Mechanism>,
-        overwritten: Option<u64>,
-    ) -> Self {
-        let ConsistencyReport { at_last_ack, settled, .. } = consistency;
-        let missing = missing_evidence(manifest, consistency, is_sound);
+    pub(crate) fn of_run(run: &RunData, at_last_ack: &Consistency, settled: &Consistency) -> Self {
+        let missing = missing_evidence(run, settled);
+        let mechanism = Mechanism::of(run);
         let state = if missing.is_some() {
             ConvergenceState::Unknown
         } else if settled.total.differing() > 0 {
             ConvergenceState::Diverged
-        } else if mechanism.is_some() && settled.absent.is_empty() && overwritten.unwrap_or(0) == 0 {
+        } else if mechanism.is_some() && settled.absent.is_empty() {
             ConvergenceState::Guaranteed
         } else {
             ConvergenceState::Matched
         };
         Self {
-            quorum: manifest.quorum.get(),
+            quorum: run.manifest.quorum.get(),
             state,
             missing,
             divergent: settled.total.differing(),
             compared: settled.total.pairs(),
-            causes: settled.causes,
+            causes: CauseCounts::of(settled.differing()),
             behind_at_last_ack: if at_last_ack.has_leader() { Some(at_last_ack.total.differing()) } else { None },
             compared_at_last_ack: at_last_ack.total.pairs(),
             absent: settled.absent.iter().copied().filter(|node| !node.is_leader()).collect(),
             mechanism,
-            overwritten,
+            overwritten: None,
             simulated_probability: None,
             simulated_runs: None,
-            allows_race: allows_race(manifest),
+            allows_race: allows_race(&run.manifest),
         }
+    }
+
+    /// Adds the overwrites in the run's trace. Even a temporary one shows that the mechanism did not work.
+    pub(crate) fn with_overwrites(self, overwritten: Option<u64>) -> Self {
+        let is_refuted = self.state == ConvergenceState::Guaranteed && overwritten > Some(0);
+        Self { state: if is_refuted { ConvergenceState::Matched } else { self.state }, overwritten, ..self }
     }
 
     /// Combines the rounds of one quorum, starting with the first. One divergent round decides the state, whereas a
@@ -220,15 +207,15 @@ fn allows_race(manifest: &Manifest) -> bool {
         && Mechanism::of_workload(&manifest.config.workload, waits_for_all).is_none()
 }
 
-fn missing_evidence(manifest: &Manifest, consistency: &ConsistencyReport, is_sound: bool) -> Option<MissingEvidence> {
-    let settled = &consistency.settled;
+fn missing_evidence(run: &RunData, settled: &Consistency) -> Option<MissingEvidence> {
+    let manifest = &run.manifest;
     if !settled.has_leader() {
         Some(MissingEvidence::Leader)
     } else if manifest.has_shared_store() && settled.total.differing() == 0 {
         Some(MissingEvidence::SeparateStores)
     } else if !manifest.settled {
         Some(MissingEvidence::EndOfReplication)
-    } else if !is_sound {
+    } else if !run.contradictions.is_empty() {
         Some(MissingEvidence::SoundFiles)
     } else if settled.followers.iter().all(|follower| follower.counts.is_none()) {
         Some(MissingEvidence::Followers)

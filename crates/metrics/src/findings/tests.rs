@@ -75,7 +75,7 @@ fn a_rise_that_is_mostly_overhead_needs_a_quiet_machine() {
 }
 
 fn convergence(run: &RunData) -> Convergence {
-    Convergence::of_run(run, &RunConsistency::of(run))
+    RunConsistency::of(run).finding
 }
 
 fn versioned() -> RunData {

@@ -7,10 +7,10 @@ use super::messages::Messages;
 use super::{FaultReport, FinalValues, Listings, OverheadReport, Race, RunAnalysis, Summary, TracedWrite};
 use crate::arrivals::is_labnode;
 use crate::{
-    ArrivalFigures, ClientReads, Distortion, Expected, FailoverFigures, FaultFigures, LastWrites, Latency,
-    LatencySamples, LeaderEvidence, Load, Mechanism, Need, NothingWritten, Overhead, Overtaking, Pairable,
-    PollingResults, ReplicationHistory, RunConsistency, Sample, Spacing, Survival, Withheld, WriteFailures,
-    faults_left_out, keeps_order, ok_latencies, write_overheads, write_timelines,
+    ArrivalFigures, ClientReads, Convergence, Distortion, Expected, FailoverFigures, FaultFigures, LastWrites, Latency,
+    LatencySamples, LeaderEvidence, Load, Need, NothingWritten, Overhead, Overtaking, Pairable, PollingResults,
+    ReplicationHistory, RunConsistency, Sample, Spacing, Survival, Withheld, WriteFailures, faults_left_out,
+    keeps_order, ok_latencies, write_overheads, write_timelines,
 };
 
 /// How much of a run is analyzed. Each depth includes the earlier ones; the results of a later one remain empty.
@@ -48,6 +48,8 @@ impl RunAnalysis {
         let config = &run.manifest.config;
         if config.faults.is_empty() && is_labnode(run) && Need::OwnDelays.is_met(run) {
             analysis.expected = trials.map(|trials| Expected::simulate(config, run.manifest.quorum, trials));
+            analysis.convergence.simulated_probability = analysis.expected.as_ref().map(|model| model.chance_of_any);
+            analysis.convergence.simulated_runs = analysis.expected.as_ref().map(|model| model.trials);
         }
         if depth >= Depth::Arrivals {
             analysis.add_arrivals(&history);
@@ -78,10 +80,12 @@ impl RunAnalysis {
         );
         let series = WriteSeries::from_run(run);
         let faults = FaultFigures::of(run, &consistency);
+        let summary = Summary::from_parts(run, &latency, &overhead, &consistency);
+        let behind_at_last_ack = summary.behind_at_last_ack;
         let analysis = Self {
             quorum: latency.quorum,
             round: run.round,
-            summary: Summary::from_parts(run, &latency, &overhead, &consistency),
+            summary,
             distribution: DistributionCurves { quorum: latency.quorum, measured: Vec::new(), predicted: Vec::new() },
             latency,
             load: Load::of(run, &overhead),
@@ -100,8 +104,7 @@ impl RunAnalysis {
             keeps_order: keeps_order(&run.manifest.config),
             nothing_written: NothingWritten::of(run),
             contradictions: run.contradictions.clone(),
-            mechanism: Mechanism::of(run),
-            replaced,
+            convergence: Convergence { behind_at_last_ack, ..consistency.finding.clone().with_overwrites(replaced) },
             pairable,
             loses_nothing: false,
             expected: None,

@@ -7,8 +7,7 @@ use serde::Serialize;
 
 use crate::consistency::pairs;
 use crate::{
-    CauseCounts, Cell, Consistency, Counts, FollowerConsistency, Latency, Moment, Prediction, RunConsistency, Sample,
-    Verdict,
+    Cell, Consistency, Counts, FollowerConsistency, Latency, Moment, Prediction, RunConsistency, Sample, Verdict,
 };
 
 /// Maximum number of plotted writes.
@@ -154,9 +153,6 @@ pub struct MomentReport {
     pub shown_keys: Vec<String>,
     /// Up to 1,000 mismatches, ordered by follower and then by key.
     pub differing: Vec<Cell>,
-    /// The causes of all mismatches.
-    #[serde(skip)]
-    pub(crate) causes: CauseCounts,
 }
 
 impl ConsistencyReport {
@@ -185,7 +181,6 @@ impl MomentReport {
             keys: 0,
             shown_keys: Vec::new(),
             differing: Vec::new(),
-            causes: CauseCounts::of(consistency.differing()),
         }
     }
 
@@ -200,11 +195,6 @@ impl MomentReport {
         shown.sort_by_key(|key| (key.len(), *key));
         self.shown_keys = shown.into_iter().take(MAX_KEYS).map(str::to_owned).collect();
         self.differing = consistency.differing().take(MAX_PAIRS).cloned().collect();
-    }
-
-    /// Whether the leader's store was read. Without it, nothing can be compared.
-    pub(crate) fn has_leader(&self) -> bool {
-        !self.absent.contains(&NodeId::Leader)
     }
 
     /// Returns whether the map omits some keys.

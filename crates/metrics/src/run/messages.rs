@@ -6,12 +6,12 @@ use labctl_core::data::{Manifest, ReplicationOutcome, ReplicationRow, RunData, W
 use labctl_core::model::{CatchUp, NodeId, ReplicationOrder};
 
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Messages {
+pub struct Messages {
     /// Whether the followers check versions, but the trace shows that no older write arrived after a newer one.
     pub(crate) has_idle_versions: bool,
     /// The number of traced replication messages, and of those that timed out.
     pub(crate) sent: u64,
-    pub(crate) timed_out: u64,
+    pub timed_out: u64,
     /// Messages to readable followers that never arrived, and whose write a later one replaced on the leader.
     pub(crate) replaced: u64,
     /// Whether the trace shows a write that arrived through the leader's catch-up.

@@ -18,14 +18,14 @@ use self::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteS
 pub use self::final_values::{FinalValue, FinalValues};
 pub use self::guarantee::guaranteed_from;
 pub use self::listings::Listings;
-use self::messages::Messages;
+pub use self::messages::Messages;
 pub use self::race::{Race, RacingWrite};
 pub use self::summary::Summary;
 pub use self::traced_write::TracedWrite;
 use crate::{
-    ArrivalFigures, ClientReads, Distortion, Durability, Expected, FailoverFigures, FaultFigures, FaultPeriod, Lag,
-    LastWrites, Latency, LatencySamples, LeaderEvidence, Load, LossEvidence, Mechanism, Need, NothingWritten, OpenLoop,
-    Overhead, Overtaking, Pairable, PollingResults, Spacing, Staleness, Survival, Withheld, WriteFailures,
+    ArrivalFigures, ClientReads, Convergence, Distortion, Durability, Expected, FailoverFigures, FaultFigures,
+    FaultPeriod, Lag, LastWrites, Latency, LatencySamples, LeaderEvidence, Load, LossEvidence, Need, NothingWritten,
+    OpenLoop, Overhead, Overtaking, Pairable, PollingResults, Spacing, Staleness, Survival, Withheld, WriteFailures,
     WriteTimeline,
 };
 
@@ -111,12 +111,9 @@ pub struct RunAnalysis {
     /// Inconsistencies between the run's files. Results that depend on those files are omitted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub contradictions: Vec<Contradiction>,
-    /// The mechanism that guarantees convergence, if any.
+    /// The decision on convergence in this round.
     #[serde(skip)]
-    pub mechanism: Option<Mechanism>,
-    /// Acknowledged writes that an older write overwrote on any follower, even temporarily. `None` without a trace.
-    #[serde(skip)]
-    pub replaced: Option<u64>,
+    pub convergence: Convergence,
     #[serde(skip)]
     pub values: FinalValues,
     #[serde(skip)]
@@ -134,7 +131,7 @@ pub struct RunAnalysis {
     #[serde(skip)]
     pub(crate) last_writes: LastWrites,
     #[serde(skip)]
-    pub(crate) messages: Messages,
+    pub messages: Messages,
     /// These two grow with the number of writes, so they are released once the runs have been combined.
     #[serde(skip)]
     pub(crate) pairable: Option<Pairable>,

@@ -1,7 +1,7 @@
 //! The results of the correctness checks that were applied to the recorded data.
 
 use labctl_core::data::IntegrationTest::{ImpossibleQuorum, NotLate};
-use labctl_metrics::{Bounds, Convergence, ConvergenceState, ExperimentAnalysis, LeaderDefect, RunAnalysis};
+use labctl_metrics::{Bounds, Convergence, ExperimentAnalysis, LeaderDefect, RunAnalysis, Verdict};
 use labctl_text::listed;
 use serde::Serialize;
 
@@ -180,13 +180,10 @@ fn no_foreign_values(run: &RunAnalysis) -> Outcome {
 }
 
 fn converged(finding: &Convergence) -> Outcome {
-    if finding.state == ConvergenceState::Diverged {
-        Outcome::Failed
-    } else if finding.has_matched() && finding.absent.is_empty() {
-        Outcome::Passed
-    } else if finding.compared == 0 {
-        Outcome::NotChecked
-    } else {
-        Outcome::Inconclusive
+    match finding.verdict() {
+        Verdict::Inconsistent => Outcome::Failed,
+        Verdict::Consistent => Outcome::Passed,
+        Verdict::Unknown if finding.compared == 0 => Outcome::NotChecked,
+        Verdict::Unknown => Outcome::Inconclusive,
     }
 }

@@ -18,7 +18,6 @@ use statrs::distribution::{ContinuousCDF as _, Normal};
 
 use super::data_sets::{Shift, mean_shift};
 use crate::consistency::{RunConsistency, pairs};
-use crate::findings::Convergence;
 use crate::latency::distribution::cut_off_us;
 use crate::latency::usability::{failed_writes, usability};
 use crate::run::RunAnalysis;
@@ -84,9 +83,8 @@ pub enum Significance {
 
 /// Reduces a run to the measurements that [`BeforeAfter`] needs.
 pub fn sample_of(run: &RunData) -> RunSample {
-    let consistency = RunConsistency::without_matches(run);
     let mut by_key: BTreeMap<&str, (u16, u16)> = BTreeMap::new();
-    if Convergence::of_run(run, &consistency).missing.is_none() {
+    if RunConsistency::without_matches(run).finding.missing.is_none() {
         for pair in pairs(&run.settled) {
             let (compared, divergent) = by_key.entry(pair.key).or_default();
             *compared += 1;
