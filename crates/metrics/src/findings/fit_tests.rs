@@ -144,6 +144,24 @@ fn a_busy_machine_is_a_cause_only_if_it_was_busy() {
 }
 
 #[test]
+fn a_busy_machine_makes_no_other_cause_fit() {
+    for seed in 0..20 {
+        let mut runs = runs_with(&ALL, |config| config.seed += 10 * seed, first_followers);
+        let quiet = latency(&runs);
+        for run in &mut runs {
+            run.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::new(1), machine_busy: Some(1.0) });
+        }
+        let mut busy = latency(&runs);
+        busy.causes.retain(|cause| *cause != BusyMachine);
+        assert_eq!((&busy.causes, &busy.limit), (&quiet.causes, &quiet.limit), "{seed}");
+        assert!(
+            busy.causes.contains(&ParticularFollowers) && busy.limit.is_none_or(|limit| !limit.is_distinct),
+            "{seed}"
+        );
+    }
+}
+
+#[test]
 fn a_few_slow_writes_are_not_attributed_to_the_delays() {
     let mut runs = runs(right_leader);
     runs[0].writes[..7].iter_mut().for_each(|write| write.latency_us += TimeSpan::new(1_000_000));

@@ -3,6 +3,9 @@
 //! The theory omits processing time, so it fits if one non-negative constant, added to the predicted mean at every W,
 //! comes within sampling error of every measured mean. If it does not fit, the same test is applied to the curves that
 //! other designs would produce, including a limit on throughput: `max(theory + constant, floor)`.
+//!
+//! On a busy machine, the overhead varies more, so the theory gets a wider tolerance before it is rejected. The other
+//! curves never do: noise can excuse a node, but is no evidence for a cause.
 
 use serde::Serialize;
 
@@ -74,7 +77,8 @@ pub struct ThroughputLimit {
     /// The values of W at which the floor decides the latency.
     pub quorums: Vec<u32>,
     pub floor_ms: f64,
-    /// Whether the curve is seen to leave the floor. Other designs also produce a flat curve, or any two points.
+    /// Whether the curve is seen to leave the floor. Other designs also produce a flat curve, or any two points, and a
+    /// wait for particular followers can look like a floor.
     pub is_distinct: bool,
 }
 
@@ -120,6 +124,8 @@ struct Curve<'a> {
     points: &'a [Point<'a>],
     first: &'a Point<'a>,
     last: &'a Point<'a>,
+    /// The slack at a W at which the machine was busy.
+    busy_slack: f64,
 }
 
 impl Curve<'_> {
@@ -130,7 +136,7 @@ impl Curve<'_> {
     fn tolerance_ms(&self, point: &Point<'_>) -> f64 {
         let step_ms =
             self.predicted_rise_ms() / f64::from((self.last.latency.quorum - self.first.latency.quorum).max(1));
-        let slack = if point.is_busy { BUSY_SLACK } else { QUIET_SLACK };
+        let slack = if point.is_busy { self.busy_slack } else { QUIET_SLACK };
         point.sampling_error_ms + (slack * step_ms).max(MIN_SLACK_MS)
     }
 
@@ -166,14 +172,14 @@ impl Curve<'_> {
     }
 
     /// Of the floors that fit, chooses the one that leaves the least latency unexplained.
-    fn limit(&self) -> Option<ThroughputLimit> {
+    fn limit(&self, is_distinct: bool) -> Option<ThroughputLimit> {
         let fits = (1..=self.points.len()).filter_map(|count| Some((count, self.constant_above_floor_ms(count)?)));
         let (count, _) = fits.min_by(|a, b| a.1.total_cmp(&b.1))?;
         let limited = &self.points[..count];
         Some(ThroughputLimit {
             quorums: limited.iter().map(|point| point.latency.quorum).collect(),
             floor_ms: limited.iter().map(|point| point.latency.mean.value_ms).sum::<f64>() / count as f64,
-            is_distinct: self.points.len() > 2 && self.constants_ms(self.points, |_| Some(0.0)).is_none(),
+            is_distinct,
         })
     }
 
@@ -299,22 +305,25 @@ impl LatencyFit {
         }
         let tested = latencies.iter().filter(|latency| latency.quorum > 0 && latency.mean.n >= MIN_WRITES_FOR_TREND);
         let points: Vec<Point<'_>> = tested.filter_map(|latency| Point::new(latency, runs)).collect();
-        let curve = Curve { points: &points, first: points.first()?, last: points.last()? };
+        let curve = Curve { points: &points, first: points.first()?, last: points.last()?, busy_slack: BUSY_SLACK };
+        let strict = Curve { busy_slack: QUIET_SLACK, ..curve };
         let ceiling_ms = points
             .iter()
             .rev()
             .find_map(|point| point.latency.ceiling_ms.filter(|ceiling_ms| *ceiling_ms < 0.9 * point.predicted.p99_ms));
         let ordinary_ms = if run.manifest.capabilities().trace { ORDINARY_OVERHEAD_MS } else { OWN_WORK_MS };
         let verdict = if ceiling_ms.is_some() { FitVerdict::Departs } else { curve.verdict(change, ordinary_ms) };
-        let causes = if verdict == FitVerdict::Departs { curve.causes(run, ceiling_ms.is_some()) } else { Vec::new() };
+        let causes = if verdict == FitVerdict::Departs { strict.causes(run, ceiling_ms.is_some()) } else { Vec::new() };
         let may_be_limited = causes.contains(&LatencyCause::Queueing)
             && config.workload.pacing != Pacing::Open
             && curve.has_testable_rise();
+        let is_flat = curve.constant_ms(|_| Some(0.0)).is_some();
+        let is_distinct = points.len() > 2 && !is_flat && !causes.contains(&LatencyCause::ParticularFollowers);
         Some(Self {
             verdict,
             excess_ms: points.iter().map(|point| (point.latency.quorum, point.excess_ms())).collect(),
             causes,
-            limit: if may_be_limited { curve.limit() } else { None },
+            limit: if may_be_limited { strict.limit(is_distinct) } else { None },
             ceiling_ms,
             has_predicted_tail: points.iter().all(|point| {
                 point.latency.p95.value_ms - point.excess_ms() <= point.predicted.p99_ms + curve.tolerance_ms(point)
