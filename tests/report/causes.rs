@@ -4,7 +4,7 @@ use labctl_core::config::{Experiment, Pacing};
 use labctl_core::data::{BackendFacts, IntegrationTest, OneKey, RunData, TestOutcome, TestResult, WriteOutcome};
 use labctl_core::model::{LinkOrder, NodeId, Quorum, ReplicationOrder, TimeSpan, uniform_ms};
 
-use crate::markdown::section;
+use crate::markdown::{section, table};
 use crate::{edge, sample};
 
 /// Runs of a student's node that injects delays, has no trace, and applies writes in the given order.
@@ -104,6 +104,28 @@ fn cancellation_also_needs_the_latency_of_the_fastest_followers() {
 
     runs[0].writes.iter_mut().for_each(|write| write.latency_us += TimeSpan::new(333_000));
     assert_states(&render(&runs, None), &["because only W followers store each write"], &["leader cancels"]);
+}
+
+#[test]
+fn cancellation_does_not_explain_a_value_that_fewer_than_w_followers_hold() {
+    let mut runs = own_node(ReplicationOrder::Version);
+    leave_behind(&mut runs, |quorum| quorum);
+    let second_fault = ["a second cause was", "They are still needed", "a second fault", "out-of-order arrival ("];
+    assert_states(&render(&runs, None), &["only W followers (20) |"], &second_fault);
+
+    // At W = 3 and at W = N, one follower that acknowledged the last write to a key keeps the one before it.
+    for run in &mut runs[1..] {
+        run.settled.get_mut(&NodeId::Follower(0)).unwrap().store.insert("k4".into(), "v84".into());
+    }
+    let text = render(&runs, None);
+    assert_states(&text, &second_fault, &["did not determine"]);
+    let causes: Vec<&str> = table(section(&text, "Consistency")).iter().map(|row| row[row.len() - 1]).collect();
+    let at_three = "probably stored by only W followers (18) and probably out-of-order arrival (3)";
+    assert_eq!(causes, ["probably stored by only W followers (40)", at_three, "probably out-of-order arrival (1)"]);
+    assert_states(&text, &["because the leader cancels", "For example, at W = 5"], &[]);
+
+    runs[2].settled.get_mut(&NodeId::Follower(0)).unwrap().store.remove("k4");
+    assert_states(&render(&runs, None), &["| unknown (1) |", "For 1 of the divergent values, labctl did not"], &[]);
 }
 
 pub(crate) fn add_test(runs: &mut [RunData], test: IntegrationTest, outcome: TestOutcome) {

@@ -48,9 +48,9 @@ mod fixture;
 mod tests;
 
 pub use analysis::{
-    AnalyzedRuns, Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis, FollowerOrder,
-    LatencySummary, LossScope, LostWrites, MatchCause, MeasuredFacts, Origin, Outlook, Sourced, SummaryRow, decline,
-    tail_narrows,
+    AnalyzedRuns, Attribution, Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis,
+    FollowerOrder, LatencySummary, LossScope, LostWrites, MatchCause, MeasuredFacts, Origin, Outlook, Sourced,
+    SummaryRow, decline, tail_narrows,
 };
 pub use arrivals::ArrivalFigures;
 pub use claims::{Claim, ClaimFinding, ClaimKind, Counterexample, Divergence, Evidence, Step, TailShape};

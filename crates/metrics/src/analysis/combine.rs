@@ -109,7 +109,10 @@ impl ExperimentAnalysis {
         analysis.claims = all_rounds.claims(&others, analysis.verdicts().full_quorum);
         analysis.steady = analysis.steady_load(&first.config);
         if analysis.has_race() && !analysis.is_nothing_written() {
+            // Below W = N, an older value may also be due to a write that was never sent.
+            let is_ambiguous = analysis.raced_within_quorum() > 0;
             let races = analysis.all_rounds().filter_map(|run| run.race.as_ref());
+            let races = races.filter(|race| !is_ambiguous || race.was_overwritten || race.quorum == first.followers());
             analysis.race = races.min_by_key(|race| !race.was_overwritten).cloned();
         }
         analysis

@@ -1,5 +1,6 @@
 //! The results of an experiment, from which every output of a report is formatted. `combine` computes them.
 
+mod attribution;
 mod causes;
 mod combine;
 mod compared;
@@ -17,6 +18,7 @@ use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{LeftOut, OneKey, SavedGrade};
 use serde::Serialize;
 
+pub use self::attribution::Attribution;
 pub use self::causes::Causes;
 pub use self::combine::AnalyzedRuns;
 pub use self::compared::{ComparedExperiment, ComparedRun};
@@ -121,24 +123,13 @@ impl ExperimentAnalysis {
         let counts = self.cause_counts();
         let is_traced = self.runs.iter().all(|run| run.withheld(&[Need::Trace]).is_none());
         self.causes.divergence == Some(DivergenceFit::Race)
+            || self.raced_within_quorum() > 0
             || (counts.reordered > 0 && (is_traced || counts.unknown == 0))
     }
 
     /// Returns the recorded causes of the divergent values at every W that could be compared.
     pub fn cause_counts(&self) -> CauseCounts {
         self.convergence.iter().filter(|finding| finding.missing.is_none()).map(|finding| finding.causes).sum()
-    }
-
-    /// Returns the number of divergent values that have neither a recorded cause nor one that predicts them.
-    pub fn unexplained_values(&self, is_selected: impl Fn(u32) -> bool) -> u64 {
-        let findings =
-            self.convergence.iter().filter(|finding| finding.missing.is_none() && is_selected(finding.quorum));
-        let counts: CauseCounts = findings.map(|finding| finding.causes).sum();
-        match self.causes.divergence {
-            None => counts.unknown,
-            Some(DivergenceFit::Race) => counts.total().saturating_sub(self.causes.last_writes(is_selected).older),
-            Some(_) => 0,
-        }
     }
 
     /// Returns whether followers are known to let an older write overwrite a newer one. The `one-key` test counts only

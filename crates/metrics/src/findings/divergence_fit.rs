@@ -2,13 +2,17 @@
 //!
 //! Only the last writes to a key decide its final value. A follower that applies writes in order of arrival diverges if
 //! an earlier write arrives after the last one, and the send times and the configured delays give that probability.
+//!
+//! A leader that cancels replication leaves another trace: each key's last value is on the W followers that acknowledged
+//! it. A node can have both faults, so a cause that fits the totals still gets only the values that it can explain.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use hashbrown::{HashMap, HashSet};
 use statrs::distribution::{Binomial, DiscreteCDF};
 
-use crate::consistency::{Cause, CellState, Consistency, send_order};
+use crate::consistency::{Cause, Cell, CellState, Consistency, send_order};
 use crate::evidence::Need;
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::{Distribution, Key, Micros, NodeId, WriteId};
@@ -47,6 +51,10 @@ pub struct LastWrites {
     pub predicted: Option<f64>,
     /// The divergent values if only W followers store each write.
     pub beyond_quorum: f64,
+    /// Of the values without a recorded cause, those that this explains: their key's last value is on at least W followers.
+    pub(crate) unsent: u64,
+    /// Of the others, those that the race explains.
+    pub(crate) raced: u64,
     /// The number of followers if they all ended with the same data, and otherwise 1.
     copies: u64,
     rewritten_keys: u64,
@@ -73,15 +81,26 @@ impl LastWrites {
             return last;
         }
         let sent: HashMap<WriteId, _> = run.writes.iter().map(|write| (write.write, send_order(write))).collect();
-        for cell in settled.differing().filter(|cell| cell.state == CellState::Stale) {
-            if let Some((own, leaders)) = cell.follower_write.zip(cell.leader_write) {
-                last.older += u64::from(sent.get(&own) < sent.get(&leaders));
-                last.newer += u64::from(sent.get(&own) > sent.get(&leaders));
+        let mut divergent_followers: HashMap<&str, u32> = HashMap::new();
+        settled.differing().for_each(|cell| *divergent_followers.entry(&cell.key).or_default() += 1);
+        for cell in settled.differing() {
+            let order = send_order_of(cell, &sent);
+            last.older += u64::from(order == Some(Ordering::Less));
+            last.newer += u64::from(order == Some(Ordering::Greater));
+            if cell.cause == Some(Cause::Unknown) && cell.state != CellState::Foreign {
+                let has_quorum = divergent_followers[cell.key.as_str()] <= spare;
+                last.unsent += u64::from(has_quorum);
+                last.raced += u64::from(!has_quorum && order == Some(Ordering::Less));
             }
         }
         // The prediction is for the last writes to each key, and a log has no keys.
-        let predicted = if run.manifest.capabilities().append_log { None } else { predicted_divergence(run) };
-        Self { predicted, ..last }
+        last.predicted = if run.manifest.capabilities().append_log { None } else { predicted_divergence(run) };
+        // A failed write need not have reached W followers.
+        last.raced = last.raced.saturating_sub(last.of_failed_writes);
+        if !last.predicted.is_some_and(|predicted| predicted > 0.0 && last.allows_at_least(last.raced, predicted)) {
+            last.raced = 0;
+        }
+        last
     }
 
     pub fn total<'a>(runs: impl IntoIterator<Item = &'a Self>) -> Self {
@@ -95,6 +114,8 @@ impl LastWrites {
             total.of_failed_writes += run.of_failed_writes;
             total.predicted = total.predicted.zip(run.predicted).map(|(total, run)| total + run);
             total.beyond_quorum += run.beyond_quorum;
+            total.unsent += run.unsent;
+            total.raced += run.raced;
             total.copies = total.copies.min(run.copies);
             total.rewritten_keys += run.rewritten_keys;
             total.total_gap_us += run.total_gap_us;
@@ -165,7 +186,7 @@ impl DivergenceFit {
         let is_race = 2 * total.older > total.divergent && total.fits_race() && runs.iter().all(LastWrites::fits_race);
         // Many other faults lose as many writes at a low W. Only a run at W = N can refute this one.
         let is_refutable = total.beyond_quorum > 0.0 && runs.iter().any(|run| run.beyond_quorum == 0.0);
-        let is_quorum_only = total.divergent > 0 && is_refutable && runs.iter().all(LastWrites::fits_quorum_only);
+        let is_quorum_only = total.unsent > 0 && is_refutable && runs.iter().all(LastWrites::fits_quorum_only);
         let evidence: f64 = runs.iter().map(LastWrites::evidence_for_quorum_only).sum();
         if is_quorum_only && (!is_race || evidence > CLEAR_EVIDENCE) {
             Some(Self::QuorumOnly)
@@ -175,6 +196,12 @@ impl DivergenceFit {
             None
         }
     }
+}
+
+/// Compares the send time of the follower's write with that of the leader's.
+fn send_order_of(cell: &Cell, sent: &HashMap<WriteId, impl Ord>) -> Option<Ordering> {
+    let (own, leaders) = cell.follower_write.zip(cell.leader_write)?;
+    if cell.state == CellState::Stale { Some(sent.get(&own).cmp(&sent.get(&leaders))) } else { None }
 }
 
 /// The time between the last two writes to each key that was rewritten, in any order.

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use labctl_core::data::{Manifest, OneKey};
 use labctl_core::model::{ReplicationOrder, SystemName, TimeSpan};
 use labctl_metrics::{
-    CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, ExperimentAnalysis, FollowerOrder,
-    LatencyTrend, Mechanism, Outlook, SteadyLoad, SummaryRow, decline,
+    Attribution, CauseCounts, ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, ExperimentAnalysis,
+    FollowerOrder, LatencyTrend, Mechanism, Outlook, SteadyLoad, SummaryRow, decline,
 };
 use labctl_text::{grouped, listed};
 use serde::Serialize;
@@ -62,7 +62,9 @@ pub(super) struct Consistency {
     has_race: bool,
     /// Whether the counts at every W show that only W followers store each write.
     is_quorum_only: bool,
-    /// Whether, in addition, the latency shows that these are the W fastest followers.
+    /// The other values of such a node that the race explains.
+    also_reordered: u64,
+    /// Whether the latency shows that the followers that store a write are the W fastest.
     probably_cancelled: bool,
     /// Whether the race predicts the number of values that have no recorded cause.
     probably_reordered: bool,
@@ -145,8 +147,7 @@ impl Consistency {
         let probably_reordered = by_cause.unknown > 0 && analysis.causes.divergence == Some(DivergenceFit::Race);
         let is_quorum_only = analysis.causes.divergence == Some(DivergenceFit::QuorumOnly);
         let last = analysis.causes.last_writes(|_| true);
-        let unexplained = analysis.unexplained_values(|_| true);
-        let causes = ranked_causes(analysis, by_cause, unexplained);
+        let causes = ranked_causes(analysis, analysis.attribution(|_| true));
         let example = analysis.race.as_ref().map(RaceFacts::new);
         let decline = decline(&analysis.convergence).map(|ends| ends.map(describe_share).join(" to "));
         let pace = Pace::new(analysis, rows);
@@ -157,6 +158,7 @@ impl Consistency {
             divergent: at_each_quorum(rows, divergent_share),
             fell_with_rate: decline.is_some()
                 && main_cause == "reordering"
+                && !is_quorum_only
                 && !analysis.has_faults()
                 && !has_improbable_match
                 && analysis.latency_trend.as_ref().is_some_and(LatencyTrend::rises)
@@ -188,10 +190,11 @@ impl Consistency {
             only_reordering: verdict == ConsistencyVerdict::Reordering,
             has_race: analysis.has_race(),
             is_quorum_only,
+            also_reordered: analysis.raced_within_quorum(),
             probably_cancelled: verdict == ConsistencyVerdict::Cancellation,
             probably_reordered,
             predicted: last.predicted.filter(|_| last.compared > 0).map(|values| fixed(values, 1)),
-            unexplained,
+            unexplained: analysis.unexplained_values(|_| true),
             older: last.older,
             newer: last.newer,
             missing: last.missing,
@@ -269,22 +272,21 @@ impl Pace {
 /// A cause's name in the templates, and its description.
 type CauseName = (&'static str, &'static str);
 
-/// Returns each cause that occurred with its count, most frequent first. The values that are neither recorded nor
-/// `unexplained` have the cause that predicts them.
-fn ranked_causes(analysis: &ExperimentAnalysis, mut counts: CauseCounts, unexplained: u64) -> Vec<(u64, CauseName)> {
-    let mut predicted = counts.unknown.saturating_sub(unexplained);
-    let mut prediction = ("unknown", "probably stored by only W followers");
-    if analysis.causes.divergence == Some(DivergenceFit::Race) && analysis.cause_counts().unknown > 0 {
-        predicted += std::mem::take(&mut counts.reordered);
-        prediction = ("reordering", "probably out-of-order arrival");
+/// Returns each cause that occurred with its count, most frequent first.
+fn ranked_causes(analysis: &ExperimentAnalysis, found: Attribution) -> Vec<(u64, CauseName)> {
+    let Attribution { recorded: mut counts, mut probably_reordered, probably_unsent } = found;
+    // Polling sees only some overwrites, so they are not listed as a cause of their own.
+    if analysis.causes.divergence.is_some() && analysis.cause_counts().unknown > 0 {
+        probably_reordered += std::mem::take(&mut counts.reordered);
     }
     let mut causes = vec![
         (counts.reordered, ("reordering", "out-of-order arrival")),
         (counts.timed_out, ("timeouts", "replication timeouts")),
         (counts.failed, ("failures", "failed replication requests")),
         (counts.erased, ("restarts", "follower restarts")),
-        (predicted, prediction),
-        (unexplained, ("unknown", "unknown")),
+        (probably_unsent, ("unknown", "probably stored by only W followers")),
+        (probably_reordered, ("reordering", "probably out-of-order arrival")),
+        (counts.unknown, ("unknown", "unknown")),
     ];
     causes.retain(|(count, _)| *count > 0);
     causes.sort_by_key(|(count, _)| Reverse(*count));
@@ -298,7 +300,6 @@ fn describe_causes(causes: &[(u64, CauseName)]) -> String {
 impl ConsistencyRow {
     fn new(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Option<Self> {
         let values = row.divergence.value()?;
-        let unexplained = analysis.unexplained_values(|quorum| quorum == row.quorum);
         let predicted = analysis.causes.last_writes(|quorum| quorum == row.quorum).predicted;
         let earlier_total = row.consistency.compared_at_last_ack;
         Some(Self {
@@ -310,7 +311,7 @@ impl ConsistencyRow {
             }),
             divergent: grouped(values.divergent),
             predicted: maybe(predicted, |values| fixed(values, 1)),
-            causes: describe_causes(&ranked_causes(analysis, row.causes, unexplained)),
+            causes: describe_causes(&ranked_causes(analysis, analysis.attribution(|quorum| quorum == row.quorum))),
         })
     }
 }
