@@ -16,6 +16,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "report.css",
     "outline.md",
     "wording.md",
+    "hypotheses.md",
     "sections/headline.md",
     "sections/findings.md",
     "sections/summary.md",

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use serde_json::{Value, json};
+
 use crate::lab::{Lab, SMALL};
 
 /// Three rounds at W = 5, of which only the last diverges.
@@ -45,6 +47,28 @@ fn commands_that_read_only_the_first_round_say_so() {
     }
     fs::remove_dir_all(lab.path("data/rounds")).unwrap();
     assert!(!lab.ok(&["staleness"]).contains("rounds"));
+}
+
+#[test]
+fn summary_json_covers_every_round() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "1", "-e", "lab-ordered", "--backend", "sim", "--writes", "10", "--no-report"]);
+    lab.ok(&["run", "1,3", "--backend", "sim", "--writes", "30", "--rounds", "2"]);
+    let summary: Value = serde_json::from_str(&lab.read("report/summary.json")).unwrap();
+    let runs = summary["runs"].as_array().unwrap().iter().map(|run| json!([run["round"], run["quorum"]]));
+    assert_eq!(runs.collect::<Value>(), json!([[1, 1], [1, 3], [2, 1], [2, 3]]));
+    let [low, high] = [0, 1].map(|row| summary["rows"][row]["latency"]["value"]["mean_ms"].as_f64().unwrap());
+    let compared = &summary["experiments"][0]["runs"][0];
+    for (found, expected) in [
+        (&summary["paired"][0]["same_delays"], 60.0),
+        (&summary["paired"][0]["mean"]["value_ms"], high - low),
+        (&summary["cost_per_ack"]["mean_ms"], (high - low) / 2.0),
+        (&compared["n"], 60.0),
+        (&compared["mean_ms"], low),
+    ] {
+        assert!((found.as_f64().unwrap() - expected).abs() < 1e-4, "{found} should be {expected}");
+    }
+    assert_eq!(compared["diverged"], summary["rows"][0]["consistency"]["divergent"]);
 }
 
 #[test]

@@ -62,7 +62,10 @@ fn load_and_analyse(run: &Path) -> Result<(), DataError> {
 
 fn analyse(run: &RunData) {
     let figures = RunAnalysis::of(run, labctl_metrics::Depth::Report, None);
-    serde_json::to_string(&figures).unwrap();
+    let RunAnalysis { summary, latency, distribution, overhead, load, consistency, faults, failover, .. } = &figures;
+    serde_json::to_string(&(summary, latency, distribution, overhead, load, consistency, faults, failover)).unwrap();
+    let RunAnalysis { arrivals, polling, survival, timelines, manifest, .. } = &figures;
+    serde_json::to_string(&(arrivals, polling, survival, timelines, manifest)).unwrap();
     let _ = diagnose(&run.manifest.config, figures.evidence.as_slice());
     serde_json::to_string(&run.contradictions).unwrap();
 }

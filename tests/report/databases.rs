@@ -75,5 +75,5 @@ fn experiments_are_compared_at_a_quorum_that_has_counts() {
     let crash = simulated_lab(&[0], &[ordered, "fault = [{ node = 'leader', kind = 'kill', at = 5 }]"]);
     let others: Vec<_> = (0..7).map(|number| (format!("crash{number}").parse().unwrap(), crash.clone())).collect();
     let text = crate::altered::render(&simulated_lab(&[1], &[ordered]), &others).unwrap().details_markdown;
-    assert_states(&text, &["at W = 1, in one run each: 0 of 50", "The plot omits 1 experiment with"], &[]);
+    assert_states(&text, &["at W = 1: 0 of 50", "The plot omits 1 experiment with"], &[]);
 }

@@ -9,6 +9,7 @@ mod edge;
 mod experiments;
 mod fault_schedules;
 mod golden;
+mod hypotheses;
 mod lab_report;
 mod legends;
 mod logs;

@@ -88,6 +88,20 @@ impl CostPerAck {
     }
 }
 
+/// Takes the writes of every round at the W of `first`. A round that repeats a seed repeats its delays, so it is omitted.
+fn take_pairable(first: &mut RunAnalysis, later: &mut [RunAnalysis]) -> Option<Pairable> {
+    let mut all = first.pairable.take()?;
+    let mut seeds = vec![first.manifest.seed];
+    for run in later.iter_mut().filter(|run| run.quorum == first.quorum) {
+        let round = run.pairable.take()?;
+        if !seeds.contains(&run.manifest.seed) {
+            seeds.push(run.manifest.seed);
+            all.append(&round, u64::from(run.round - 1) * u64::from(run.manifest.config.workload.writes.get()));
+        }
+    }
+    Some(all)
+}
+
 impl ExperimentFigures {
     /// Analyzes runs given in any order, with the usual number of simulations. Returns `None` if
     /// there are no runs.
@@ -109,10 +123,15 @@ impl ExperimentFigures {
         )
     }
 
-    /// Combines runs that have already been analyzed.
-    pub fn from_runs(mut runs: Vec<RunAnalysis>) -> Option<Self> {
+    /// Combines the analyzed runs of one round.
+    pub fn from_runs(runs: Vec<RunAnalysis>) -> Option<Self> {
+        Self::from_rounds(runs, &mut [])
+    }
+
+    /// Like [`Self::from_runs`], but the paired comparisons also take the writes of the `later` rounds.
+    pub(crate) fn from_rounds(mut runs: Vec<RunAnalysis>, later: &mut [RunAnalysis]) -> Option<Self> {
         runs.sort_by_key(|run| run.quorum);
-        let pairable: Option<Vec<Pairable>> = runs.iter_mut().map(|run| run.pairable.take()).collect();
+        let pairable: Option<Vec<Pairable>> = runs.iter_mut().map(|run| take_pairable(run, later)).collect();
         let pairable = pairable.unwrap_or_default();
         let first = &runs.first()?.manifest;
         let largest = runs.iter().map(|run| &run.manifest.config).min_by_key(|config| Reverse(config.followers))?;

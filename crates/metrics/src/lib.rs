@@ -50,10 +50,13 @@ mod tests;
 pub use analysis::{
     AnalyzedRuns, Attribution, Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis,
     FollowerOrder, LatencySummary, LossScope, LostWrites, MatchCause, MeasuredFacts, Origin, Outlook, Sourced,
-    SummaryRow, decline, tail_narrows,
+    SummaryRow, decline,
 };
 pub use arrivals::ArrivalFigures;
-pub use claims::{Claim, ClaimFinding, ClaimKind, Counterexample, Divergence, Evidence, Step, TailShape};
+pub use claims::{
+    Claim, ClaimEvidence, ClaimFinding, ClaimKind, Counterexample, Grounds, LatencyStep, MatchDoubt, OrderingCost,
+    QuorumDivergence, QuorumOutcome, TailObstacle, TailShape, tail_narrows,
+};
 pub use client_reads::{ClientReads, UnmetGuarantee};
 pub use comparison::before::{
     BeforeAfter, DivergenceChange, QuorumChange, Significance, ValueCounts, lab_sample, sample_of,

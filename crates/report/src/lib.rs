@@ -14,6 +14,7 @@ pub mod charts;
 mod divergent_keys;
 mod exports;
 mod facts;
+mod hypotheses;
 mod layout;
 mod notes;
 mod options;

@@ -1,9 +1,11 @@
 //! The rendering pipeline, from an experiment's results to files.
+//!
+//! The analysis has decided everything, and is only read here. The templates run first, because the terminal, both pages
+//! and `summary.json` quote the same headline, findings and hypotheses, and so cannot contradict each other.
 
 use std::path::{Path, PathBuf};
 
-use labctl_metrics::{ClaimKind, ClientReads, ExperimentAnalysis, SummaryRow};
-use labctl_text::capitalized;
+use labctl_metrics::{ClientReads, ExperimentAnalysis, SummaryRow};
 use tera::{Context, Tera, TeraResult};
 
 use crate::exports::first_round::{FirstRound, summary_csv};
@@ -24,7 +26,7 @@ use crate::summary::{QuotableRow, SummaryTable, TerminalSummary, answer_csv, quo
 use crate::topics::TOPICS;
 use crate::topics::exhibits::Exhibits;
 use crate::topics::topic::Inputs;
-use crate::{ReportError, files, page};
+use crate::{ReportError, files, hypotheses, page};
 
 const DEFAULT_TITLE: &str = "Write quorum, latency and consistency in a replicated store";
 
@@ -84,18 +86,16 @@ impl ReportFiles {
     }
 }
 
-fn render(mut analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<Rendered, ReportError> {
+fn render(analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<Rendered, ReportError> {
     let first_round = FirstRound::new(&analysis, presentation);
     let run_warnings = warnings(&analysis);
     let notes = data_warnings(&analysis);
     let all_warnings = [notes.as_slice(), &run_warnings].concat();
     let facts = Facts::new(&analysis, &client_reads(&analysis), &first_round).ok_or(ReportError::NoRuns)?;
     let tera = presentation.templates.prose()?;
-    let (context, evidence) = facts.with_wording(&tera)?;
+    let context = facts.with_wording(&tera)?;
+    let hypotheses = hypotheses::render(&analysis, &tera, context.clone())?;
     let prose = Prose::render(&tera, context)?;
-    if let Some(claim) = analysis.claims.iter_mut().find(|claim| claim.kind == ClaimKind::ConsistentAtN) {
-        claim.sentence = format!("{}.", capitalized(&evidence));
-    }
 
     let reads = client_reads(&analysis);
     let recipe =
@@ -103,7 +103,13 @@ fn render(mut analysis: ExperimentAnalysis, presentation: &Presentation) -> Resu
     let mut figures = Figures::default();
     let mut exhibits = Exhibits::new(
         &analysis,
-        Inputs { summary: &analysis.rows, reads: &reads, presentation, recipe: recipe.as_ref() },
+        Inputs {
+            summary: &analysis.rows,
+            reads: &reads,
+            presentation,
+            recipe: recipe.as_ref(),
+            hypotheses: &hypotheses,
+        },
         &mut figures,
     )?;
     let mut document = front_matter(&analysis, notes, presentation);
@@ -131,7 +137,7 @@ fn render(mut analysis: ExperimentAnalysis, presentation: &Presentation) -> Resu
         details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")), "")?,
         details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")), "")?,
         csv: summary_csv(&analysis),
-        json: summary_json::json(&analysis, &prose.headline, &analysis.rows, &all_warnings, &first_round, &reads)?,
+        json: summary_json::json(&analysis, &prose.headline, &hypotheses, &all_warnings, &first_round, &reads)?,
         metrics: metrics_csv(&analysis),
         recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
         terminal: terminal_summary.text(usize::MAX),

@@ -1,7 +1,7 @@
 //! Checks the findings on latency.
 
 use labctl_metrics::{
-    Claim, ClaimFinding, ClaimKind, Direction, Evidence, ExperimentAnalysis, LatencyChange, LatencyVerdict,
+    Claim, ClaimEvidence, ClaimFinding, ClaimKind, Direction, ExperimentAnalysis, LatencyChange, LatencyVerdict,
     PooledLatency,
 };
 
@@ -135,7 +135,7 @@ pub(super) fn check_claims(results: &Results, analysis: &ExperimentAnalysis) {
     check_rises(results, &analysis.claims[1], &extreme_steps(results, &levels));
 
     let tails = claim(analysis, ClaimKind::Tails);
-    let Evidence::Tails { shapes } = &tails.evidence else { panic!("{tails:?}") };
+    let ClaimEvidence::Tails { shapes } = &tails.evidence else { panic!("{tails:?}") };
     for shape in shapes {
         assert_close(shape.median_to_p95, median_to_p95(results.at(shape.quorum)));
     }
@@ -175,7 +175,7 @@ fn check_rises(results: &Results, claim: &Claim, steps: &[(&Level, &Level)]) {
 }
 
 fn has_step_without_rise(claim: &Claim) -> bool {
-    let Evidence::Steps { steps } = &claim.evidence else { return false };
+    let ClaimEvidence::Steps { steps } = &claim.evidence else { return false };
     steps.iter().any(|step| step.rise.interval_ms.lower.is_none_or(|lower| lower <= ROUNDING_MS))
 }
 

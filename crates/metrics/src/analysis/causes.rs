@@ -34,14 +34,16 @@ impl Causes {
         Self { latency: all_rounds.latency_fit(), divergence, last_writes }
     }
 
-    /// Finds the leader's defects in the first round, and discards the causes of latency that they rule out.
-    pub(super) fn diagnose(&mut self, runs: &[RunAnalysis], convergence: &[Convergence]) -> Vec<Diagnosis> {
+    /// Finds the leader's defects in the earliest round that shows any, and discards the causes of latency that they rule out.
+    pub(super) fn diagnose(&mut self, runs: &[&RunAnalysis], convergence: &[Convergence]) -> Vec<Diagnosis> {
         let Some(first) = runs.first() else { return Vec::new() };
         if runs.iter().any(|run| run.withheld(&[Need::IndependentWrites]).is_some()) {
             return Vec::new();
         }
-        let mut found =
-            diagnose(&first.manifest.config, &runs.iter().filter_map(|run| run.evidence).collect::<Vec<_>>());
+        let mut by_round = runs.chunk_by(|a, b| a.round == b.round).map(|round| {
+            diagnose(&first.manifest.config, &round.iter().filter_map(|run| run.evidence).collect::<Vec<_>>())
+        });
+        let mut found = by_round.find(|found| !found.is_empty()).unwrap_or_default();
         if let Some(fit) = &mut self.latency {
             narrow(fit, &found, Manifest::newest_tests(runs.iter().map(|run| &run.manifest)));
         }

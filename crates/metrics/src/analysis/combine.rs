@@ -72,7 +72,12 @@ impl ExperimentAnalysis {
         }
         let mut all_runs: Vec<&RunAnalysis> = experiments.iter().flat_map(|experiment| &experiment.runs).collect();
         all_runs.extend(iter::once(own).chain(others).flat_map(|rounds| &rounds.later));
-        let compared = if others.is_empty() { &[] } else { experiments.as_slice() };
+        let mut compared = Vec::new();
+        if !others.is_empty() {
+            compared.extend(
+                iter::once(own).chain(others).map(|rounds| ComparedExperiment::new(&rounds.first, &rounds.later)),
+            );
+        }
         let convergence = all_rounds.convergence();
         let has_reordering = first.runs.len() > 1 && convergence.iter().any(|finding| finding.causes.reordered > 0);
         let mut causes = Causes::new(&all_rounds);
@@ -82,8 +87,8 @@ impl ExperimentAnalysis {
             rounds: later.iter().map(without_samples).collect(),
             paired: first.steps().cloned().collect(),
             cost_per_ack: first.cost_per_ack,
-            diagnoses: causes.diagnose(&first.runs, &convergence),
-            experiments: compared.iter().copied().map(ComparedExperiment::from_figures).collect(),
+            diagnoses: causes.diagnose(&all_rounds.runs().collect::<Vec<_>>(), &convergence),
+            experiments: compared,
             side_by_side: SideBySide::of(&systems, &all_runs),
             last_ack_totals: LastAckTotals::of(&systems),
             latencies: all_rounds.latencies().to_vec(),
@@ -134,7 +139,8 @@ impl Rounds {
     /// Leaves out the runs whose W exceeds the follower count, unless no other run remains. Returns `None` if the first round
     /// has no run.
     fn new(runs: Vec<RunAnalysis>) -> Option<Self> {
-        let (first, later): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| run.round == 1);
+        let (first, mut later): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| run.round == 1);
+        later.sort_by_key(|run| (run.round, run.quorum));
         let has_reachable = first.iter().any(|run| run.quorum <= run.followers());
         let (first, unreachable): (Vec<_>, Vec<_>) =
             first.into_iter().partition(|run| !has_reachable || run.quorum <= run.followers());
@@ -143,7 +149,11 @@ impl Rounds {
             followers: run.followers(),
             acknowledged: run.latency.n,
         });
-        Some(Self { first: ExperimentFigures::from_runs(first)?, later, unreachable: unreachable.collect() })
+        Some(Self {
+            first: ExperimentFigures::from_rounds(first, &mut later)?,
+            later,
+            unreachable: unreachable.collect(),
+        })
     }
 }
 

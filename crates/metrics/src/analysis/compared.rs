@@ -5,7 +5,7 @@ use labctl_core::model::{LinkOrder, ReplicationOrder, as_uniform_ms};
 use serde::Serialize;
 
 use super::ordering;
-use crate::{ExperimentFigures, Mechanism, RunAnalysis, Verdict};
+use crate::{Convergence, ExperimentFigures, Mechanism, RunAnalysis, Verdict};
 
 /// An experiment in the comparison table.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -32,7 +32,7 @@ pub struct ComparedExperiment {
     pub runs: Vec<ComparedRun>,
 }
 
-/// A run in the comparison table.
+/// The runs at one W in the comparison table, over all rounds.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct ComparedRun {
@@ -50,7 +50,7 @@ pub struct ComparedRun {
     pub diverged: Option<u64>,
     /// The simulated mean number of divergent values. `None` if the workload is too large to simulate.
     pub expected_diverged: Option<f64>,
-    /// The simulated probability of at least one divergent value.
+    /// The simulated probability of at least one divergent value in a run.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub chance_of_any: Option<f64>,
     /// The mechanism that guarantees convergence, unless the run contradicts it.
@@ -59,7 +59,7 @@ pub struct ComparedRun {
 }
 
 impl ComparedExperiment {
-    pub(super) fn from_figures(figures: &ExperimentFigures) -> Self {
+    pub(super) fn new(figures: &ExperimentFigures, later: &[RunAnalysis]) -> Self {
         let config = &figures.config;
         let has_log = figures.system.as_ref().is_some_and(|system| system.capabilities.ordered_log);
         Self {
@@ -70,28 +70,28 @@ impl ComparedExperiment {
             delays: config.network.delays_in_words(config.followers),
             max_delay_ms: as_uniform_ms(&config.network.delay).map(|(_, max)| max),
             writes: config.workload.writes.get(),
-            runs: figures.runs.iter().map(ComparedRun::from_figures).collect(),
+            runs: figures.runs.iter().filter_map(|first| ComparedRun::new(first, later)).collect(),
         }
     }
 }
 
 impl ComparedRun {
-    fn from_figures(figures: &RunAnalysis) -> Self {
-        let expected = figures.expected.as_ref();
-        Self {
-            quorum: figures.quorum,
-            n: figures.latency.n,
-            mean_ms: figures.summary.mean_ms,
-            verdict: figures.consistency.verdict,
-            pairs: figures.consistency.settled.total.pairs(),
-            diverged: figures.summary.diverged,
-            expected_diverged: expected.map(|expected| expected.diverged.mean),
+    fn new(first: &RunAnalysis, later: &[RunAnalysis]) -> Option<Self> {
+        let rounds = [first].into_iter().chain(later.iter().filter(|run| run.quorum == first.quorum));
+        let finding = Convergence::of_rounds(&rounds.clone().map(|run| run.convergence.clone()).collect::<Vec<_>>())?;
+        let n: u64 = rounds.clone().map(|run| run.latency.n).sum();
+        let timed = rounds.clone().filter(|run| run.latency.n > 0 || n == 0);
+        let expected = first.expected.as_ref();
+        Some(Self {
+            quorum: first.quorum,
+            n,
+            mean_ms: timed.map(|run| Some(run.summary.mean_ms? * (run.latency.n as f64 / n as f64))).sum(),
+            verdict: finding.verdict(),
+            pairs: finding.compared,
+            diverged: if finding.missing.is_none() { Some(finding.divergent) } else { None },
+            expected_diverged: expected.map(|expected| expected.diverged.mean * rounds.count() as f64),
             chance_of_any: expected.map(|expected| expected.chance_of_any),
-            mechanism: if figures.consistency.verdict == Verdict::Inconsistent {
-                None
-            } else {
-                figures.convergence.mechanism
-            },
-        }
+            mechanism: if finding.verdict() == Verdict::Inconsistent { None } else { finding.mechanism },
+        })
     }
 }

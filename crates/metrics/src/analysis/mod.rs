@@ -1,4 +1,13 @@
 //! The results of an experiment, from which every output of a report is formatted. `combine` computes them.
+//!
+//! Two outputs that each draw their own conclusion will one day disagree, so every conclusion is drawn once, over all rounds,
+//! and returned as a value. The conclusions form three layers, each of which only reads the one before it:
+//!
+//! 1. The *findings* say what happened at each W: its latency, its failed writes and its [`Convergence`].
+//! 2. The *causes* are the explanations that predict the findings. `attribution` divides the divergent values among them.
+//! 3. The *verdicts* and the claims answer the lab's questions.
+//!
+//! Nothing changes an [`ExperimentAnalysis`] after [`ExperimentAnalysis::new`] has returned it.
 
 mod attribution;
 mod causes;
@@ -16,7 +25,6 @@ mod verdicts;
 
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{LeftOut, OneKey, SavedGrade};
-use serde::Serialize;
 
 pub use self::attribution::Attribution;
 pub use self::causes::Causes;
@@ -29,22 +37,20 @@ pub use self::ordering::FollowerOrder;
 pub use self::origin::Origin;
 pub use self::row::{DivergentValues, LatencySummary, SummaryRow};
 pub use self::sourced::Sourced;
-pub use self::verdicts::{Outlook, tail_narrows};
+pub use self::verdicts::Outlook;
 use crate::{
     BeforeAfter, CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, JudgedQuorums, LastAckTotals,
     LatencyTrend, Need, Paired, PooledLatency, Race, RunAnalysis, SideBySide, SteadyLoad,
 };
 
 /// The numerical results of an experiment.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct ExperimentAnalysis {
     /// The experiment reported on.
     pub experiment: ExperimentName,
     /// The runs of the first round, in order of W.
     pub runs: Vec<RunAnalysis>,
     /// The runs of later rounds.
-    #[serde(skip)]
     pub rounds: Vec<RunAnalysis>,
     /// Paired comparisons of the same writes at consecutive quorums.
     pub paired: Vec<Paired>,
@@ -57,58 +63,40 @@ pub struct ExperimentAnalysis {
     /// This experiment, followed by the others that have data. Empty if there are no others.
     pub experiments: Vec<ComparedExperiment>,
     /// A comparison with other systems measured under the same conditions, if any.
-    #[serde(flatten)]
     pub side_by_side: SideBySide,
-    #[serde(skip)]
     pub last_ack_totals: LastAckTotals,
     /// The smallest W at which the system guarantees that promoting the most up-to-date follower loses no acknowledged
     /// write. `None` if no guarantee is known.
-    #[serde(skip)]
     pub none_lost_from: Option<u32>,
     /// The result of checking each W against the currently configured limits.
-    #[serde(skip)]
     pub limits: JudgedQuorums,
     /// The simulated divergence at a constant write rate. `None` unless the model applies and divergence from
     /// out-of-order arrival fell as W increased.
-    #[serde(skip)]
     pub steady: Option<SteadyLoad>,
     /// The latency over all rounds, at each W that has one.
-    #[serde(skip)]
     pub latencies: Vec<PooledLatency>,
     /// The finding on latency. `None` unless two quorums can be compared.
-    #[serde(skip)]
     pub latency_trend: Option<LatencyTrend>,
     /// The finding on convergence over all rounds, with one entry for each of `runs`.
-    #[serde(skip)]
     pub convergence: Vec<Convergence>,
     /// The simulated mean number of divergent values at each W if the followers compared versions.
-    #[serde(skip)]
     pub with_version_checks: Vec<(u32, f64)>,
     /// Whether a user's node converged after concurrent writes to one key. `None` for a log, even if a result was saved.
-    #[serde(skip)]
     pub one_key: Option<OneKey>,
-    #[serde(skip)]
     pub causes: Causes,
     /// An example of the race, from the earliest round and the lowest W that has the best evidence. `None` unless the
     /// race is a cause of the divergence.
-    #[serde(skip)]
     pub race: Option<Race>,
     /// The simulated experiments, among this one and the others that have data.
-    #[serde(skip)]
     pub simulations: Vec<ExperimentName>,
     /// The results of each W, over all rounds.
-    #[serde(skip)]
     pub rows: Vec<SummaryRow>,
-    #[serde(skip)]
     pub left_out: Vec<LeftOut>,
     /// The grade of the measured code, if one was saved.
-    #[serde(skip)]
     pub grade: Option<SavedGrade>,
     /// The comparison with an earlier lab, if one was saved.
-    #[serde(skip)]
     pub before: Option<BeforeAfter>,
     /// The experiment as it is configured now, which supplies the limits. `None` if it is no longer configured.
-    #[serde(skip)]
     pub configured: Option<Experiment>,
 }
 

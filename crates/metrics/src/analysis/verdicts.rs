@@ -19,8 +19,6 @@ const NEGLIGIBLE_VALUES: f64 = 0.1;
 const MANY_VALUES: f64 = 5.0;
 /// The simulation predicts too many divergent values if the median overhead exceeds this share of the range of delays.
 const MAX_OVERHEAD_TO_RANGE: f64 = 0.1;
-/// A smaller rise in the median's share of p95 does not indicate a change in the tail.
-const MIN_TAIL_CHANGE: f64 = 0.05;
 
 /// What the number of divergent values that the race predicts says about a match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -212,9 +210,4 @@ fn has_large_overhead(run: &RunAnalysis) -> bool {
 fn delay_range_ms(config: &Experiment) -> f64 {
     let links = config.network.links(config.followers.get());
     links.iter().map(|link| link.write.quantile_ms(0.99) - link.write.quantile_ms(0.01)).fold(0.0, f64::max)
-}
-
-/// Whether the median is noticeably closer to p95 at a higher W. The arguments are the median's shares of p95.
-pub fn tail_narrows(share_at_low: f64, share_at_high: f64) -> bool {
-    share_at_high >= share_at_low + MIN_TAIL_CHANGE
 }

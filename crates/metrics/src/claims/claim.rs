@@ -2,11 +2,14 @@
 
 use serde::Serialize;
 
+use super::grounds::Grounds;
 use crate::consistency::{Mechanism, Verdict};
-use crate::limits::in_three_digits;
 use crate::statistics::descriptive::Difference;
 use labctl_core::config::{ExperimentName, Pacing};
 use labctl_core::model::ReplicationOrder;
+
+/// A smaller rise in the median's share of p95 does not indicate a change in the tail.
+const MIN_TAIL_CHANGE: f64 = 0.05;
 
 /// Whether a claim holds under the experiment's conditions. The outcome of one run is not sufficient, because another
 /// seed may give the opposite result.
@@ -23,26 +26,20 @@ pub enum ClaimFinding {
 }
 
 /// A claim and its evaluation.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Claim {
-    #[serde(skip)]
     pub kind: ClaimKind,
-    /// The claim as the lab assignment states it.
-    pub statement: &'static str,
-    /// The result of the evaluation.
     pub finding: ClaimFinding,
-    /// A short explanation of the finding.
-    pub sentence: String,
-    /// The supporting measurements.
-    pub evidence: Evidence,
+    pub grounds: Grounds,
+    pub evidence: ClaimEvidence,
 }
 
 /// The hypothesis that a [`Claim`] evaluates.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
 pub enum ClaimKind {
-    /// The mean latency at different quorums.
-    MeanLatency,
+    LatencyRises,
+    LatencyExtremes,
     Tails,
     InconsistentBelowN,
     ConsistentAtN,
@@ -51,14 +48,14 @@ pub enum ClaimKind {
 }
 
 /// The numbers behind a [`Claim`].
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Evidence"))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub enum Evidence {
+pub enum ClaimEvidence {
     /// Differences of mean latency between quorums.
     Steps {
         /// The differences that were evaluated.
-        steps: Vec<Step>,
+        steps: Vec<LatencyStep>,
     },
     /// The ratio of median to tail latency.
     Tails {
@@ -68,7 +65,7 @@ pub enum Evidence {
     /// The number of divergent follower values.
     Divergence {
         /// The runs that were evaluated, sorted by quorum.
-        runs: Vec<Divergence>,
+        runs: Vec<QuorumDivergence>,
     },
     /// Counterexamples to a guarantee.
     Counterexamples {
@@ -78,9 +75,9 @@ pub enum Evidence {
 }
 
 /// The difference in mean latency between two quorums, over all acknowledged writes of all rounds.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Step"))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Step {
+pub struct LatencyStep {
     /// The lower W.
     pub from: u32,
     /// The higher W.
@@ -125,9 +122,9 @@ pub struct TailShape {
 }
 
 /// The divergence observed in all rounds of one quorum, and whether convergence was guaranteed.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Divergence"))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Divergence {
+pub struct QuorumDivergence {
     /// W.
     pub quorum: u32,
     /// The run's consistency verdict.
@@ -172,7 +169,7 @@ pub enum Counterexample {
         order: ReplicationOrder,
         /// The run at W = N.
         #[serde(flatten)]
-        run: Divergence,
+        run: QuorumDivergence,
     },
     /// Convergence is guaranteed at a W below N.
     ConsistentBelowN {
@@ -187,12 +184,26 @@ pub enum Counterexample {
     },
 }
 
-/// Formats a time like the summary table: `187 ms`, `33.4 ms` or `-0.25 ms`.
-pub(super) fn duration(ms: f64) -> String {
-    format!("{}{}", if ms <= -0.005 { "-" } else { "" }, in_three_digits(ms.abs()))
+impl Claim {
+    /// Whether the hypothesis held in all of these runs, which does not yet confirm it.
+    pub fn was_observed(&self) -> bool {
+        match &self.evidence {
+            ClaimEvidence::Steps { steps } => {
+                let (Some(first), Some(last)) = (steps.first(), steps.last()) else { return false };
+                // Consecutive steps describe a trend, which only its ends decide. Otherwise, they compare the extremes.
+                let is_trend = steps.is_sorted_by(|a, b| a.to == b.from);
+                last.to_mean_ms > first.from_mean_ms && (is_trend || steps.iter().all(|step| step.rise.value_ms >= 0.0))
+            }
+            ClaimEvidence::Tails { shapes } => {
+                matches!(shapes.as_slice(), [low, high] if tail_narrows(low.median_to_p95, high.median_to_p95))
+            }
+            ClaimEvidence::Divergence { runs } => !runs.is_empty() && runs.iter().all(|run| run.held == Some(true)),
+            ClaimEvidence::Counterexamples { .. } => false,
+        }
+    }
 }
 
-/// Formats quorums, e.g. "W = 1, 2 and 4".
-pub(super) fn quorum_list(quorums: &[u32]) -> String {
-    if quorums.is_empty() { "no W".to_owned() } else { format!("W = {}", labctl_text::listed(quorums)) }
+/// Whether the median is noticeably closer to p95 at a higher W. The arguments are the median's shares of p95.
+pub fn tail_narrows(share_at_low: f64, share_at_high: f64) -> bool {
+    share_at_high >= share_at_low + MIN_TAIL_CHANGE
 }

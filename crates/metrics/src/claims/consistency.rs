@@ -1,18 +1,18 @@
 //! Claims about consistency. A verdict requires a mechanism or a counterexample, because a single run can converge by
 //! chance.
 
-use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
-use super::claim::{Claim, ClaimKind, Counterexample, Divergence, Evidence, duration, quorum_list};
+use super::claim::ClaimFinding::{Confirmed, NotTestable, Refuted};
+use super::claim::{Claim, ClaimEvidence, ClaimKind, Counterexample, QuorumDivergence};
+use super::grounds::{Grounds, MatchDoubt, OrderingCost, QuorumOutcome};
 use crate::consistency::{Mechanism, Verdict};
 use crate::figures::ExperimentFigures;
 use crate::findings::{Convergence, ConvergenceState, FullQuorumVerdict};
 use crate::loss::failover::keeps_order;
 use crate::prediction::theory::Prediction;
 use crate::rounds::AllRounds;
-use crate::run::RunAnalysis;
-use labctl_core::model::{LinkOrder, Quorum};
+use labctl_core::model::LinkOrder;
 
-impl Divergence {
+impl QuorumDivergence {
     /// `expected` is the verdict that the claim predicts.
     fn new(finding: &Convergence, expected: Verdict) -> Self {
         let verdict = finding.verdict();
@@ -33,49 +33,34 @@ impl Divergence {
     }
 }
 
-fn evidence(findings: &[&Convergence], expected: Verdict) -> Evidence {
-    Evidence::Divergence { runs: findings.iter().map(|finding| Divergence::new(finding, expected)).collect() }
+fn evidence(findings: &[&Convergence], expected: Verdict) -> ClaimEvidence {
+    ClaimEvidence::Divergence {
+        runs: findings.iter().map(|finding| QuorumDivergence::new(finding, expected)).collect(),
+    }
 }
 
 fn quorums(findings: &[&Convergence], condition: impl Fn(&Convergence) -> bool) -> Vec<u32> {
     findings.iter().filter(|finding| condition(finding)).map(|finding| finding.quorum).collect()
 }
 
-/// Describes a finding in a sentence that follows "At W = 1, ".
-fn outcome(finding: &Convergence) -> String {
-    if finding.state == ConvergenceState::Unknown {
-        return "the final state of the followers is unknown.".to_owned();
-    }
-    if finding.state == ConvergenceState::Diverged {
-        return match finding.compared {
-            1 => "the only follower value diverged.".to_owned(),
-            compared => format!("{} of {compared} follower values diverged.", finding.divergent),
-        };
-    }
-    let followers = if finding.absent.is_empty() { "every follower" } else { "every follower that could be read" };
-    if let Some(mechanism) = finding.guarantee() {
-        let reason = mechanism.reason();
-        return format!(
-            "{followers} matched the leader. This is guaranteed once every message has arrived, because {reason}."
-        );
-    }
-    let doubt = match finding.overwritten {
-        Some(1) => "an older write temporarily replaced a newer one on a follower".to_owned(),
-        Some(many @ 2..) => format!("older writes temporarily replaced {many} newer ones on a follower"),
-        _ if finding.diverges_in_simulation() => "simulated runs with other delays diverged".to_owned(),
-        _ if finding.allows_race => "only timing kept an older write from overwriting a newer one".to_owned(),
-        _ => "that does not establish a guarantee".to_owned(),
+fn outcome(finding: &Convergence) -> QuorumOutcome {
+    let overwritten = finding.overwritten.unwrap_or(0);
+    let doubt = if overwritten > 0 {
+        MatchDoubt::Overwritten
+    } else if finding.diverges_in_simulation() {
+        MatchDoubt::SimulationDiverged
+    } else if finding.allows_race {
+        MatchDoubt::RacePossible
+    } else {
+        MatchDoubt::NoMechanism
     };
-    format!("{followers} matched the leader, but {doubt}.")
-}
-
-/// Describes the findings. Consecutive quorums with the same outcome share a sentence.
-fn describe(findings: &[&Convergence]) -> String {
-    let mut sentences = Vec::new();
-    for group in findings.chunk_by(|a, b| outcome(a) == outcome(b)) {
-        sentences.push(format!("At {}, {}", quorum_list(&quorums(group, |_| true)), outcome(group[0])));
+    match finding.guarantee() {
+        Some(mechanism) => QuorumOutcome::Guaranteed { mechanism },
+        None if finding.has_matched() => {
+            QuorumOutcome::Matched { is_partial: !finding.absent.is_empty(), doubt, overwritten }
+        }
+        None => QuorumOutcome::Unknown,
     }
-    sentences.join(" ")
 }
 
 /// The mechanism that guarantees convergence at some of these quorums, unless followers can diverge at another.
@@ -89,43 +74,33 @@ fn guarantee_among(findings: &[&Convergence]) -> Option<(Mechanism, Vec<u32>)> {
 
 pub(super) fn inconsistent_below_n(below_n: &[&Convergence]) -> Claim {
     let diverged = quorums(below_n, |finding| finding.state == ConvergenceState::Diverged);
-    let (finding, sentence) = if below_n.is_empty() {
-        (NotTestable, "No W below N was run.".to_owned())
-    } else if !diverged.is_empty() {
-        (Confirmed, format!("Followers diverged at {}.", quorum_list(&diverged)))
-    } else if below_n.iter().any(|finding| finding.can_diverge()) {
-        (Confirmed, describe(below_n))
+    let finding = if below_n.iter().any(|finding| finding.can_diverge()) {
+        Confirmed
     } else if guarantee_among(below_n).is_some() {
-        (Refuted, describe(below_n))
+        Refuted
     } else {
-        (NotTestable, describe(below_n))
+        NotTestable
     };
-    let statement = "Followers are inconsistent for W < N: they are not guaranteed to converge";
-    Claim {
-        kind: ClaimKind::InconsistentBelowN,
-        statement,
-        finding,
-        sentence,
-        evidence: evidence(below_n, Verdict::Inconsistent),
-    }
+    let grounds = if below_n.is_empty() {
+        Grounds::MissingQuorums
+    } else if diverged.is_empty() {
+        let groups = below_n.chunk_by(|a, b| outcome(a) == outcome(b));
+        Grounds::NoneDiverged { outcomes: groups.map(|group| (quorums(group, |_| true), outcome(group[0]))).collect() }
+    } else {
+        Grounds::Diverged { quorums: diverged }
+    };
+    Claim { kind: ClaimKind::InconsistentBelowN, finding, grounds, evidence: evidence(below_n, Verdict::Inconsistent) }
 }
 
-pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Convergence>, followers: u32) -> Claim {
+pub(super) fn consistent_at_n(verdict: FullQuorumVerdict, at_n: Option<&Convergence>) -> Claim {
     let finding = match verdict.is_guaranteed() {
         Some(true) => Confirmed,
         // A race at another W is no counterexample, because a leader that locks each key prevents the race only at W = N.
         Some(false) if at_n.is_some_and(Convergence::can_diverge) => Refuted,
         _ => NotTestable,
     };
-    let sentence = at_n.map_or_else(|| format!("There are no results at W = {followers}."), |at_n| describe(&[at_n]));
-    let statement = "Followers are consistent at W = N: they are guaranteed to converge";
-    Claim {
-        kind: ClaimKind::ConsistentAtN,
-        statement,
-        finding,
-        sentence,
-        evidence: evidence(at_n.as_slice(), Verdict::Consistent),
-    }
+    let evidence = evidence(at_n.as_slice(), Verdict::Consistent);
+    Claim { kind: ClaimKind::ConsistentAtN, finding, grounds: Grounds::FullQuorum, evidence }
 }
 
 /// "Only when" claims that W = N is necessary, so only a guarantee at a smaller W refutes it. The evidence also lists
@@ -145,34 +120,20 @@ pub(super) fn guaranteed_only_at_n(
     let unsafe_quorums = quorums(below_n, Convergence::can_diverge);
     let is_necessary =
         !unsafe_quorums.is_empty() && (1..experiment.first.followers()).all(|quorum| unsafe_quorums.contains(&quorum));
-    let (finding, sentence) = match refutation {
+    let (finding, grounds) = match refutation {
         Some(Counterexample::ConsistentBelowN { experiment: name, mechanism, quorums, .. }) => {
-            let place = if *name == experiment.first.name {
-                "this experiment".to_owned()
-            } else {
-                format!("the experiment `{name}`")
-            };
-            let smallest = quorums.first().copied().unwrap_or_default();
-            let reason = mechanism.reason();
-            (Refuted, format!("W = N is not necessary: in {place}, even W = {smallest} is enough, since {reason}."))
+            let experiment = if *name == experiment.first.name { None } else { Some(name.clone()) };
+            let quorum = quorums.first().copied().unwrap_or_default();
+            (Refuted, Grounds::EnoughBelowN { experiment, quorum, mechanism: *mechanism })
         }
-        _ if is_necessary => (
-            Confirmed,
-            format!(
-                "With this configuration, followers can diverge at {}, so no W below N is enough. This does not mean \
-                 that W = N is enough.",
-                quorum_list(&unsafe_quorums)
-            ),
-        ),
-        _ => (NotTestable, "These runs do not establish whether a W below N is enough.".to_owned()),
+        _ if is_necessary => (Confirmed, Grounds::NoneEnough { quorums: unsafe_quorums }),
+        _ => (NotTestable, Grounds::NeitherShown),
     };
-    let statement = "Consistency is guaranteed only when W = N";
     Claim {
         kind: ClaimKind::GuaranteedOnlyAtN,
-        statement,
         finding,
-        sentence,
-        evidence: Evidence::Counterexamples { examples },
+        grounds,
+        evidence: ClaimEvidence::Counterexamples { examples },
     }
 }
 
@@ -185,7 +146,7 @@ fn diverged_at_n(experiment: &AllRounds<'_>) -> Option<Counterexample> {
         experiment: name.clone(),
         pacing: config.workload.pacing,
         order: config.network.order,
-        run: Divergence::new(at_n, Verdict::Consistent),
+        run: QuorumDivergence::new(at_n, Verdict::Consistent),
     })
 }
 
@@ -203,80 +164,41 @@ pub(super) fn never_diverge(experiment: &ExperimentFigures, findings: &[Converge
         return None;
     }
     let findings: Vec<&Convergence> = findings.iter().collect();
-    let (finding, sentence) = evaluate_ordered(&findings);
-    let sentence = format!("{sentence}{}", cost_of_order(experiment));
-    let statement = "With ordered links, followers converge at any W unless a message is lost, at the cost of \
-     head-of-line blocking";
-    Some(Claim {
-        kind: ClaimKind::OrderedLinks,
-        statement,
-        finding,
-        sentence,
-        evidence: evidence(&findings, Verdict::Consistent),
-    })
+    let ordered_links = Some(Mechanism::OrderedLinks);
+    let diverged =
+        quorums(&findings, |found| found.mechanism == ordered_links && found.state == ConvergenceState::Diverged);
+    let guaranteed = quorums(&findings, |found| found.guarantee() == ordered_links);
+    let untested = quorums(&findings, |found| found.guarantee() != ordered_links);
+    let finding = if !diverged.is_empty() {
+        Refuted
+    } else if untested.is_empty() {
+        Confirmed
+    } else {
+        NotTestable
+    };
+    let costs = ordering_costs(experiment);
+    let is_free = !costs.is_empty() && costs.iter().all(|cost| cost.ordered_ms == cost.independent_ms);
+    let grounds = Grounds::Ordered { diverged, guaranteed, untested, costs, is_free };
+    Some(Claim { kind: ClaimKind::OrderedLinks, finding, grounds, evidence: evidence(&findings, Verdict::Consistent) })
 }
 
-fn evaluate_ordered(findings: &[&Convergence]) -> (ClaimFinding, String) {
-    const ORDERED: Option<Mechanism> = Some(Mechanism::OrderedLinks);
-    let diverged = quorums(findings, |found| found.mechanism == ORDERED && found.state == ConvergenceState::Diverged);
-    if !diverged.is_empty() {
-        return (
-            Refuted,
-            format!("At {}, followers diverged, although every message arrived.", quorum_list(&diverged)),
-        );
-    }
-    let guaranteed = quorums(findings, |found| found.guarantee() == ORDERED);
-    let others = quorums(findings, |found| found.guarantee() != ORDERED);
-    if guaranteed.is_empty() {
-        return (
-            NotTestable,
-            "No quorum shows the effect of ordering alone: messages may have been lost, or followers check versions."
-                .to_owned(),
-        );
-    }
-    let reason = Mechanism::OrderedLinks.reason();
-    let guarantee_text =
-        format!("At {}, every follower matched the leader, because {reason}.", quorum_list(&guaranteed));
-    if others.is_empty() {
-        return (Confirmed, guarantee_text);
-    }
-    let rest = quorum_list(&others);
-    (
-        NotTestable,
-        format!(
-            "{guarantee_text} At {rest}, the claim could not be tested: either some messages are not known to \
-             have arrived, or followers use version checks."
-        ),
-    )
-}
-
-/// Compares predicted latency over ordered and independent links at the lowest and highest W. The result starts with a
-/// space so that it can be appended to a sentence.
-fn cost_of_order(experiment: &ExperimentFigures) -> String {
+fn ordering_costs(experiment: &ExperimentFigures) -> Vec<OrderingCost> {
+    let mut costs = Vec::new();
     // Both predictions omit the writes that time out, so they would cover different writes.
     if !keeps_order(&experiment.config) {
-        return String::new();
+        return costs;
     }
-    let mut independent = experiment.config.clone();
-    independent.network.link = Some(LinkOrder::Independent);
-    let compare = |run: &RunAnalysis| {
-        let quorum = Quorum::try_from(i64::from(run.quorum)).ok()?;
-        let unordered = Prediction::new(&independent, quorum).ok()?.mean_ms();
-        Some((quorum, run.latency.predicted?.mean_ms, unordered))
-    };
-    let compared: Vec<_> = experiment.runs.iter().filter(|run| run.quorum > 0).filter_map(compare).collect();
-    if !compared.is_empty() && compared.iter().all(|(_, ordered, unordered)| ordered == unordered) {
-        return " The model predicts no latency cost from ordering, because each link's delay is constant.".to_owned();
+    let mut config = experiment.config.clone();
+    config.network.link = Some(LinkOrder::Independent);
+    for run in experiment.runs.iter().filter(|run| run.quorum > 0) {
+        if let (Some(ordered), Ok(independent)) = (run.latency.predicted, Prediction::new(&config, run.manifest.quorum))
+        {
+            costs.push(OrderingCost {
+                quorum: run.quorum,
+                ordered_ms: ordered.mean_ms,
+                independent_ms: independent.mean_ms(),
+            });
+        }
     }
-    let ends = compared.first().into_iter().chain(compared.last().filter(|_| compared.len() > 1));
-    let ends = ends.map(|(quorum, ordered, unordered)| {
-        format!("{} instead of {} at W = {quorum}", duration(*ordered), duration(*unordered))
-    });
-    let ends = ends.collect::<Vec<String>>().join(" and ");
-    if ends.is_empty() {
-        return ends;
-    }
-    format!(
-        " With ordering, the model predicts a mean latency of {ends}, because a delayed message blocks those behind it."
-    )
+    costs
 }

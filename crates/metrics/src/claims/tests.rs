@@ -1,9 +1,8 @@
-use super::claim::quorum_list;
 use super::*;
-use crate::ExperimentFigures;
 use crate::consistency::Verdict;
 use crate::faults::FaultFigures;
 use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader};
+use crate::{Correlation, Direction, ExperimentFigures, Mechanism};
 use labctl_core::config::{Experiment, Pacing};
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, ReplicationOrder, uniform_ms};
@@ -62,11 +61,7 @@ fn the_lab_confirms_the_latency_claims_and_refutes_the_consistency_guarantee() {
 fn a_barrier_makes_w_n_consistent() {
     let claims = claims(&barrier(), &[]);
     assert_eq!(claims[AT_N].finding, ClaimFinding::Confirmed);
-    assert_eq!(
-        claims[AT_N].sentence,
-        "At W = 5, every follower matched the leader. This is guaranteed once every message has arrived, \
-         because each write to a key starts only after the previous one has reached every follower."
-    );
+    assert_eq!(runs_of(&claims[AT_N])[0].mechanism, Some(Mechanism::NoOverlap));
     assert_eq!(claims[GUARANTEE].finding, ClaimFinding::Confirmed);
 }
 
@@ -91,7 +86,9 @@ fn no_verdict_on_consistency_depends_on_the_seed() {
     let found = |configure: fn(&mut Experiment)| -> Vec<(Vec<ClaimFinding>, Option<bool>)> {
         let evaluate = |seed| {
             let claims = claims(&with_seed(seed, configure), &[]);
-            let Evidence::Divergence { runs } = &claims[AT_N].evidence else { panic!("{:?}", claims[AT_N].evidence) };
+            let ClaimEvidence::Divergence { runs } = &claims[AT_N].evidence else {
+                panic!("{:?}", claims[AT_N].evidence)
+            };
             (claims[BELOW_N..].iter().map(|claim| claim.finding).collect(), runs[0].held)
         };
         (0..seeds).map(evaluate).collect()
@@ -125,16 +122,13 @@ fn a_single_consistent_run_of_an_unknown_design_is_inconclusive() {
     matched.runs.iter_mut().for_each(|run| run.convergence.allows_race = false);
     let found = claims(&matched, &[]);
     assert_eq!(found[BELOW_N..].iter().map(|claim| claim.finding).collect::<Vec<_>>(), [ClaimFinding::NotTestable; 3]);
-    assert!(found[AT_N].sentence.ends_with("that does not establish a guarantee."), "{}", found[AT_N].sentence);
+    let unproven = QuorumOutcome::Matched { is_partial: false, doubt: MatchDoubt::NoMechanism, overwritten: 0 };
+    assert_eq!(found[BELOW_N].grounds, Grounds::NoneDiverged { outcomes: vec![(vec![4], unproven)] });
     // Even a temporary overwrite by an older write refutes the claim.
     matched.runs[1].convergence.overwritten = Some(3);
     let found = claims(&matched, &[]);
     assert_eq!(found[AT_N].finding, ClaimFinding::Refuted);
-    assert!(
-        found[AT_N].sentence.contains("older writes temporarily replaced 3 newer ones"),
-        "{}",
-        found[AT_N].sentence
-    );
+    assert_eq!(runs_of(&found[AT_N])[0].replaced, Some(3));
 }
 
 #[test]
@@ -147,7 +141,7 @@ fn divergence_at_w_n_refutes_the_guarantee() {
     );
     let claims = claims(&lossy, &[]);
     assert_eq!(claims[AT_N].finding, ClaimFinding::Refuted);
-    assert_eq!(claims[AT_N].sentence, "At W = 5, 10 of 50 follower values diverged.");
+    assert_eq!((runs_of(&claims[AT_N])[0].diverged, runs_of(&claims[AT_N])[0].pairs), (10, 50));
 }
 
 #[test]
@@ -155,12 +149,13 @@ fn only_a_guarantee_below_n_refutes_that_w_n_is_necessary() {
     assert_eq!(claims(&barrier(), &[quorum()])[GUARANTEE].finding, ClaimFinding::Confirmed);
     let claim = &claims(&barrier(), &[quorum(), versioned()])[GUARANTEE];
     assert_eq!(claim.finding, ClaimFinding::Refuted);
-    let Evidence::Counterexamples { examples } = &claim.evidence else { panic!("{:?}", claim.evidence) };
+    let ClaimEvidence::Counterexamples { examples } = &claim.evidence else { panic!("{:?}", claim.evidence) };
     let [Counterexample::DivergedAtN { .. }, Counterexample::ConsistentBelowN { quorums, .. }] = &examples[..] else {
         panic!("{examples:?}")
     };
     assert_eq!(quorums, &[1, 2, 3, 4]);
-    assert!(claim.sentence.contains("the experiment `versioned`, even W = 1 is enough"), "{}", claim.sentence);
+    let experiment = "versioned".parse().ok();
+    assert_eq!(claim.grounds, Grounds::EnoughBelowN { experiment, quorum: 1, mechanism: Mechanism::Versions });
 }
 
 #[test]
@@ -168,7 +163,7 @@ fn one_counterexample_confirms_that_convergence_is_not_guaranteed() {
     let mut lab = quorum();
     lab.runs[1..].iter_mut().for_each(make_lucky);
     let claim = &claims(&lab, &[])[BELOW_N];
-    assert_eq!((claim.finding, claim.sentence.as_str()), (ClaimFinding::Confirmed, "Followers diverged at W = 1."));
+    assert_eq!((claim.finding, &claim.grounds), (ClaimFinding::Confirmed, &Grounds::Diverged { quorums: vec![1] }));
 }
 
 #[test]
@@ -177,19 +172,16 @@ fn accidental_consistency_is_reported_as_not_guaranteed() {
         .map(|seed| with_seed(seed, |_| {}))
         .find(|lab| lab.at(5).is_some_and(|run| run.consistency.verdict == Verdict::Consistent))
         .unwrap();
-    let sentence = &claims(&lucky, &[])[AT_N].sentence;
-    assert!(sentence.contains("matched the leader, but older writes temporarily replaced"), "{sentence}");
+    let claim = &claims(&lucky, &[])[AT_N];
+    assert!(claim.finding == ClaimFinding::Refuted && claim.was_observed() && runs_of(claim)[0].replaced > Some(0));
 }
 
 #[test]
 fn version_order_refutes_that_a_small_w_must_diverge() {
     let claim = &claims(&versioned(), &[])[BELOW_N];
     assert_eq!(claim.finding, ClaimFinding::Refuted);
-    assert_eq!(
-        claim.sentence,
-        "At W = 1, 2, 3 and 4, every follower matched the leader. This is guaranteed once every message has arrived, \
-         because followers keep the newest version regardless of arrival order."
-    );
+    let outcomes = vec![(vec![1, 2, 3, 4], QuorumOutcome::Guaranteed { mechanism: Mechanism::Versions })];
+    assert_eq!(claim.grounds, Grounds::NoneDiverged { outcomes });
 }
 
 #[test]
@@ -197,7 +189,7 @@ fn a_leader_that_waits_for_everyone_refutes_that_latency_rises() {
     let flat = lab("quorum", 1..=5, |_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[4]));
     let claims = claims(&flat, &[]);
     assert_eq!((claims[RISES].finding, claims[EXTREMES].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
-    assert!(claims[RISES].sentence.starts_with("From W = 1 to W = 5, the mean did not change."));
+    assert_eq!(whole_change(&claims[RISES]).direction, Direction::Equal);
 }
 
 #[test]
@@ -256,23 +248,16 @@ fn a_quorum_at_which_most_writes_failed_is_excluded_from_the_trend() {
     let mut runs: Vec<RunData> = [1, 3, 5].map(|w| RunBuilder::new(w).load(right_leader).build()).into();
     runs[2].writes[1..].iter_mut().for_each(|write| write.outcome = labctl_core::data::WriteOutcome::Failed);
     let found = claims(&figures(&runs), &[]);
-    let sentence = &found[RISES].sentence;
-    assert!(sentence.starts_with("From W = 1 to W = 3, the mean rose by "), "{sentence}");
-    assert!(sentence.ends_with("Latency at W = 5 is excluded because most writes failed."), "{sentence}");
+    let change = whole_change(&found[RISES]);
+    assert_eq!((change.from, change.to, change.direction), (1, 3, Direction::Rise));
     assert_eq!(found[EXTREMES].finding, ClaimFinding::NotTestable);
-}
-
-#[test]
-fn formats_quorum_lists() {
-    let listed: Vec<String> = [&[][..], &[3], &[1, 2], &[0, 1, 4]].map(quorum_list).into();
-    assert_eq!(listed, ["no W", "W = 3", "W = 1 and 2", "W = 0, 1 and 4"]);
 }
 
 #[test]
 fn steps_use_paired_writes() {
     let lab = quorum();
     let claims = claims(&lab, &[]);
-    let Evidence::Steps { steps } = &claims[RISES].evidence else { panic!("{claims:?}") };
+    let ClaimEvidence::Steps { steps } = &claims[RISES].evidence else { panic!("{claims:?}") };
     for (step, pair) in steps.iter().zip(lab.steps()) {
         let mean = pair.mean.unwrap();
         assert!(step.is_paired && !step.is_dependent);
@@ -290,25 +275,20 @@ fn correlated_latencies_are_inconclusive() {
     lab.runs[1].latency.dependence.is_dependent = true;
     let found = claims(&lab, &[]);
     assert_eq!((found[RISES].finding, found[TAILS].finding), (ClaimFinding::NotTestable, ClaimFinding::NotTestable));
-    assert!(found[RISES].sentence.contains("requires independent rounds"), "{}", found[RISES].sentence);
+    assert_eq!(whole_change(&found[RISES]).direction, Direction::Unknown);
 }
 
 #[test]
 fn correlation_is_attributed_to_load_only_when_saturated() {
     let mut lab = quorum();
     lab.runs[4].latency.dependence.is_dependent = true;
-    let mentions = |lab: &ExperimentFigures, with: &str| {
-        for claim in &claims(lab, &[])[EXTREMES..=TAILS] {
-            assert!(claim.sentence.contains(with), "{}", claim.sentence);
-        }
-    };
-    mentions(&lab, "The latencies of consecutive writes are correlated");
+    assert_correlation(&lab, Correlation::Consecutive);
     let figures =
         FaultFigures { quorum: 5, periods: Vec::new(), met: 40, missed: 0, returned: Vec::new(), leader_loss: None };
     lab.runs[4].faults = Some(crate::FaultReport { figures, writes: Vec::new() });
-    mentions(&lab, "The latencies of consecutive writes are correlated");
+    assert_correlation(&lab, Correlation::Consecutive);
     lab.runs[4].load.as_mut().unwrap().is_saturated = Some(true);
-    mentions(&lab, "Under this load");
+    assert_correlation(&lab, Correlation::Queueing);
     let driver = lab.runs[4].load.as_mut().unwrap();
     driver.driver = Some(crate::DriverCost {
         cpu_us_per_write: 9.0,
@@ -317,16 +297,36 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
         machine_busy: Some(0.9),
         is_machine_saturated: Some(true),
     });
-    mentions(&lab, "Under this load");
+    assert_correlation(&lab, Correlation::Queueing);
     lab.runs[4].overhead.figures.share_of_latency = Some(0.2);
-    assert!(claims(&lab, &[])[TAILS].sentence.contains("The machine's CPUs were saturated"));
+    assert_correlation(&lab, Correlation::BusyMachine);
+}
+
+#[track_caller]
+fn assert_correlation(lab: &ExperimentFigures, expected: Correlation) {
+    let found = claims(lab, &[]);
+    assert_eq!(whole_change(&found[EXTREMES]).correlation, Some(expected));
+    assert_eq!(
+        found[TAILS].grounds,
+        Grounds::Tails { obstacle: Some(TailObstacle::Correlated), correlation: Some(expected) }
+    );
+}
+
+fn whole_change(claim: &Claim) -> crate::LatencyChange {
+    let Grounds::Changes { changes, .. } = &claim.grounds else { panic!("{claim:?}") };
+    changes[0]
+}
+
+fn runs_of(claim: &Claim) -> &[QuorumDivergence] {
+    let ClaimEvidence::Divergence { runs } = &claim.evidence else { panic!("{claim:?}") };
+    runs
 }
 
 #[test]
 fn unbounded_intervals_are_reported_as_too_few_samples() {
     let few = |config: &mut Experiment| config.workload.writes = 40.try_into().unwrap();
-    let sentence = &claims(&lab("quorum", 1..=5, few, right_leader), &[])[TAILS].sentence;
-    assert!(sentence.ends_with("There are too few writes for a confidence interval of p95."), "{sentence}");
+    let grounds = &claims(&lab("quorum", 1..=5, few, right_leader), &[])[TAILS].grounds;
+    assert_eq!(*grounds, Grounds::Tails { obstacle: Some(TailObstacle::TooFewWrites), correlation: None });
 }
 
 #[test]
@@ -341,19 +341,15 @@ fn the_ordering_claim_is_refuted_by_divergence_but_not_by_message_loss() {
     assert_eq!(claim(&versioned()), None);
     let kept = claim(&lab("ordered", 1..=5, same, right_leader)).unwrap();
     assert_eq!(kept.finding, ClaimFinding::Confirmed);
-    assert_eq!(
-        kept.sentence,
-        "At W = 1, 2, 3, 4 and 5, every follower matched the leader, because links deliver writes in \
-         order. The model predicts no latency cost from ordering, because each link's delay is constant."
-    );
+    std::assert_matches!(&kept.grounds, Grounds::Ordered { guaranteed, is_free: true, .. } if guaranteed.len() == 5);
     // The fixture delays each message independently, which violates the configured link order.
     let broken = claim(&lab("ordered", 1..=5, ordered, right_leader)).unwrap();
-    assert_eq!(broken.finding, ClaimFinding::Refuted, "{}", broken.sentence);
-    assert!(broken.sentence.contains("diverged, although every message arrived."), "{}", broken.sentence);
+    assert_eq!(broken.finding, ClaimFinding::Refuted);
+    std::assert_matches!(&broken.grounds, Grounds::Ordered { diverged, is_free: false, .. } if !diverged.is_empty());
     let mut run = RunBuilder::new(1).configure(same).load(right_leader).build();
     run.replication.edit()[7].outcome = labctl_core::data::ReplicationOutcome::Timeout;
     let lost = claim(&figures(&[run])).unwrap();
-    assert_eq!(lost.finding, ClaimFinding::NotTestable, "{}", lost.sentence);
+    assert_eq!(lost.finding, ClaimFinding::NotTestable);
 }
 
 #[test]

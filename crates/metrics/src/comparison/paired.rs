@@ -94,6 +94,13 @@ impl Pairable {
         }
     }
 
+    /// Appends a later round. Its writes are renumbered from `first_write`, so that each is paired within its round.
+    pub(crate) fn append(&mut self, round: &Self, first_write: u64) {
+        for row in round.writes.iter() {
+            self.writes.push(PairableWrite { write: WriteId::new(row.write.get().saturating_add(first_write)), ..row });
+        }
+    }
+
     fn by_number(&self) -> impl Fn(WriteId) -> Option<PairableWrite> {
         let index = RowIndex::new(self.writes.len(), self.writes.iter().map(|row| row.write.get()));
         move |write| Some(self.writes.at(index.get(write.get())?))

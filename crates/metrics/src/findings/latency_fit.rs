@@ -83,7 +83,7 @@ pub struct ThroughputLimit {
 }
 
 /// The measurement at one W.
-struct Point<'a> {
+struct MeasuredMean<'a> {
     latency: &'a PooledLatency,
     predicted: PredictedFigures,
     sampling_error_ms: f64,
@@ -91,7 +91,7 @@ struct Point<'a> {
     has_failures: bool,
 }
 
-impl<'a> Point<'a> {
+impl<'a> MeasuredMean<'a> {
     fn new(latency: &'a PooledLatency, runs: &[&RunAnalysis]) -> Option<Self> {
         let rounds: Vec<&&RunAnalysis> = runs.iter().filter(|run| run.quorum == latency.quorum).collect();
         // A small sample that misses the tail underestimates its own variance.
@@ -120,20 +120,20 @@ impl<'a> Point<'a> {
 }
 
 /// The measurements in order of W.
-struct Curve<'a> {
-    points: &'a [Point<'a>],
-    first: &'a Point<'a>,
-    last: &'a Point<'a>,
+struct LatencyCurve<'a> {
+    points: &'a [MeasuredMean<'a>],
+    first: &'a MeasuredMean<'a>,
+    last: &'a MeasuredMean<'a>,
     /// The slack at a W at which the machine was busy.
     busy_slack: f64,
 }
 
-impl Curve<'_> {
+impl LatencyCurve<'_> {
     fn predicted_rise_ms(&self) -> f64 {
         self.last.predicted.mean_ms - self.first.predicted.mean_ms
     }
 
-    fn tolerance_ms(&self, point: &Point<'_>) -> f64 {
+    fn tolerance_ms(&self, point: &MeasuredMean<'_>) -> f64 {
         let step_ms =
             self.predicted_rise_ms() / f64::from((self.last.latency.quorum - self.first.latency.quorum).max(1));
         let slack = if point.is_busy { self.busy_slack } else { QUIET_SLACK };
@@ -141,12 +141,16 @@ impl Curve<'_> {
     }
 
     /// The smallest non-negative constant with which `model` predicts every mean, if there is one.
-    fn constant_ms(&self, model: impl Fn(&Point<'_>) -> Option<f64>) -> Option<f64> {
+    fn constant_ms(&self, model: impl Fn(&MeasuredMean<'_>) -> Option<f64>) -> Option<f64> {
         self.constants_ms(self.points, model).map(|(low_ms, _)| low_ms)
     }
 
     /// The range of non-negative constants with which `model` predicts the means of `points`.
-    fn constants_ms(&self, points: &[Point<'_>], model: impl Fn(&Point<'_>) -> Option<f64>) -> Option<(f64, f64)> {
+    fn constants_ms(
+        &self,
+        points: &[MeasuredMean<'_>],
+        model: impl Fn(&MeasuredMean<'_>) -> Option<f64>,
+    ) -> Option<(f64, f64)> {
         let (mut low_ms, mut high_ms) = (0.0_f64, f64::INFINITY);
         for point in points {
             let excess_ms = point.latency.mean.value_ms - model(point)?;
@@ -200,14 +204,14 @@ impl Curve<'_> {
         }
     }
 
-    fn is_too_fast(&self, point: &Point<'_>) -> bool {
+    fn is_too_fast(&self, point: &MeasuredMean<'_>) -> bool {
         point.excess_ms() < -self.tolerance_ms(point)
     }
 
     /// Load adds the most where writes are fastest, or adds irregular amounts. It does not grow steadily with W.
     fn fits_busy_machine(&self) -> bool {
         let slowest = self.points.iter().max_by(|a, b| a.excess_ms().total_cmp(&b.excess_ms()));
-        let grows = self.points.len() > 2 && self.points.is_sorted_by_key(Point::excess_ms);
+        let grows = self.points.len() > 2 && self.points.is_sorted_by_key(MeasuredMean::excess_ms);
         slowest.is_some_and(|point| point.is_busy) && !grows
     }
 
@@ -304,9 +308,10 @@ impl LatencyFit {
             return None;
         }
         let tested = latencies.iter().filter(|latency| latency.quorum > 0 && latency.mean.n >= MIN_WRITES_FOR_TREND);
-        let points: Vec<Point<'_>> = tested.filter_map(|latency| Point::new(latency, runs)).collect();
-        let curve = Curve { points: &points, first: points.first()?, last: points.last()?, busy_slack: BUSY_SLACK };
-        let strict = Curve { busy_slack: QUIET_SLACK, ..curve };
+        let points: Vec<MeasuredMean<'_>> = tested.filter_map(|latency| MeasuredMean::new(latency, runs)).collect();
+        let curve =
+            LatencyCurve { points: &points, first: points.first()?, last: points.last()?, busy_slack: BUSY_SLACK };
+        let strict = LatencyCurve { busy_slack: QUIET_SLACK, ..curve };
         let ceiling_ms = points
             .iter()
             .rev()

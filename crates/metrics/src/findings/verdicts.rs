@@ -105,11 +105,6 @@ impl FullQuorumVerdict {
         }
     }
 
-    /// Whether there is a counterexample, or a mechanism that accounts for the match.
-    pub const fn is_answered(self) -> bool {
-        !matches!(self, Self::NotShown | Self::NotCompared | Self::NotRun)
-    }
-
     /// Whether the followers had to converge at W = N, for whatever reason. `None` if the runs prove neither answer.
     pub const fn is_guaranteed(self) -> Option<bool> {
         match self {

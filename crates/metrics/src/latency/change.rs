@@ -1,13 +1,15 @@
 //! Decides whether mean latency differs between two quorums.
 
 use labctl_core::data::Correlation;
+use serde::Serialize;
 
 use super::pooled::{PooledLatency, interval_of_rounds};
 use crate::comparison::paired::Paired;
 use crate::statistics::descriptive::{Difference, Interval};
 
 /// The direction of a [`LatencyChange`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Direction {
     /// Latencies are correlated, and there are too few rounds for a confidence interval.
     Unknown,
@@ -21,7 +23,7 @@ pub enum Direction {
 }
 
 /// The change in mean latency from a lower to a higher quorum.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LatencyChange {
     pub from: u32,
     pub to: u32,
@@ -31,6 +33,8 @@ pub struct LatencyChange {
     pub direction: Direction,
     /// The part of the rise that the delays explain. Present only if a busy machine could explain most of the rise.
     pub explained_ms: Option<f64>,
+    /// Whether the mean rose although there is no confidence interval. Equal delays cannot have raised it.
+    pub rose_without_interval: bool,
     pub(crate) means_ms: [f64; 2],
     pub(crate) has_several_rounds: bool,
     pub(crate) is_paired: bool,
@@ -68,6 +72,9 @@ impl LatencyChange {
             predicted_rise_ms,
             direction,
             explained_ms: None,
+            rose_without_interval: direction == Direction::Unknown
+                && rise.value_ms > 0.0
+                && !is_zero(predicted_rise_ms),
             means_ms: [low.mean.value_ms, high.mean.value_ms],
             has_several_rounds: low.rounds > 1 && high.rounds > 1,
             is_paired: paired.is_some(),
@@ -75,13 +82,8 @@ impl LatencyChange {
         }
     }
 
-    /// Whether the mean rose although there is no confidence interval. Equal delays cannot have raised it.
-    pub fn rose_without_interval(&self) -> bool {
-        self.direction == Direction::Unknown && self.rise.value_ms > 0.0 && !self.has_equal_delays()
-    }
-
     pub(crate) fn has_equal_delays(&self) -> bool {
-        self.predicted_rise_ms.is_some_and(|rise_ms| rise_ms.abs() < 1e-6)
+        is_zero(self.predicted_rise_ms)
     }
 
     /// Does not credit a rise to the quorum if the machine may have been busy and the delays explain less than half of it.
@@ -94,8 +96,13 @@ impl LatencyChange {
         if may_be_load && may_rise && high_ms > 0.0 && self.rise.value_ms > 2.0 * explained_ms {
             self.direction = Direction::Unclear;
             self.explained_ms = Some(explained_ms);
+            self.rose_without_interval = false;
         }
     }
+}
+
+fn is_zero(ms: Option<f64>) -> bool {
+    ms.is_some_and(|ms| ms.abs() < 1e-6)
 }
 
 /// The interval of a difference, from the differences between the rounds that have the same seed.

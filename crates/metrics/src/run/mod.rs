@@ -1,4 +1,8 @@
 //! A run reduced to its results. The raw rows and dumps, which take most of the memory, are not retained.
+//!
+//! An experiment can have hundreds of runs of millions of rows each, so they are read one at a time. Whatever a later step
+//! needs from the rows is computed at that moment, and kept in a [`RunAnalysis`]. This is working state: `summary.json` has
+//! structs of its own in `labctl-report`.
 
 mod analyze;
 pub(crate) mod excerpts;
@@ -30,13 +34,11 @@ use crate::{
 };
 
 /// The results of one run.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "RunReport"))]
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct RunAnalysis {
     /// W.
     pub quorum: u32,
     /// The round number, starting at 1.
-    #[serde(skip)]
     pub round: u32,
     /// The line of `summary.csv`.
     pub summary: Summary,
@@ -47,95 +49,64 @@ pub struct RunAnalysis {
     pub overhead: OverheadReport,
     /// Throughput and writes in flight. `None` if the run took no time.
     pub load: Option<Load>,
-    #[serde(skip)]
     pub distortion: Option<Distortion>,
     /// The comparison of the followers with the leader.
     pub consistency: ConsistencyReport,
     /// The injected faults and their effects.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub faults: Option<FaultReport>,
     /// The result of the failover.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub failover: Option<FailoverFigures>,
     /// Planned faults and recoveries that were skipped because the workload finished first.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults_left_out: Vec<String>,
     /// Lag, staleness and durability, computed from the trace or else from polling. `None` if neither is available.
-    #[serde(flatten)]
     pub arrivals: Option<ArrivalFigures>,
     /// The results of polling the followers, if they were polled.
-    #[serde(rename = "outside", skip_serializing_if = "Option::is_none")]
     pub polling: Option<PollingResults>,
     /// Acknowledged writes that are missing from the final dumps.
     pub survival: Survival,
     /// Timelines of the median and the slowest write. Empty without a trace.
-    #[serde(rename = "lives")]
     pub timelines: Vec<WriteTimeline>,
     /// The model's predictions. Absent if the workload is too large to simulate.
     pub expected: Option<Expected>,
     /// The configuration and environment of the run.
     pub manifest: Manifest,
     /// The writes to plot.
-    #[serde(skip)]
     pub series: WriteSeries,
     /// The input to the leader checks, at [`Depth::Report`].
-    #[serde(skip)]
     pub evidence: Option<LeaderEvidence>,
     /// The evidence that the system cannot provide.
-    #[serde(skip)]
     pub withheld: Vec<Withheld>,
     /// Whether the run has a replication trace.
-    #[serde(skip)]
     pub has_trace: bool,
     /// Whether lag, staleness and durability come from polling instead of a trace.
-    #[serde(skip)]
     pub is_polled: bool,
     /// Whether arrival times were recorded, by a trace or by polling.
-    #[serde(skip)]
     pub has_arrivals: bool,
     /// Whether the run has any final node dump.
-    #[serde(skip)]
     pub has_stores: bool,
     /// An example of divergence caused by reordering, if the trace contains one.
-    #[serde(skip)]
     pub overtaking: Option<Overtaking>,
     /// Whether the links deliver every write, in order.
-    #[serde(skip)]
     pub keeps_order: bool,
     /// Whether promoting the most up-to-date follower is guaranteed to lose nothing, and the data agree.
-    #[serde(skip)]
     pub loses_nothing: bool,
     /// The first error, if every write failed unexpectedly.
-    #[serde(skip)]
     pub nothing_written: Option<NothingWritten>,
     /// Inconsistencies between the run's files. Results that depend on those files are omitted.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub contradictions: Vec<Contradiction>,
     /// The decision on convergence in this round.
-    #[serde(skip)]
     pub convergence: Convergence,
-    #[serde(skip)]
     pub values: FinalValues,
-    #[serde(skip)]
     pub first_writes: Vec<TracedWrite>,
-    #[serde(skip)]
     pub listings: Listings,
-    #[serde(skip)]
     pub reads: Vec<ClientReads>,
-    #[serde(skip)]
     pub(crate) race: Option<Race>,
-    #[serde(skip)]
     pub(crate) failures: WriteFailures,
-    #[serde(skip)]
     pub(crate) spacing: Spacing,
-    #[serde(skip)]
     pub(crate) last_writes: LastWrites,
-    #[serde(skip)]
     pub messages: Messages,
     /// These two grow with the number of writes, so they are released once the runs have been combined.
-    #[serde(skip)]
     pub(crate) pairable: Option<Pairable>,
-    #[serde(skip)]
     pub(crate) samples: LatencySamples,
 }
 

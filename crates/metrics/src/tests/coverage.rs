@@ -190,7 +190,7 @@ fn check_experiment(coverage: &mut Coverage, experiment: &ExperimentFigures, exp
         coverage.count(10, "cost of each further acknowledgement", 5, cost.interval_ms, cost.predicted_ms.unwrap());
     }
     for claim in claims(experiment, &[]) {
-        if let Evidence::Tails { shapes } = claim.evidence {
+        if let ClaimEvidence::Tails { shapes } = claim.evidence {
             for shape in shapes {
                 let predicted = experiment.at(shape.quorum).unwrap().latency.predicted.unwrap();
                 let ends = Interval { lower: shape.median_to_p95_low, upper: shape.median_to_p95_high };

@@ -3,6 +3,7 @@
 pub mod files;
 pub(crate) mod first_round;
 pub(crate) mod metric_files;
+mod run_json;
 #[cfg(all(test, feature = "schema"))]
 mod schema;
 pub(crate) mod summary_json;

@@ -1,13 +1,21 @@
 //! Serializes `summary.json`.
+//!
+//! Its structs borrow from the analysis and list the published fields, so the analysis can change without changing the format.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use labctl_metrics::{ClientReads, ExperimentAnalysis, SummaryRow};
+use labctl_core::config::ExperimentName;
+use labctl_metrics::{
+    ClaimEvidence, ClaimFinding, ClientReads, ComparedExperiment, CostPerAck, Diagnosis, ExperimentAnalysis, Paired,
+    SideBySide, SummaryRow,
+};
 use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
 use crate::exports::first_round::FirstRound;
+use crate::exports::run_json::RunReport;
+use crate::hypotheses::Hypothesis;
 
 /// Version of `summary.json`.
 pub const SCHEMA: u32 = 3;
@@ -36,11 +44,40 @@ pub(crate) struct SummaryFile<'a> {
     /// Each topic's result in the first round, in one sentence.
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "findings_schema"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
+    /// The experiment reported on.
+    experiment: &'a ExperimentName,
+    /// The runs of every round, starting with the first, and in order of W.
+    runs: Vec<RunReport<'a>>,
+    /// Paired comparisons of the same writes at consecutive quorums, over all rounds.
+    paired: &'a [Paired],
+    /// The latency added per acknowledgement over all rounds, or `None` if no two runs can be compared.
+    cost_per_ack: Option<CostPerAck>,
+    /// The lab's hypotheses and their verdicts, over all rounds.
+    claims: Vec<ClaimReport<'a>>,
+    /// Defects detected in the leader, in the earliest round that shows any.
+    diagnoses: &'a [Diagnosis],
+    /// This experiment, followed by the others that have data. Empty if there are no others.
+    experiments: &'a [ComparedExperiment],
+    /// A comparison with other systems measured under the same conditions, if any.
     #[serde(flatten)]
-    analysis: &'a ExperimentAnalysis,
+    side_by_side: &'a SideBySide,
     /// The results of the workload's reads, per run and read quorum. Absent if there were none.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     client_reads: &'a [&'a ClientReads],
+}
+
+/// A claim and its evaluation.
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema), schemars(rename = "Claim"))]
+#[derive(Debug, Serialize)]
+struct ClaimReport<'a> {
+    /// The claim as the lab assignment states it.
+    statement: &'a str,
+    /// The result of the evaluation.
+    finding: ClaimFinding,
+    /// A short explanation of the finding.
+    sentence: &'a str,
+    /// The supporting measurements.
+    evidence: &'a ClaimEvidence,
 }
 
 #[cfg(all(test, feature = "schema"))]
@@ -72,14 +109,34 @@ fn findings_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 pub(crate) fn json(
     analysis: &ExperimentAnalysis,
     headline: &str,
-    rows: &[SummaryRow],
+    hypotheses: &[Hypothesis],
     warnings: &[String],
     first_round: &FirstRound,
     client_reads: &[&ClientReads],
 ) -> Result<String, serde_json::Error> {
     let FirstRound { answer, method, findings } = first_round;
     let answer = answer.join(" ");
-    to_json(&SummaryFile { schema: SCHEMA, headline, rows, answer, method, warnings, findings, analysis, client_reads })
+    let claims = analysis.claims.iter().zip(hypotheses).map(|(claim, Hypothesis { statement, sentence, .. })| {
+        ClaimReport { statement, finding: claim.finding, sentence, evidence: &claim.evidence }
+    });
+    to_json(&SummaryFile {
+        schema: SCHEMA,
+        headline,
+        rows: &analysis.rows,
+        answer,
+        method,
+        warnings,
+        findings,
+        experiment: &analysis.experiment,
+        runs: analysis.all_rounds().map(RunReport::new).collect(),
+        paired: &analysis.paired,
+        cost_per_ack: analysis.cost_per_ack,
+        claims: claims.collect(),
+        diagnoses: &analysis.diagnoses,
+        experiments: &analysis.experiments,
+        side_by_side: &analysis.side_by_side,
+        client_reads,
+    })
 }
 
 fn to_json(value: &impl Serialize) -> Result<String, serde_json::Error> {

@@ -1,7 +1,7 @@
 //! Template variables with the verdicts on the lab's questions.
 
 use labctl_metrics::{
-    Claim, ClaimFinding, ConsistencyVerdict, Evidence, ExperimentAnalysis, FullQuorumVerdict, LatencyVerdict,
+    Claim, ClaimEvidence, ClaimFinding, ConsistencyVerdict, ExperimentAnalysis, FullQuorumVerdict, LatencyVerdict,
     Mechanism, RunAnalysis, Verdicts, tail_narrows,
 };
 use labctl_text::grouped;
@@ -115,7 +115,7 @@ fn unless_zero(count: u64) -> Option<String> {
 
 impl Tail {
     fn new(claim: &Claim) -> Option<Self> {
-        let Evidence::Tails { shapes } = &claim.evidence else { return None };
+        let ClaimEvidence::Tails { shapes } = &claim.evidence else { return None };
         let [low, high] = shapes.as_slice() else { return None };
         Some(Self {
             finding: claim.finding,

@@ -126,7 +126,7 @@ impl Latency {
             last: LatencyAt::new(last),
             is_comparable: comparable.is_some(),
             rises: trend.is_some_and(LatencyTrend::rises),
-            rose_without_interval: change.is_some_and(|change| change.rose_without_interval()),
+            rose_without_interval: change.is_some_and(|change| change.rose_without_interval),
             is_flat: change.is_some_and(|change| matches!(change.direction, Direction::Equal | Direction::NoRise)),
             needs_rounds: analysis.rounds.is_empty()
                 && change.is_some_and(|change| change.direction == Direction::Unknown),

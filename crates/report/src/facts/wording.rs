@@ -19,8 +19,8 @@ const FIELDS: [(&str, &str); 5] = [
 ];
 
 impl Facts<'_> {
-    /// Returns the variables with the phrases, and the evidence for the answer on W = N.
-    pub(crate) fn with_wording(&self, tera: &Tera) -> Result<(Context, String), ReportError> {
+    /// Returns the variables with the phrases.
+    pub(crate) fn with_wording(&self, tera: &Tera) -> Result<Context, ReportError> {
         let items = list_items(&tera.render("wording.md", &Context::from_serialize(self)?)?);
         let mut phrases = BTreeMap::new();
         for (name, text) in items.iter().filter_map(|item| item.split_once(':')) {
@@ -34,6 +34,6 @@ impl Facts<'_> {
         }
         let mut context = Context::from_serialize(&variables)?;
         context.insert("wording", &phrases);
-        Ok((context, phrases.remove("reason").unwrap_or_default().to_owned()))
+        Ok(context)
     }
 }

@@ -7,7 +7,9 @@ use std::path::Path;
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::read_text;
+use labctl_metrics::in_three_digits;
 use labctl_templates::BUILT_IN;
+use labctl_text::{capitalized, listed};
 use tera::{Kwargs, State, Tera, TeraResult, Value};
 
 use crate::ReportError;
@@ -98,9 +100,18 @@ impl Templates {
         let mut tera = Tera::new();
         tera.autoescape_on([".md"]);
         tera.set_escape_fn(single_line);
+        tera.register_filter("listed", |numbers: Vec<u64>, _: Kwargs, _: &State<'_>| listed(numbers));
+        tera.register_filter("sentence_case", |text: &str, _: Kwargs, _: &State<'_>| capitalized(text));
+        tera.register_filter("percent", |share: f64, _: Kwargs, _: &State<'_>| format!("{:.0}%", 100.0 * share));
+        tera.register_filter("ms", |ms: f64, _: Kwargs, _: &State<'_>| signed_duration(ms));
         tera.add_raw_templates(self.0.iter().filter(|(name, _)| ![HTML, MARKDOWN, STYLE].contains(&name.as_str())))?;
         Ok(tera)
     }
+}
+
+/// Formats a time like the summary table: `187 ms`, `33.4 ms` or `-0.25 ms`.
+fn signed_duration(ms: f64) -> String {
+    format!("{}{}", if ms <= -0.005 { "-" } else { "" }, in_three_digits(ms.abs()))
 }
 
 /// Keeps an interpolated value on one line, so that text from a measured system cannot start a heading or a directive.

@@ -1,14 +1,10 @@
 //! The lab's hypotheses, the convergence mechanisms, and the check of the quorum guarantee.
 
-use labctl_metrics::{
-    Bounds, ClaimFinding, ClaimKind, ComparedExperiment, ComparedRun, Durability, Evidence, ExperimentAnalysis, Need,
-    RunAnalysis, tail_narrows,
-};
+use labctl_metrics::{Bounds, ComparedExperiment, ComparedRun, Durability, ExperimentAnalysis, Need, RunAnalysis};
 use labctl_text::{count, grouped, listed};
 
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, maybe, ms};
-use crate::prose::labels;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
@@ -24,34 +20,12 @@ pub(super) const GUARANTEE: Topic = Topic {
     ..Topic::new("guarantee", "Quorum guarantee", Chapter::Checks, |_, page| Ok(vec![Block::paragraph(page.finding())]))
 };
 
-fn claims(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
-    let full_quorum = analysis.verdicts().full_quorum;
-    let mut rows = Vec::new();
-    for claim in &analysis.claims {
-        let (hypothesis, verdict) = match claim.finding {
-            // The claim is also confirmed if a mechanism gives the guarantee, which the table must not credit to W = N.
-            _ if claim.kind == ClaimKind::ConsistentAtN => (
-                "W = N by itself guarantees consistency",
-                labels::full_quorum(full_quorum, analysis.lacks_counterexample()),
-            ),
-            // The claim that only W = N is consistent is easily misread as a guarantee at W = N.
-            ClaimFinding::Confirmed if matches!(claim.evidence, Evidence::Counterexamples { .. }) => {
-                let verdict = if full_quorum.is_answered() {
-                    "necessary, but not sufficient"
-                } else {
-                    "necessary, but not shown to be sufficient"
-                };
-                (claim.statement, verdict)
-            }
-            ClaimFinding::Confirmed => (claim.statement, "confirmed"),
-            ClaimFinding::Refuted => (claim.statement, "refuted"),
-            ClaimFinding::NotTestable if was_observed(&claim.evidence) && !analysis.is_nothing_written() => {
-                (claim.statement, "observed but inconclusive")
-            }
-            ClaimFinding::NotTestable => (claim.statement, "inconclusive"),
-        };
-        rows.push(vec![hypothesis.to_owned(), verdict.to_owned(), claim.sentence.clone()]);
-    }
+fn claims(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    let rows = page
+        .inputs
+        .hypotheses
+        .iter()
+        .map(|row| vec![row.hypothesis.clone(), row.verdict.clone(), row.sentence.clone()]);
     Ok(vec![Block::Table(Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(rows))])
 }
 
@@ -61,7 +35,7 @@ fn mechanism_table(experiments: &[ComparedExperiment]) -> Option<Table> {
         return None;
     }
     let table = Table::new(
-        "The mechanism that makes followers converge in each experiment, with the results of one run. Without a \
+        "The mechanism that makes followers converge in each experiment, with the results of all rounds. Without a \
          mechanism, followers may still match by chance.",
     )
     .text(&["experiment", "mechanism", "divergent values", "mean latency"]);
@@ -92,23 +66,6 @@ fn at_first_and_last(runs: &[ComparedRun], cell: fn(&ComparedRun) -> String) -> 
         [] => String::new(),
         [only] => format!("{} at W = {}", cell(only), only.quorum),
         [first, .., last] => format!("{} at W = {}, {} at W = {}", cell(first), first.quorum, cell(last), last.quorum),
-    }
-}
-
-/// Returns whether the hypothesis held in all of these runs. A run alone cannot demonstrate a guarantee.
-fn was_observed(evidence: &Evidence) -> bool {
-    match evidence {
-        Evidence::Steps { steps } => {
-            let (Some(first), Some(last)) = (steps.first(), steps.last()) else { return false };
-            // Consecutive steps describe a trend, which only its ends decide. Otherwise, they compare the extremes.
-            let is_trend = steps.is_sorted_by(|a, b| a.to == b.from);
-            last.to_mean_ms > first.from_mean_ms && (is_trend || steps.iter().all(|step| step.rise.value_ms >= 0.0))
-        }
-        Evidence::Tails { shapes } => {
-            matches!(shapes.as_slice(), [low, high] if tail_narrows(low.median_to_p95, high.median_to_p95))
-        }
-        Evidence::Divergence { runs } => !runs.is_empty() && runs.iter().all(|run| run.held == Some(true)),
-        Evidence::Counterexamples { .. } => false,
     }
 }
 

@@ -199,7 +199,7 @@ fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
         let difference = differing_settings(this, experiment);
         Some(format!("{} of {} in {}{difference}", grouped(run.diverged?), grouped(run.pairs), experiment.name))
     });
-    Some(format!("Divergent values at W = {quorum}, in one run each: {}", listed(items)))
+    Some(format!("Divergent values at W = {quorum}: {}", listed(items)))
 }
 
 /// Returns the difference between the highest and the lowest number of divergent values at one W, if any was counted.

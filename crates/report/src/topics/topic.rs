@@ -82,6 +82,7 @@ pub(crate) struct Inputs<'a> {
     pub(crate) presentation: &'a Presentation,
     /// `recipe.toml`, if TOML can represent the configuration.
     pub(crate) recipe: Option<&'a Recipe>,
+    pub(crate) hypotheses: &'a [crate::hypotheses::Hypothesis],
 }
 
 impl Topic {
