@@ -18,7 +18,7 @@ fn a_stale_local_state_does_not_imply_stale_reads() {
     let text = saved_report("etcd").markdown;
     assert_states(&text, &["Until then, a follower's local state can be stale."], &["eventual consistency"]);
 
-    let estimates = ["often a read of a random follower's local state", "A read of a random follower's local state at"];
+    let estimates = ["often a read of a random follower's local state", "reads of a follower's local state at"];
     assert_states(
         &pages(&[1], &[]),
         &estimates,
@@ -30,7 +30,7 @@ fn a_stale_local_state_does_not_imply_stale_reads() {
 fn a_rollback_is_neither_a_catch_up_nor_a_connection_error() {
     let text = edge::markdown(&saved_report("mongodb-rollback"));
     let absent = ["caught up on", "connection errors", "received no response", "| no response |"];
-    assert_states(&text, &["errors with an unknown outcome (", "had an unknown outcome"], &absent);
+    assert_states(&text, &["errors with an unknown outcome (", "| 1 | 79 | 20 | 1 | 0 |"], &absent);
 }
 
 #[test]
@@ -57,9 +57,10 @@ fn a_write_that_the_polls_missed_may_have_been_received() {
 }
 
 #[test]
-fn model_columns_are_described_only_where_they_appear() {
-    assert_states(&edge::render(&[polled_run()]).details_markdown, &["mean over the workload"], &["model columns"]);
-    assert_states(&pages(&[1], &[]), &["The model columns", "| random, model |"], &[]);
+fn predictions_are_described_only_where_they_appear() {
+    let (heading, note) = ("| random, predicted |", "worst instant of the workload. The range beside a prediction");
+    assert_states(&edge::render(&[polled_run()]).details_markdown, &["mean over the workload"], &[heading, note]);
+    assert_states(&pages(&[1], &[]), &[heading, note], &[]);
 }
 
 #[test]

@@ -73,7 +73,7 @@ fn around(text: &str, bad: &str) -> String {
     text[from..].chars().take(200).collect()
 }
 
-fn main_results(rendered: &Rendered) -> String {
+fn answer(rendered: &Rendered) -> String {
     let json: Value = serde_json::from_str(&rendered.json).unwrap();
     json["answer"].as_str().unwrap().to_owned()
 }
@@ -86,15 +86,10 @@ pub(crate) fn warnings(rendered: &Rendered) -> Vec<String> {
 #[test]
 fn renders_the_default_lab() {
     let rendered = render(&sample::runs("quorum", &Experiment::default()));
-    let main_results = main_results(&rendered);
-    assert!(main_results.starts_with("Waiting for 1 of 5 followers (W = 1), a write took 1"), "{main_results}");
-    assert!(main_results.contains("waiting for all 5 (W = 5), it took 8"), "{main_results}");
-    assert!(main_results.contains("based on 100 acknowledged writes per quorum"), "{main_results}");
+    let answer = answer(&rendered);
+    assert!(answer.starts_with("Mean write latency was 164.9 ms at W = 1 and 817.3 ms at W = 5."), "{answer}");
     assert_eq!(warnings(&rendered), Vec::<String>::new());
-    assert!(
-        main_results.split(". ").all(|sentence| markdown(&rendered).contains(sentence))
-            && markdown(&rendered).contains("quorum_vs_latency_full.png")
-    );
+    assert!(markdown(&rendered).contains("quorum_vs_latency_full.png"));
 }
 
 #[test]
@@ -105,21 +100,18 @@ fn without_runs_there_is_no_report() {
 #[test]
 fn renders_a_single_quorum() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[3])));
-    let main_results = main_results(&rendered);
-    assert!(main_results.starts_with("Waiting for 3 of 5 followers (W = 3), a write took "), "{main_results}");
-    assert!(main_results.contains("where the injected delays and any timeouts predict 500.0 ms."), "{main_results}");
-    assert!(!main_results.contains("additional acknowledgement"), "{main_results}");
+    let answer = answer(&rendered);
+    assert!(answer.starts_with("At W = 3 a write took 517.8 ms on average."), "{answer}");
+    assert!(rendered.details_markdown.contains(") | 500.0 | "), "{}", rendered.details_markdown);
+    assert!(!markdown(&rendered).contains("Increase in each write's latency"));
     assert!(markdown(&rendered).contains("labctl run all -e quorum"));
 }
 
 #[test]
 fn renders_asynchronous_and_impossible_quorums() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[0, 6])));
-    let main_results = main_results(&rendered);
-    assert!(
-        main_results.starts_with("Waiting for no follower (W = 0), a write took 0.3 ms on average"),
-        "{main_results}"
-    );
+    let answer = answer(&rendered);
+    assert!(answer.starts_with("At W = 0 a write took 0.3 ms on average"), "{answer}");
     assert_eq!(
         warnings(&rendered),
         ["W = 6 is excluded from the report: 5 followers cannot provide 6 acknowledgements."]
@@ -129,7 +121,7 @@ fn renders_asynchronous_and_impossible_quorums() {
 #[test]
 fn renders_a_run_without_acknowledged_writes() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[6])));
-    assert!(main_results(&rendered).starts_with("No write was acknowledged."));
+    assert!(answer(&rendered).starts_with("No write was acknowledged, so"));
     assert!(html(&rendered).contains("there is no latency to show"));
     assert!(rendered.csv.lines().nth(1).unwrap().starts_with("6,0,100,0,,,,,,,,,,,"), "{}", rendered.csv);
 }
@@ -143,9 +135,8 @@ fn failed_and_unanswered_writes_are_reported() {
         row.error = Some("quorum_unreachable: a \"reason\" | with <marks>".to_owned());
     }
     let rendered = render(&runs);
-    let main_results = main_results(&rendered);
-    assert!(main_results.contains("based on 97 to 100 acknowledged writes per quorum"), "{main_results}");
-    assert!(main_results.contains("Of 200 writes, 2 were rejected and 1 had an unknown outcome"), "{main_results}");
+    let details = &rendered.details_markdown;
+    assert!(details.contains("| 1 | 97 | 2 | 1 | 0 |\n| 5 | 100 | 0 | 0 | 0 |"), "{details}");
     assert!(rendered.csv.lines().nth(1).unwrap().starts_with("1,97,2,1,"));
 }
 
@@ -176,7 +167,7 @@ fn an_unsettled_run_has_no_consistency_verdict() {
     runs[0].manifest.settled = false;
     runs[0].manifest.trace_dropped = 1;
     let rendered = render(&runs);
-    assert!(main_results(&rendered).contains("It is unknown whether the followers converged."));
+    assert!(answer(&rendered).contains("It is unknown whether the followers converged."));
     assert_eq!(warnings(&rendered).len(), 2);
     assert!(warnings(&rendered)[1].contains("1 trace record because"));
 }
@@ -251,16 +242,16 @@ fn faults_and_their_effects_are_reported() {
     let rendered = render(&runs);
     assert!(markdown(&rendered).contains("Planned faults: kill f5 at write 30 until write 70."));
     assert!(html(&rendered).contains("Injected faults</h2>"));
-    let main_results = main_results(&rendered);
-    assert!(main_results.contains("Failed writes among those that overlapped a fault: 0 of "), "{main_results}");
+    let text = &rendered.markdown;
+    assert!(text.contains("Failed writes among those that overlapped a fault: 0 of "), "{text}");
     assert!(
-        main_results.contains(
+        text.contains(
             "At W = 5, nothing was sent again, but the newest write to every key reached the recovered \
              followers. At W = 1, a recovered follower did not catch up on the writes that it had missed."
         ),
-        "{main_results}"
+        "{text}"
     );
-    assert!(!main_results.contains("alone predict"), "{main_results}");
+    assert!(!text.contains("alone predict"), "{text}");
 }
 
 #[test]
@@ -277,12 +268,9 @@ fn a_planned_leader_failure_causes_no_warning() {
     run.manifest.settled = false;
     let rendered = render(&runs);
     assert_eq!(warnings(&rendered), Vec::<String>::new());
-    let main_results = main_results(&rendered);
-    assert!(main_results.contains("Acknowledged writes lost in the leader failure: at W = 1, "), "{main_results}");
-    assert!(
-        main_results.contains(" on average with a random survivor, and 0 with all survivors' data combined."),
-        "{main_results}"
-    );
+    let text = &rendered.markdown;
+    assert!(text.contains("Acknowledged writes lost in the leader failure: at W = 1, "), "{text}");
+    assert!(text.contains(" on average with a random survivor, and 0 with all survivors' data combined."), "{text}");
 }
 
 #[test]
@@ -329,7 +317,7 @@ fn renders_the_smallest_experiment() {
         ..Experiment::default()
     };
     let rendered = render(&sample::runs("quorum", &config));
-    assert!(main_results(&rendered).starts_with("Waiting for the only follower (W = 1), a write took "));
+    assert!(answer(&rendered).starts_with("At W = 1 a write took "));
 }
 
 #[test]
@@ -358,7 +346,7 @@ fn renders_constant_and_zero_delays() {
             ..Experiment::default().network
         };
         let rendered = render(&sample::runs("quorum", &Experiment { network, ..Experiment::default() }));
-        assert_eq!(main_results(&rendered).contains("No delay was injected"), high == 0);
+        assert_eq!(answer(&rendered).contains("No delay was injected"), high == 0);
     }
 }
 
@@ -372,16 +360,16 @@ fn renders_twenty_thousand_writes() {
     };
     let config = Experiment { workload, ..with_quorums(&[1, 5]) };
     let rendered = render(&sample::runs("throughput", &config));
-    assert!(main_results(&rendered).contains("based on 20,000 acknowledged writes per quorum"));
+    assert!(rendered.details_markdown.contains("| 5 | 20,000 | 0 | 0 | 0 |"));
     assert!(html(&rendered).len() < 1_000_000, "{} bytes", html(&rendered).len());
 }
 
 #[test]
 fn report_text_reflects_changed_measurements() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 5]));
-    let before = main_results(&render(&runs));
+    let before = answer(&render(&runs));
     runs[0].writes.iter_mut().for_each(|row| row.latency_us += TimeSpan::new(40_000));
-    let after = main_results(&render(&runs));
+    let after = answer(&render(&runs));
     assert_ne!(before, after);
 }
 

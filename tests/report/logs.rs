@@ -31,7 +31,7 @@ const ABOUT_KEYS: [&str; 23] = [
     "follower receives it.",
     "prediction is exact",
     "determined by W",
-    "stale, R = 1",
+    "stale, R=1",
 ];
 
 /// Polled runs of a user's node at W = 1 and 5.
@@ -97,6 +97,6 @@ fn a_lost_message_adds_no_key_to_the_final_values() {
 #[test]
 fn a_key_value_store_keeps_the_results_that_assume_keys() {
     let text = edge::markdown(&render(&key_value_runs("")));
-    let present = ["Predicted from reordering", "in batches (", "| older |", " to 10 keys", "stale, R = 1"];
+    let present = ["Predicted from reordering", "in batches (", "| older |", " to 10 keys", "stale, R=1"];
     assert_states(&text, &present, &["a key means a position"]);
 }

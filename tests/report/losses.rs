@@ -40,7 +40,7 @@ fn bounds_that_include_writes_of_unknown_order_are_explained() {
         let run = without_trace(simulated_lab(&[1], &["reads.probe = 'on'", keys]).remove(0));
         let details = edge::render(&[run]).details_markdown;
         assert_eq!(details.contains(NOTE), is_explained, "{details}");
-        assert_eq!(details.contains("| 0.00 to 100.00 (peak 0 to 100) |"), is_explained, "{details}");
+        assert_eq!(details.contains("| 0 to 100 |"), is_explained, "{details}");
     }
 }
 

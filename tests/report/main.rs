@@ -18,6 +18,7 @@ mod markdown;
 mod networks;
 mod own_nodes;
 mod referee;
+mod rounds;
 mod sample;
 mod schema;
 mod short_delays;

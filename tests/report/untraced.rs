@@ -134,13 +134,12 @@ fn a_leader_that_wipes_its_followers_is_detected_although_replicas_match() {
     let lost = "Acknowledged writes that no node held at the end: 100 of 100 at W = 1";
     assert_eq!(summary["findings"]["survival"], lost);
     let answer = summary["answer"].as_str().unwrap();
+    assert!(answer.contains(lost), "{answer}");
     let expected = format!("{lost}. At W = 1 the leader restarted empty, and its followers copied the empty state.");
-    assert!(answer.contains(&expected), "{answer}");
+    assert!(rendered.details_markdown.contains(&expected), "{}", rendered.details_markdown);
     let faults = section(&rendered, "Effects of the faults");
-    assert!(
-        faults.contains("The loss at the moment of the leader failure is unknown: `store` provides no"),
-        "{faults}"
-    );
+    let unknown = "The loss at the moment of the leader failure is unknown: `store` provides no";
+    assert_eq!(rendered.markdown.matches(unknown).count(), 1, "{}", rendered.markdown);
     assert!(!markdown(&rendered).contains("messages refused") && !faults.contains("n/a |\n"), "{faults}");
     let section = section(&rendered, "Acknowledged writes that were lost");
     assert!(section.contains("| 1 | 100 | 100 | 100 | 100 | 100 | 100 | 100 | 100 |"), "{section}");

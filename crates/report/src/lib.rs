@@ -2,7 +2,7 @@
 //! files. The same inputs produce the same bytes on any machine.
 //!
 //! Start reading at [`Rendered::new`]. The analysis has the findings over all rounds, which decide every verdict.
-//! `exports::first_round` has the outputs that cover only the first round.
+//! `summary.csv` and the plots and tables of the appendices cover only the first round.
 //!
 //! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
 //! figures, using the plot types in [`charts`]. `layout::outline` merges both into a [`document::Document`], which [`page`]

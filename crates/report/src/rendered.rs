@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use labctl_metrics::{ClientReads, ExperimentAnalysis, SummaryRow};
 use tera::{Context, Tera, TeraResult};
 
-use crate::exports::first_round::{FirstRound, summary_csv};
 use crate::exports::metric_files::metrics_csv;
+use crate::exports::summary_csv::summary_csv;
 use crate::exports::summary_json;
 use crate::facts::{Facts, declaration_hint};
 use crate::layout::document::{Document, Link};
@@ -87,11 +87,10 @@ impl ReportFiles {
 }
 
 fn render(analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<Rendered, ReportError> {
-    let first_round = FirstRound::new(&analysis, presentation);
     let run_warnings = warnings(&analysis);
     let notes = data_warnings(&analysis);
     let all_warnings = [notes.as_slice(), &run_warnings].concat();
-    let facts = Facts::new(&analysis, &client_reads(&analysis), &first_round).ok_or(ReportError::NoRuns)?;
+    let facts = Facts::new(&analysis, &client_reads(&analysis)).ok_or(ReportError::NoRuns)?;
     let tera = presentation.templates.prose()?;
     let context = facts.with_wording(&tera)?;
     let hypotheses = hypotheses::render(&analysis, &tera, context.clone())?;
@@ -137,7 +136,7 @@ fn render(analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<R
         details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")), "")?,
         details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")), "")?,
         csv: summary_csv(&analysis),
-        json: summary_json::json(&analysis, &prose.headline, &hypotheses, &all_warnings, &first_round, &reads)?,
+        json: summary_json::json(&analysis, &prose.headline, &hypotheses, &all_warnings, presentation, &reads)?,
         metrics: metrics_csv(&analysis),
         recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
         terminal: terminal_summary.text(usize::MAX),

@@ -16,9 +16,7 @@ pub(crate) fn metrics_csv(analysis: &ExperimentAnalysis) -> String {
     let mut records = vec![Vec::from_iter(header.split(',').map(str::to_owned))];
     for run in analysis.runs.iter().chain(&analysis.rounds) {
         for metric in METRICS {
-            let parts = metric.parts_of.map(|parts_of| parts_of(run)).unwrap_or_default();
-            let rows = std::iter::once((String::new(), metric.measure(run))).chain(parts);
-            for (part, value) in rows.filter(|(_, value)| *value != MetricValue::default()) {
+            for (part, value) in metric.measure_parts(run) {
                 records.push(row(analysis, run, metric, part, value));
             }
         }

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::ExperimentName;
 use labctl_metrics::{
     ClaimEvidence, ClaimFinding, ClientReads, ComparedExperiment, CostPerAck, Diagnosis, ExperimentAnalysis, Paired,
@@ -13,9 +14,13 @@ use labctl_metrics::{
 use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
-use crate::exports::first_round::FirstRound;
 use crate::exports::run_json::RunReport;
 use crate::hypotheses::Hypothesis;
+use crate::options::Presentation;
+use crate::prose::method::method;
+use crate::prose::warnings::total_failures;
+use crate::topics::topic::Finding;
+use crate::topics::{FORMER_TOPICS, TOPICS};
 
 /// Version of `summary.json`.
 pub const SCHEMA: u32 = 3;
@@ -35,13 +40,13 @@ pub(crate) struct SummaryFile<'a> {
     headline: &'a str,
     /// The rows of the summary table with their findings, over all rounds.
     rows: &'a [SummaryRow],
-    /// The main results of the first round, in one paragraph.
+    /// The findings, joined into one paragraph.
     answer: String,
     /// A paragraph on confidence intervals, the workload and clocks.
     method: &'a str,
     /// Caveats that affect how the results should be read.
     warnings: &'a [String],
-    /// Each topic's result in the first round, in one sentence.
+    /// Each topic's result over all rounds, in one sentence.
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "findings_schema"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
     /// The experiment reported on.
@@ -90,9 +95,6 @@ fn version_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 fn findings_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     use serde_json::{Map, Value, json};
 
-    use crate::topics::topic::Finding;
-    use crate::topics::{FORMER_TOPICS, TOPICS};
-
     let sentence = |finding| match finding {
         Finding::None => None,
         Finding::Always(_) => Some(json!({ "type": "string" })),
@@ -111,11 +113,15 @@ pub(crate) fn json(
     headline: &str,
     hypotheses: &[Hypothesis],
     warnings: &[String],
-    first_round: &FirstRound,
+    presentation: &Presentation,
     client_reads: &[&ClientReads],
 ) -> Result<String, serde_json::Error> {
-    let FirstRound { answer, method, findings } = first_round;
-    let answer = answer.join(" ");
+    let sentences = TOPICS.iter().filter_map(|topic| topic.sentence(analysis));
+    let answer = Vec::from_iter(total_failures(analysis, presentation).chain(sentences)).join(" ");
+    let method = &method(&analysis.runs);
+    let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
+    let findings = with_finding.map(|topic| (topic.id, topic.finding(analysis)));
+    let findings = &findings.chain(FORMER_TOPICS.map(|id| (id, None))).collect_btree();
     let claims = analysis.claims.iter().zip(hypotheses).map(|(claim, Hypothesis { statement, sentence, .. })| {
         ClaimReport { statement, finding: claim.finding, sentence, evidence: &claim.evidence }
     });

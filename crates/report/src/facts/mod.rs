@@ -30,7 +30,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::{ClientReads, ExperimentAnalysis, Outlook, SummaryRow};
 use serde::Serialize;
 
-use crate::exports::first_round::FirstRound;
+use crate::prose::method::method;
 use crate::prose::verdicts::limits_sentence;
 use crate::topics::TOPICS;
 
@@ -55,18 +55,14 @@ pub(crate) struct Facts<'a> {
     before: Option<before::Before>,
     /// The recommended W, if the experiment has limits.
     recommendation: Option<String>,
-    /// Each topic's detailed results for the first round, by topic ID.
+    /// Each topic's finding over all rounds, by topic ID.
     details: BTreeMap<&'static str, String>,
-    method: &'a str,
+    method: String,
 }
 
 impl<'a> Facts<'a> {
     /// Returns `None` if the report has no runs.
-    pub(crate) fn new(
-        analysis: &'a ExperimentAnalysis,
-        reads: &[&ClientReads],
-        first_round: &'a FirstRound,
-    ) -> Option<Self> {
+    pub(crate) fn new(analysis: &'a ExperimentAnalysis, reads: &[&ClientReads]) -> Option<Self> {
         let rows = &analysis.rows;
         let setup = setup::Setup::new(analysis, analysis.runs.first()?);
         Some(Self {
@@ -86,9 +82,9 @@ impl<'a> Facts<'a> {
             recommendation: limits_sentence(&analysis.limits),
             details: TOPICS
                 .iter()
-                .map(|topic| (topic.id, topic.main_results(analysis).unwrap_or_default()))
+                .map(|topic| (topic.id, topic.sentence(analysis).unwrap_or_default()))
                 .collect_btree(),
-            method: &first_round.method,
+            method: method(&analysis.runs),
         })
     }
 }

@@ -306,7 +306,7 @@ pub(super) fn is_virtual(runs: &[RunAnalysis]) -> bool {
 }
 
 /// Describes the queueing in the run with the highest throughput.
-pub(crate) fn queueing(runs: &[RunAnalysis]) -> Option<String> {
+pub(crate) fn queueing(runs: &[&RunAnalysis]) -> Option<String> {
     // In an open loop, the rate is the offered load and not the cluster's capacity.
     let closed = runs.iter().filter(|run| run.manifest.config.workload.pacing != Pacing::Open);
     let measured = closed.filter_map(|run| Some((run.quorum, run.load.filter(|load| load.concurrency > 1)?)));
@@ -314,7 +314,7 @@ pub(crate) fn queueing(runs: &[RunAnalysis]) -> Option<String> {
     let rate = load.rate_per_s.round();
     Some(format!(
         "No delay was injected. With up to {} in flight, latency is mostly queueing time: at W = {quorum} the \
-         cluster completed {} writes/s, or one every {} ms.",
+         cluster completed {} writes/s, or one every {} ms",
         count(u64::from(load.concurrency), "write"),
         // The rate is positive and fits in a u64.
         grouped(rate as u64),

@@ -3,12 +3,6 @@
 use labctl_metrics::RunAnalysis;
 use labctl_text::listed;
 
-/// Returns the quorum and value of the first and the last run that have a value.
-pub(crate) fn first_and_last<T>(runs: &[RunAnalysis], value: impl Fn(&RunAnalysis) -> Option<T>) -> Vec<(u32, T)> {
-    let mut values = runs.iter().filter_map(|run| Some((run.quorum, value(run)?)));
-    values.next().into_iter().chain(values.next_back()).collect()
-}
-
 /// Lists the quorums of the matching runs, as in `W = 1 and W = 3`.
 pub(crate) fn quorums_where(runs: &[RunAnalysis], matches: impl Fn(&RunAnalysis) -> bool) -> String {
     listed(runs.iter().filter(|run| matches(run)).map(|run| format!("W = {}", run.quorum)))

@@ -3,6 +3,7 @@
 use labctl_metrics::{Bounds, ComparedExperiment, ComparedRun, Durability, ExperimentAnalysis, Need, RunAnalysis};
 use labctl_text::{count, grouped, listed};
 
+use super::scope::{Scope, at_quorums};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, maybe, ms};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -16,7 +17,7 @@ pub(super) const MECHANISMS: Topic =
 
 pub(super) const GUARANTEE: Topic = Topic {
     needs: &[Need::Arrivals, Need::Received],
-    finding: Finding::Always(|analysis| guarantee(&analysis.runs)),
+    finding: Finding::Always(guarantee),
     ..Topic::new("guarantee", "Quorum guarantee", Chapter::Checks, |_, page| Ok(vec![Block::paragraph(page.finding())]))
 };
 
@@ -75,11 +76,12 @@ fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
 }
 
 /// Reports whether acknowledged writes had reached W followers, and how many were later overwritten.
-fn guarantee(runs: &[RunAnalysis]) -> String {
+fn guarantee(scope: &Scope<'_>) -> String {
+    let runs = &scope.runs;
     // W = 0 guarantees nothing, so its writes would only inflate the number of writes checked.
     let is_only_zero = runs.iter().all(|run| run.quorum == 0);
     let all: Vec<&Durability> =
-        runs.iter().filter(|run| run.quorum > 0 || is_only_zero).filter_map(RunAnalysis::durability).collect();
+        runs.iter().filter(|run| run.quorum > 0 || is_only_zero).filter_map(|run| run.durability()).collect();
     let is_polled = runs.iter().any(|run| run.is_polled);
     let checked: u64 = all.iter().map(|durability| durability.checked).sum();
     let unchecked: u64 = all.iter().map(|durability| durability.unchecked).sum();
@@ -109,11 +111,9 @@ fn guarantee(runs: &[RunAnalysis]) -> String {
             bounds(fewer, grouped)
         );
     }
-    let overwritten = all.iter().filter(|durability| durability.overwritten_writes > 0);
-    let overwritten = listed(
-        overwritten
-            .map(|durability| format!("{} at W = {}", grouped(durability.overwritten_writes), durability.quorum)),
-    );
+    let mut overwritten = scope.by_quorum(overwritten_writes);
+    overwritten.retain(|(quorum, _)| *quorum > 0 || is_only_zero);
+    let overwritten = listed(at_quorums(overwritten));
     if !overwritten.is_empty() {
         text += &format!(
             " Over the whole run, the number of acknowledged writes that an older write overwrote on some follower \
@@ -121,6 +121,11 @@ fn guarantee(runs: &[RunAnalysis]) -> String {
         );
     }
     text
+}
+
+fn overwritten_writes(rounds: &[&RunAnalysis]) -> Option<String> {
+    let writes = rounds.iter().filter_map(|run| run.durability()).map(|durability| durability.overwritten_writes).sum();
+    if writes > 0 { Some(grouped(writes)) } else { None }
 }
 
 /// Reports how many writes were verified, given that no violation was found.

@@ -20,12 +20,12 @@ use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const SYSTEMS: Topic = Topic {
     file: Some("systems.png"),
-    finding: Finding::IfAny(|analysis| systems_finding(&analysis.side_by_side.systems)),
+    finding: Finding::IfAny(|scope| systems_finding(&scope.analysis.side_by_side.systems)),
     ..Topic::new("systems", "Comparison of systems", Chapter::Comparison, systems)
 };
 
 pub(super) const THROUGHPUT: Topic = Topic {
-    finding: Finding::IfAny(|analysis| throughput_finding(throughputs(analysis)?)),
+    finding: Finding::IfAny(|scope| throughput_finding(throughputs(scope.analysis)?)),
     ..Topic::new("throughput", "Throughput without injected delay", Chapter::Comparison, |analysis, _| {
         Ok(throughputs(analysis).and_then(throughput).into_iter().flat_map(Noted::into_blocks).collect())
     })
@@ -33,7 +33,7 @@ pub(super) const THROUGHPUT: Topic = Topic {
 
 pub(super) const EXPERIMENTS: Topic = Topic {
     file: Some("experiments.png"),
-    finding: Finding::IfAny(|analysis| experiments_finding(&analysis.experiments)),
+    finding: Finding::IfAny(|scope| experiments_finding(&scope.analysis.experiments)),
     ..Topic::new("comparison", "Other experiments", Chapter::Comparison, experiments)
 };
 

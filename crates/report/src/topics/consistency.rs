@@ -1,16 +1,22 @@
 //! Mismatches between the followers and the leader, and their causes.
 
+use std::collections::BTreeSet;
+
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::RunFile;
+use labctl_metrics::metric::details::DIVERGING_RUNS;
+use labctl_metrics::metric::{BEHIND, DIVERGENT};
 use labctl_metrics::{
     Bounds, Cause, Cell, CellState, Counts, ExperimentAnalysis, FollowerConsistency, MomentReport, Need, RunAnalysis,
     Verdict,
 };
 use labctl_text::{count, grouped, listed};
 
+use super::metric_table::{Intervals, metric_table};
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
 use crate::layout::document::{Block, Maps, Table};
-use crate::layout::number::{beside_total, bounds, fixed, maybe, percent};
+use crate::layout::number::bounds;
 use crate::prose::labels;
 use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -24,8 +30,7 @@ const MAX_CAUSES: usize = 200;
 pub(super) const TOPIC: Topic = Topic {
     file: Some("consistency_maps.png"),
     needs: &[Need::Stores],
-    finding: Finding::Always(|analysis| finding(&analysis.runs)),
-    main_results: |analysis| Some(format!("{}.", finding(&analysis.runs))),
+    finding: Finding::Always(|scope| finding(&scope.runs)),
     ..Topic::new("consistency", "Divergent values and their causes", Chapter::Consistency, blocks)
 };
 
@@ -39,7 +44,7 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
          L lagging, O out of order, X lost, {erased}F foreign, ? unexplained."
     );
     let quorums: Vec<QuorumMaps> = evenly(runs, MAX_QUORUMS).into_iter().map(quorum_maps).collect();
-    let headings = ["When the last write was acknowledged", last_heading(is_drained(runs))];
+    let headings = ["When the last write was acknowledged", last_heading(is_drained(&Vec::from_iter(runs)))];
     if !analysis.rounds.is_empty() {
         page.set_caption(format!("First round. {}", page.finding()));
     }
@@ -56,7 +61,7 @@ const fn last_heading(is_drained: bool) -> &'static str {
     if is_drained { "After replication had finished" } else { "At the end" }
 }
 
-fn finding(runs: &[RunAnalysis]) -> String {
+fn finding(runs: &[&RunAnalysis]) -> String {
     let Some(outcome) = outcome(runs) else {
         return "It is unknown whether the followers converged".to_owned();
     };
@@ -64,12 +69,12 @@ fn finding(runs: &[RunAnalysis]) -> String {
 }
 
 /// Gives the range of divergence over all conclusive runs.
-fn outcome(runs: &[RunAnalysis]) -> Option<String> {
-    let conclusive: Vec<&RunAnalysis> = conclusive(runs).collect();
+fn outcome(runs: &[&RunAnalysis]) -> Option<String> {
+    let conclusive = conclusive(runs);
     let totals = conclusive.iter().map(|run| run.consistency.settled.total);
     let min = totals.clone().map(Counts::differing).min()?;
     let max = totals.max_by_key(|total| total.differing())?;
-    let quorums = listed(conclusive.iter().map(|run| run.quorum));
+    let quorums = listed(conclusive.iter().map(|run| run.quorum).collect_btree::<BTreeSet<u32>>());
     let at = if conclusive.len() == runs.len() { String::new() } else { format!(" at W = {quorums}") };
     if max.differing() == 0 {
         return Some(format!("every follower matched the leader{at}"));
@@ -78,48 +83,31 @@ fn outcome(runs: &[RunAnalysis]) -> Option<String> {
     Some(format!("{range} of {} follower values differed from the leader's{at}", grouped(max.pairs())))
 }
 
-/// Returns the runs that have a consistency verdict.
-fn conclusive(runs: &[RunAnalysis]) -> impl Iterator<Item = &RunAnalysis> {
-    runs.iter().filter(|run| run.consistency.verdict != Verdict::Unknown)
+/// Returns the runs that have a consistency verdict. A match counts only if every round at its W has a verdict.
+fn conclusive<'a>(runs: &[&'a RunAnalysis]) -> Vec<&'a RunAnalysis> {
+    let (unknown, mut known): (Vec<&RunAnalysis>, _) =
+        runs.iter().partition(|run| run.consistency.verdict == Verdict::Unknown);
+    known.retain(|run| {
+        run.consistency.settled.total.differing() > 0 || unknown.iter().all(|other| other.quorum != run.quorum)
+    });
+    known
 }
 
 /// Returns whether replication had finished in every conclusive run.
-fn is_drained(runs: &[RunAnalysis]) -> bool {
-    conclusive(runs).count() > 0 && conclusive(runs).all(|run| run.manifest.is_nothing_in_flight())
+fn is_drained(runs: &[&RunAnalysis]) -> bool {
+    let conclusive = conclusive(runs);
+    !conclusive.is_empty() && conclusive.iter().all(|run| run.manifest.is_nothing_in_flight())
 }
 
-/// Tabulates the measured and expected mismatches at both moments.
+/// Tabulates the measured and predicted mismatches at both moments.
 fn totals(runs: &[RunAnalysis]) -> Table {
-    let trials = runs.iter().find_map(|run| run.expected.as_ref()).map(|expected| {
-        format!(
-            " Expected values are means over {} without overhead, with the central 95% in parentheses.",
-            count(u64::from(expected.trials), "simulated run")
-        )
-    });
-    let end = if is_drained(runs) { "after replication had finished" } else { "at the end" };
-    Table::new(format!(
-        "Follower values that differed from the leader's when the last write was acknowledged (behind) and {end} \
-         (divergent).{}",
-        trials.unwrap_or_default()
-    ))
-    .numbers(&["W", "values", "behind", "behind, expected"])
-    .numbers(&["divergent", "divergent, expected", "runs that diverge, expected"])
-    .rows(runs.iter().map(totals_row))
-}
-
-fn totals_row(run: &RunAnalysis) -> Vec<String> {
-    let expected = run.expected.as_ref();
-    let earlier_total = run.consistency.at_last_ack.total.pairs();
-    let final_total = run.consistency.settled.total.pairs();
-    vec![
-        run.quorum.to_string(),
-        grouped(final_total),
-        maybe(run.summary.behind_at_last_ack, |behind| beside_total(behind, earlier_total, final_total, grouped)),
-        maybe(expected, |e| fixed(e.behind_at_last_ack.mean, 1)),
-        maybe(run.summary.diverged, grouped),
-        maybe(expected, |e| format!("{} ({} to {})", fixed(e.diverged.mean, 1), e.diverged.low, e.diverged.high)),
-        maybe(expected, |e| percent(e.chance_of_any)),
-    ]
+    let end = if is_drained(&Vec::from_iter(runs)) { "after replication had finished" } else { "at the end" };
+    let mut caption = format!("Of n follower values, those that differed from the leader's {end} are divergent.");
+    if let Some(expected) = runs.iter().find_map(|run| run.expected.as_ref()) {
+        let trials = count(u64::from(expected.trials), "simulated run");
+        caption += &format!(" Predictions are means over {trials} without overhead.");
+    }
+    metric_table(&caption, runs, &[DIVERGENT.without_parts(), BEHIND, DIVERGING_RUNS], Intervals::Shown)
 }
 
 fn reading(runs: &[RunAnalysis], stale: &str) -> String {

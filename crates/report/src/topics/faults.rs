@@ -7,12 +7,13 @@ use labctl_metrics::{
 };
 use labctl_text::{capitalized, grouped, listed};
 
+use super::scope::{Scope, at_quorums, out_of, total_of};
 use super::writes::{MAX_PANELS, panel, scatter};
 use crate::charts::rows::{ScatterPanel, Shade};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{NONE, bounds, fixed, maybe, ms};
 use crate::prose::labels;
-use crate::prose::several_runs::{evenly, first_and_last};
+use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 /// Maximum number of lost writes listed.
@@ -20,8 +21,7 @@ const MAX_WRITES: usize = 200;
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("faults.png"),
-    finding: Finding::IfAny(|analysis| finding(&analysis.runs)),
-    main_results: |analysis| main_results(&analysis.runs),
+    finding: Finding::IfAny(finding),
     ..Topic::new("faults", "Effects of the faults", Chapter::Faults, blocks)
 };
 
@@ -35,9 +35,11 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         .iter()
         .flat_map(|fault| fault.figures.periods.iter().map(|period| (fault.figures.quorum, period)))
         .collect();
+    let effects = [Some(format!("{}.", page.finding())), leader_loss(analysis), caught_up(&analysis.runs)];
+    let effects = Block::paragraph(Vec::from_iter(effects.into_iter().flatten()).join(" "));
     page.set_caption("Writes before, during and after the faults");
     let figure = page.figure(reading, subtitle, periods(&all), |title| scatter.scene(title))?;
-    let mut blocks = vec![figure, Block::Table(missed(&all))];
+    let mut blocks = vec![effects, figure, Block::Table(missed(&all))];
     let stale = labels::stale(analysis.runs.iter().any(RunAnalysis::is_append_log));
     blocks.extend(returned(&faults, stale).map(Block::Table));
     blocks.extend(losses(&faults));
@@ -58,35 +60,26 @@ fn shade(period: &FaultPeriod) -> Shade {
 }
 
 /// Counts the writes that failed during faults. Returns `None` if there were no faults.
-fn finding(runs: &[RunAnalysis]) -> Option<String> {
-    let faults: Vec<&FaultReport> = runs.iter().filter_map(|run| run.faults.as_ref()).collect();
+fn finding(scope: &Scope<'_>) -> Option<String> {
+    let faults: Vec<&FaultReport> = scope.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
     if !faults.is_empty() && faults.iter().all(|faults| faults.figures.met == 0) {
         return Some("No write was in flight during a fault".to_owned());
     }
-    let missed: Vec<String> = first_and_last(runs, failed_writes).into_iter().map(|(_, missed)| missed).collect();
+    let missed = at_quorums(scope.first_and_last(|rounds| total_of(rounds, failed_writes).map(out_of)));
     if missed.is_empty() {
         return None;
     }
     Some(format!("Failed writes among those that overlapped a fault: {}", missed.join(", ")))
 }
 
-fn failed_writes(run: &RunAnalysis) -> Option<String> {
+fn failed_writes(run: &RunAnalysis) -> Option<(Bounds<u64>, u64)> {
     let figures = &run.faults.as_ref()?.figures;
-    Some(format!("{} of {} at W = {}", grouped(figures.missed), grouped(figures.met), run.quorum))
+    Some((Bounds::exactly(figures.missed), figures.met))
 }
 
-/// Summarizes failed writes, losses and recovery. Returns `None` if there were no faults.
-fn main_results(runs: &[RunAnalysis]) -> Option<String> {
-    let sentences = [finding(runs).map(|finding| format!("{finding}.")), leader_loss(runs), caught_up(runs)];
-    let sentences: Vec<String> = sentences.into_iter().flatten().collect();
-    if sentences.is_empty() {
-        return None;
-    }
-    Some(sentences.join(" "))
-}
-
-fn leader_loss(runs: &[RunAnalysis]) -> Option<String> {
-    let losses: Vec<String> = first_and_last(runs, describe_leader_loss).into_iter().map(|(_, loss)| loss).collect();
+fn leader_loss(analysis: &ExperimentAnalysis) -> Option<String> {
+    let losses = Scope::first_round(analysis).first_and_last(|rounds| describe_leader_loss(rounds.first()?));
+    let losses: Vec<String> = losses.into_iter().map(|(_, loss)| loss).collect();
     if losses.is_empty() {
         return None;
     }
@@ -108,10 +101,6 @@ fn describe_leader_loss(run: &RunAnalysis) -> Option<String> {
 
 fn fractional_writes(range: Bounds<f64>) -> String {
     bounds(range, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned())
-}
-
-pub(super) fn has_leader_loss(run: &RunAnalysis) -> bool {
-    run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some())
 }
 
 /// Reports whether recovered followers caught up. Reordering is ignored, because the follower did receive the newest write.

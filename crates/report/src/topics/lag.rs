@@ -4,21 +4,23 @@ use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::NodeId;
+use labctl_metrics::metric::details::{LAG_P95, NEVER_EVERYWHERE};
+use labctl_metrics::metric::{LAG_MEAN, LAG_MEDIAN, LAG_P99, estimates};
 use labctl_metrics::{
     Bounds, EarlyFollower, ExperimentAnalysis, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults,
     PredictedLagFigures, RunAnalysis,
 };
 use labctl_text::{grouped, listed};
 
-use super::statistics::{
-    BESIDE_PREDICTION, Estimate, Statistics, chart, estimates, intervals, method_sentence, reading, short_reading,
-};
+use super::metric_table::{Intervals, metric_table};
+use super::scope::{Scope, at_quorums, mean_of, out_of, total_of};
+use super::statistics::{Estimate, Statistics, chart, reading, short_reading, table_notes};
 use super::writes::MAX_CURVES;
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{NONE, bounds, fixed, maybe, ms, percent};
-use crate::prose::several_runs::{evenly, first_and_last};
+use crate::layout::number::{bounds, fixed, maybe, ms, percent, range};
+use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 /// Bounds wider than this are not plotted as a single value.
@@ -30,13 +32,13 @@ const SLOWER: f64 = 1.25;
 pub(super) const LAG: Topic = Topic {
     file: Some("lag.png"),
     needs: &[Need::Arrivals],
-    finding: Finding::Always(|analysis| lag_finding(&analysis.runs)),
+    finding: Finding::Always(lag_finding),
     ..Topic::new("lag", "Replication lag", Chapter::Reads, lag_blocks)
 };
 
 pub(super) const POLLING: Topic = Topic {
     file: Some("outside.png"),
-    finding: Finding::IfAny(|analysis| polling_finding(&analysis.runs)),
+    finding: Finding::IfAny(polling_finding),
     ..Topic::new("outside", "Follower polling", Chapter::Reads, polling_blocks)
 };
 
@@ -70,20 +72,26 @@ fn lag_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         short_reading(&statistics, analysis.origin())
     );
     let chart = chart(&statistics, "Lag of the last follower (ms)");
-    let table = intervals(&statistics, "Lag of the last follower");
-    let figure = page.figure(reading, &subtitle, table, |title| chart.scene(title))?;
-    Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_polled, is_log))])
+    let source = if is_polled {
+        "from polling. Ranges reflect the polling interval"
+    } else {
+        "from the traces. A range is shown where they give only a lower and an upper bound"
+    };
+    let caption = format!("Lag of the last follower, {source}.{}", table_notes(&statistics));
+    let metrics = [NEVER_EVERYWHERE, LAG_MEAN, LAG_MEDIAN, LAG_P95, LAG_P99];
+    let table = metric_table(&caption, &analysis.runs, &metrics, Intervals::Shown);
+    Ok(vec![page.figure(reading, &subtitle, table, |title| chart.scene(title))?])
 }
 
-fn lag_finding(runs: &[RunAnalysis]) -> String {
-    let never = listed(runs.iter().filter_map(never_received));
+fn lag_finding(scope: &Scope<'_>) -> String {
+    let never = listed(at_quorums(scope.by_quorum(never_received)));
     if !never.is_empty() {
-        if runs.iter().any(RunAnalysis::is_append_log) {
+        if scope.runs.iter().any(|run| run.is_append_log()) {
             return format!("Acknowledged writes that never became readable on at least one follower: {never}");
         }
         return format!("Acknowledged writes that at least one follower never received: {never}");
     }
-    match first_and_last(runs, finite_mean).as_slice() {
+    match scope.first_and_last(|rounds| Some(bounds(mean_of(rounds, finite_mean)?, ms))).as_slice() {
         [] => "The mean lag of the last follower is unknown".to_owned(),
         [(quorum, mean)] => {
             format!("At W = {quorum} the mean lag of the last follower was {mean} ms")
@@ -95,14 +103,14 @@ fn lag_finding(runs: &[RunAnalysis]) -> String {
 }
 
 /// The upper bound alone proves nothing, because a write can be replaced between two polls.
-fn never_received(run: &RunAnalysis) -> Option<String> {
-    let lag = run.lag().filter(|lag| lag.never_everywhere.lower > 0)?;
-    Some(format!("{} of {} at W = {}", bounds(lag.never_everywhere, grouped), grouped(lag.n), run.quorum))
+fn never_received(rounds: &[&RunAnalysis]) -> Option<String> {
+    let total = total_of(rounds, |run| run.lag().map(|lag| (lag.never_everywhere, lag.n)));
+    total.filter(|(never, _)| never.lower > 0).map(out_of)
 }
 
-fn finite_mean(run: &RunAnalysis) -> Option<String> {
+fn finite_mean(run: &RunAnalysis) -> Option<Bounds<f64>> {
     let (lower, upper) = run.lag()?.ends(|figures| figures.mean.map(|mean| mean.value_ms));
-    Some(bounds(Bounds { lower: lower?, upper: upper? }, ms))
+    Some(Bounds { lower: lower?, upper: upper? })
 }
 
 /// Selects the values to plot. A range caused by polling, or by clock error of up to `blur_ms`, is plotted at its
@@ -131,63 +139,6 @@ fn plotted_estimate(earliest: Estimate, latest: Estimate, is_polled: bool, blur_
     Some((f64::midpoint(lower, upper), ends))
 }
 
-fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_polled: bool, is_log: bool) -> Table {
-    let (from, bounded) = if is_polled {
-        ("from polling", "Ranges reflect the polling interval.")
-    } else {
-        ("from the traces", "A range is shown where the replication traces give only a lower and an upper bound.")
-    };
-    let never = if is_log { "never became readable on some follower" } else { "some follower never received" };
-    Table::new(format!(
-        "Lag of all acknowledged writes in ms, {from} and predicted. The column \"never\" counts writes that \
-         {never}; any such write makes the mean unbounded. {bounded}{}",
-        method_sentence(statistics)
-    ))
-    .numbers(&["W", "n", "never"])
-    .numbers(&BESIDE_PREDICTION)
-    .rows(lags.iter().copied().map(lag_row))
-}
-
-fn lag_row(lag: &Lag) -> Vec<String> {
-    vec![
-        lag.quorum.to_string(),
-        grouped(lag.n),
-        bounds(lag.never_everywhere, grouped),
-        mean(lag),
-        predicted_mean(lag),
-        time(lag, "never", |stats| Some(stats.median?.value_ms)),
-        predicted_time(lag, "never", |stats| stats.median_ms),
-        time(lag, "never", |stats| Some(stats.p95?.value_ms)),
-        predicted_time(lag, "never", |stats| stats.p95_ms),
-        time(lag, "never", |stats| Some(stats.p99?.value_ms)),
-        predicted_time(lag, "never", |stats| stats.p99_ms),
-    ]
-}
-
-/// Formats the bounds of the mean lag.
-pub(super) fn mean(lag: &Lag) -> String {
-    time(lag, "unbounded", |stats| Some(stats.mean?.value_ms))
-}
-
-pub(super) fn predicted_mean(lag: &Lag) -> String {
-    predicted_time(lag, "unbounded", |stats| stats.mean_ms)
-}
-
-/// Formats a predicted lag, using the text `never` if it is infinite.
-fn predicted_time(lag: &Lag, never: &str, statistic: fn(&PredictedLagFigures) -> Option<f64>) -> String {
-    maybe(lag.predicted, |predicted| statistic(&predicted).map_or_else(|| never.to_owned(), ms))
-}
-
-/// Formats the bounds of a lag statistic, using the text `never` if it is infinite.
-fn time(lag: &Lag, never: &str, figure: fn(&LagFigures) -> Option<f64>) -> String {
-    match lag.ends(figure) {
-        _ if lag.n == 0 => NONE.to_owned(),
-        (Some(lower), Some(upper)) => bounds(Bounds { lower, upper }, ms),
-        (Some(lower), None) => format!("at least {}", ms(lower)),
-        (None, _) => never.to_owned(),
-    }
-}
-
 fn polling_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs: Vec<(&RunAnalysis, &PollingResults)> =
         analysis.runs.iter().filter_map(|run| Some((run, run.polling.as_ref()?))).collect();
@@ -210,25 +161,28 @@ fn polling_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks 
     Ok([figure, Block::Table(polling_table(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
 }
 
-fn polling_finding(runs: &[RunAnalysis]) -> Option<String> {
-    let early = runs.iter().filter_map(|run| run.polling.as_ref()).flat_map(|polls| &polls.early);
+fn polling_finding(scope: &Scope<'_>) -> Option<String> {
+    let early = scope.runs.iter().filter_map(|run| run.polling.as_ref()).flat_map(|polls| &polls.early);
     let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect_btree();
     if !early.is_empty() {
         let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
         return Some(format!("Based on polling: {} returned new values sooner than {which}", listed(early)));
     }
-    match first_and_last(runs, observed_arrivals).as_slice() {
+    match scope.first_and_last(observed_arrivals).as_slice() {
         [] => None,
         [(_, only)] => Some(format!("Polling observed {only}")),
         [(_, low), .., (_, high)] => Some(format!("Polling observed {low}, and {high}")),
     }
 }
 
-fn observed_arrivals(run: &RunAnalysis) -> Option<String> {
-    let polls = run.polling.as_ref().filter(|polls| polls.copies > 0)?;
-    let share = percent(polls.resolved as f64 / polls.copies as f64);
-    let width = polls.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
-    Some(format!("{share} of the arrivals at W = {}{}", run.quorum, width.unwrap_or_default()))
+fn observed_arrivals(rounds: &[&RunAnalysis]) -> Option<String> {
+    let total =
+        total_of(rounds, |run| run.polling.as_ref().map(|polls| (Bounds::exactly(polls.resolved), polls.copies)));
+    let (resolved, copies) = total.filter(|(_, copies)| *copies > 0)?;
+    let share = percent(resolved.lower as f64 / copies as f64);
+    let width = range(rounds.iter().filter_map(|run| run.polling.as_ref()?.median_width_ms), |width| fixed(width, 1));
+    let width = width.map(|width| format!(" (median resolution {width} ms)")).unwrap_or_default();
+    Some(format!("{share} of the arrivals at W = {}{width}", rounds.first()?.quorum))
 }
 
 /// The distribution of lags at one W.

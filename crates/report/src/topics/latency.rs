@@ -1,28 +1,28 @@
 //! Write latency by quorum, and paired comparisons between quorums.
 
-use labctl_core::model::store::StoreModel;
-use labctl_metrics::metric::MEAN;
-use labctl_metrics::{CostPerAck, ExperimentAnalysis, Need, NotPredicted, Paired, PooledLatency, RunAnalysis};
-use labctl_text::{capitalized, count, grouped, listed};
+use labctl_metrics::metric::details::{INTERRUPTED, MEAN_AT_LEAST};
+use labctl_metrics::metric::{ACKNOWLEDGED, FAILED, MEAN, MEDIAN, Metric, P95, P99, UNANSWERED};
+use labctl_metrics::{ExperimentAnalysis, Need, NotPredicted, Paired, PooledLatency, RunAnalysis};
+use labctl_text::{grouped, listed};
 
-use super::statistics::{
-    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method, method_sentence, omitted_writes,
-    summary_chart,
-};
+use super::metric_table::{Intervals, metric_table};
+use super::statistics::{BASIS, Statistics, method, method_sentence, omitted_writes, summary_chart, table_notes};
 use crate::ReportError;
 use crate::charts::against_quorum::PHONE;
 use crate::layout::document::{Block, Table};
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::{interval, maybe, ms};
-use crate::prose::several_runs::{first_and_last, quorums_where};
+use crate::prose::several_runs::quorums_where;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 const CAPTION: &str = "Write latency by quorum";
 
+const OUTCOMES: [Metric; 5] = [ACKNOWLEDGED, FAILED, UNANSWERED, INTERRUPTED, MEAN_AT_LEAST];
+const STATISTICS: [Metric; 4] = [MEAN, MEDIAN, P95, P99];
+
 pub(super) const TOPIC: Topic = Topic {
     file: Some("quorum_vs_latency_full.png"),
-    finding: Finding::Always(|analysis| finding(&analysis.runs)),
-    main_results,
+    finding: Finding::Always(|scope| finding(scope.analysis)),
     ..Topic::new("latency", "Latency by quorum", Chapter::Latency, blocks)
 };
 
@@ -30,12 +30,17 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &analysis.runs;
     let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
     let mut blocks = vec![figure(analysis, &statistics, page)?];
-    blocks.push(Block::Table(table(runs, &statistics)));
+    let caption = format!("The outcomes of the writes.{}", bias_note(runs));
+    blocks.push(Block::Table(metric_table(&caption, runs, &OUTCOMES, Intervals::Shown)));
+    let caption = "Latency of the n acknowledged writes, over the whole run.";
     if analysis.latencies.iter().any(PooledLatency::is_distorted_by_load) {
+        let caption = format!("{caption}{}", method_sentence(&statistics));
+        blocks.push(Block::Table(metric_table(&caption, runs, &STATISTICS, Intervals::Omitted)));
         blocks.push(Block::paragraph("Confidence intervals are omitted, because the machine's CPUs were saturated."));
         return Ok(blocks);
     }
-    blocks.push(Block::Table(intervals(&statistics, "Write latency")));
+    let caption = format!("{caption}{}", table_notes(&statistics));
+    blocks.push(Block::Table(metric_table(&caption, runs, &STATISTICS, Intervals::Shown)));
     blocks.extend(Block::details("Paired comparison of quorums", pairs(analysis)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
     if let Some(reason) = withheld {
@@ -70,9 +75,13 @@ fn figure(analysis: &ExperimentAnalysis, statistics: &[Statistics], page: &mut P
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
 }
 
-fn finding(runs: &[RunAnalysis]) -> String {
-    match first_and_last(runs, |run| Some(ms(MEAN.measure(run).value?))).as_slice() {
-        [] if runs.iter().any(|run| run.latency.cut_off > 0) => {
+/// Like the figure, this always covers all rounds.
+fn finding(analysis: &ExperimentAnalysis) -> String {
+    let latencies = analysis.rows.iter().filter_map(|row| Some((row.quorum, row.latency.value()?)));
+    let whole = latencies.filter(|(_, latency)| !latency.is_before_fault);
+    let means: Vec<(u32, String)> = whole.map(|(quorum, latency)| (quorum, ms(latency.mean_ms))).collect();
+    match means.as_slice() {
+        [] if analysis.all_rounds().any(|run| run.latency.cut_off > 0) => {
             "A fault interrupted writes in flight, so latency over the whole run is unknown".to_owned()
         }
         [] => "No write was acknowledged, so there is no latency to show".to_owned(),
@@ -81,145 +90,6 @@ fn finding(runs: &[RunAnalysis]) -> String {
             format!("Mean write latency was {low} ms at W = {first} and {high} ms at W = {last}")
         }
     }
-}
-
-fn main_results(analysis: &ExperimentAnalysis) -> Option<String> {
-    let runs = &analysis.runs;
-    let has_slope = analysis.latency_trend.as_ref().is_some_and(|trend| trend.slope_ms().is_some());
-    let is_quotable = has_slope && !analysis.latencies.iter().any(PooledLatency::is_distorted_by_load);
-    let cost = if is_quotable { analysis.cost_per_ack.as_ref().map(per_acknowledgement) } else { None };
-    let parts = [means(runs), predicted_range(runs), cost, cut_off(runs), biased_quorums(runs), failures(runs)];
-    let sentences: Vec<String> = parts.into_iter().flatten().collect();
-    if sentences.is_empty() {
-        return None;
-    }
-    Some(sentences.join(" "))
-}
-
-fn biased_quorums(runs: &[RunAnalysis]) -> Option<String> {
-    let quorums = quorums_where(runs, is_biased);
-    if quorums.is_empty() {
-        return None;
-    }
-    Some(format!("At {quorums} the latency covers only the writes that succeeded despite the faults."))
-}
-
-fn means(runs: &[RunAnalysis]) -> Option<String> {
-    match first_and_last(runs, |run| Some((waiting(run), ms(MEAN.measure(run).value?), predicted_mean(run)))).as_slice()
-    {
-        [] if runs.iter().any(|run| run.latency.n > 0) => None,
-        [] => Some("No write was acknowledged.".to_owned()),
-        [(_, (waiting, mean, predicted))] => {
-            let predicted = predicted.as_ref().map(|p| format!(", where {BASIS} predict {p} ms")).unwrap_or_default();
-            let n = writes_per_quorum(runs);
-            Some(format!("{}, a write took {mean} ms on average ({n}){predicted}.", capitalized(waiting)))
-        }
-        [(_, (first, low, low_predicted)), .., (_, (last, high, high_predicted))] => {
-            let [low_predicted, high_predicted] = [low_predicted, high_predicted]
-                .map(|predicted| predicted.as_ref().map(|p| format!(" (predicted: {p} ms)")).unwrap_or_default());
-            Some(format!(
-                "{}, a write took {low} ms on average{low_predicted}; {last}, it took {high} ms{high_predicted}, \
-                 based on {} per quorum.",
-                capitalized(first),
-                writes_per_quorum(runs),
-            ))
-        }
-    }
-}
-
-fn predicted_mean(run: &RunAnalysis) -> Option<String> {
-    // Without injected delays there is nothing to predict.
-    if run.has_delays() { MEAN.measure(run).predicted.map(ms) } else { None }
-}
-
-/// `waiting for 1 of 5 followers (W = 1)`.
-fn waiting(run: &RunAnalysis) -> String {
-    let followers = run.followers();
-    match run.quorum {
-        w if w == 0 || run.manifest.capabilities().ignores_quorum => format!("waiting for no follower (W = {w})"),
-        1 if followers == 1 => "waiting for the only follower (W = 1)".to_owned(),
-        w if w == followers => format!("waiting for all {followers} (W = {w})"),
-        w => format!("waiting for {w} of {} (W = {w})", count(u64::from(followers), "follower")),
-    }
-}
-
-/// Returns `100 acknowledged writes`, or a range if the count differs between quorums.
-fn writes_per_quorum(runs: &[RunAnalysis]) -> String {
-    let counts = runs.iter().map(|run| run.latency.n).filter(|n| *n > 0);
-    let low = counts.clone().min().unwrap_or(0);
-    let high = counts.max().unwrap_or(0);
-    let from = if low == high { String::new() } else { format!("{} to ", grouped(low)) };
-    format!("{from}{}", count(high, "acknowledged write"))
-}
-
-/// Gives the latency added per acknowledgement, and its range over the steps.
-fn per_acknowledgement(cost: &CostPerAck) -> String {
-    let steps = if cost.to - cost.from > 1 && ms(cost.least_ms) != ms(cost.most_ms) {
-        format!(", with individual steps of {} to {} ms", ms(cost.least_ms), ms(cost.most_ms))
-    } else {
-        String::new()
-    };
-    let predicted = cost.predicted_ms.map(|p| format!("; {BASIS} predict {} ms", ms(p))).unwrap_or_default();
-    format!(
-        "Each additional acknowledgement delayed the same writes by {} ms on average (95% confidence interval: \
-         {}){steps}{predicted}.",
-        ms(cost.mean_ms),
-        interval(cost.interval_ms, ms)
-    )
-}
-
-/// Names the runs in which a fault interrupted writes, with a lower bound on their mean latency.
-fn cut_off(runs: &[RunAnalysis]) -> Option<String> {
-    let cut = listed(runs.iter().filter(|run| run.latency.cut_off > 0).map(interrupted_writes));
-    if cut.is_empty() {
-        return None;
-    }
-    Some(format!("Latency over the whole run is unknown where a fault interrupted writes in flight: {cut}."))
-}
-
-fn interrupted_writes(run: &RunAnalysis) -> String {
-    let mut text = format!("{} at W = {}", count(run.latency.cut_off, "write"), run.quorum);
-    if let Some(mean_ms) = run.latency.mean_at_least_ms {
-        text += &format!(" (including them, the mean would be at least {} ms)", ms(mean_ms));
-    }
-    text
-}
-
-fn failures(runs: &[RunAnalysis]) -> Option<String> {
-    let (failed, unknown) = runs.iter().fold((0, 0), |(f, u), run| (f + run.latency.failed, u + run.latency.unknown));
-    let all = failed + unknown + runs.iter().map(|run| run.latency.n).sum::<u64>();
-    let rejected = if failed == 1 { "was rejected" } else { "were rejected" };
-    let parts = [(failed, rejected), (unknown, "had an unknown outcome")].into_iter().filter(|(number, _)| *number > 0);
-    let parts = listed(parts.map(|(number, outcome)| format!("{} {outcome}", grouped(number))));
-    if parts.is_empty() {
-        return None;
-    }
-    let impossible = quorums_where(runs, |run| run.quorum > run.followers());
-    let reason = if impossible.is_empty() {
-        String::new()
-    } else {
-        format!(" {impossible} exceeds the number of followers, so every write fails.")
-    };
-    Some(format!("Of {}, {parts}; they are excluded from the latency statistics.{reason}", count(all, "write")))
-}
-
-/// States the prediction as a range if the store can need several round trips per write.
-fn predicted_range(runs: &[RunAnalysis]) -> Option<String> {
-    let store = StoreModel::named(runs.first()?.manifest.config.system.kind.as_str())?;
-    let trips = Some(store.max_round_trips).filter(|trips| *trips > 1)?;
-    let mut ranges = Vec::new();
-    for run in runs {
-        if let Some(low) = MEAN.measure(run).predicted.filter(|low| *low > 0.0) {
-            ranges.push(format!("{} to {} ms at W = {}", ms(low), ms(low * f64::from(trips)), run.quorum));
-        }
-    }
-    if ranges.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "This database needs up to {trips} round trips per write, so the network accounts for about {}.",
-        listed(ranges)
-    ))
 }
 
 /// Explains why some runs have no prediction.
@@ -251,25 +121,6 @@ fn bias_note(runs: &[RunAnalysis]) -> String {
         return String::new();
     }
     format!(" Some writes failed during a fault: {missed}. The remaining writes are not a random sample.")
-}
-
-/// Tabulates the measured and predicted statistics.
-fn table(runs: &[RunAnalysis], statistics: &[Statistics]) -> Table {
-    Table::new(format!(
-        "Write latency in ms over the whole run; n is the number of acknowledged writes. Latency is omitted if a \
-         fault interrupted writes in flight.{}{}",
-        method_sentence(statistics),
-        bias_note(runs)
-    ))
-    .numbers(&["W", "n", "rejected", "unknown outcome", "interrupted"])
-    .numbers(&BESIDE_PREDICTION)
-    .rows(runs.iter().zip(statistics).map(|(run, statistics)| latency_row(run, statistics)))
-}
-
-fn latency_row(run: &RunAnalysis, statistics: &Statistics) -> Vec<String> {
-    let l = &run.latency;
-    let counts = [l.n, l.failed, l.unknown, l.cut_off].map(grouped);
-    std::iter::once(l.quorum.to_string()).chain(counts).chain(beside_prediction(statistics)).collect()
 }
 
 /// Tabulates the latency that one more acknowledgement added to the same writes.

@@ -1,10 +1,11 @@
 //! Overhead per write, and the schedule adherence and CPU cost of the load generator.
 
+use labctl_metrics::metric::details::OVERHEAD_MAX;
 use labctl_metrics::metric::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
 use labctl_metrics::{DriverCost, ExperimentAnalysis, LATE_MS, Need, OpenLoop, RunAnalysis};
 use labctl_text::{capitalized, count, grouped, listed};
 
-use super::statistics::format_estimate;
+use super::metric_table::{Intervals, metric_table};
 use super::throughput_table::rate;
 use crate::charts::Hue;
 use crate::charts::rows::{self, Strip};
@@ -19,19 +20,18 @@ const ROUNDING_MS: f64 = 0.005;
 pub(super) const OVERHEAD: Topic = Topic {
     file: Some("overhead.png"),
     needs: &[Need::Delays],
-    finding: Finding::Always(|analysis| overhead_finding(&analysis.runs)),
-    main_results: |analysis| main_results(&analysis.runs),
+    finding: Finding::Always(|scope| overhead_finding(&scope.runs)),
     ..Topic::new("overhead", "Overhead", Chapter::Latency, overhead)
 };
 
 pub(super) const LOAD: Topic = Topic {
-    finding: Finding::IfAny(|analysis| load_finding(&analysis.runs)),
+    finding: Finding::IfAny(|scope| load_finding(&scope.runs)),
     ..Topic::new("load", "Load generation", Chapter::Latency, load)
 };
 
 fn overhead(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &analysis.runs;
-    if is_zero(runs) {
+    if runs.iter().all(is_zero) {
         return Ok(vec![Block::paragraph(format!("{}.", page.finding()))]);
     }
     let strips: Vec<Strip<'_>> = runs.iter().map(strip).collect();
@@ -46,11 +46,9 @@ fn overhead(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     Ok(vec![figure])
 }
 
-/// Returns whether every run was simulated and has no measurable overhead, which leaves nothing to plot.
-fn is_zero(runs: &[RunAnalysis]) -> bool {
-    runs.iter().all(|run| {
-        run.manifest.backend.is_virtual_time() && run.overhead.figures.max_ms.is_some_and(|ms| ms.abs() < ROUNDING_MS)
-    })
+/// Returns whether the run was simulated and has no measurable overhead, which leaves nothing to plot.
+fn is_zero(run: &RunAnalysis) -> bool {
+    run.manifest.backend.is_virtual_time() && run.overhead.figures.max_ms.is_some_and(|ms| ms.abs() < ROUNDING_MS)
 }
 
 /// Every write's overhead at one W.
@@ -64,54 +62,34 @@ fn strip(run: &RunAnalysis) -> Strip<'_> {
     }
 }
 
-/// Qualifies the overhead if writes that overlapped a fault were excluded.
-fn fault_qualifier(runs: &[RunAnalysis]) -> &'static str {
-    if runs.iter().any(|run| run.faults.is_some()) { " outside fault periods" } else { "" }
-}
-
-/// A quantile of the overhead at each W that has one.
-fn quantiles(runs: &[RunAnalysis], metric: Metric) -> impl Iterator<Item = f64> + Clone {
+/// A quantile of the overhead in each run that has one.
+fn quantiles(runs: &[&RunAnalysis], metric: Metric) -> impl Iterator<Item = f64> + Clone {
     runs.iter().filter_map(move |run| metric.measure(run).value)
 }
 
-fn overhead_finding(runs: &[RunAnalysis]) -> String {
-    if is_zero(runs) {
+fn overhead_finding(runs: &[&RunAnalysis]) -> String {
+    if runs.iter().copied().all(is_zero) {
         return "The simulation has no overhead, because it treats processing as instantaneous".to_owned();
+    }
+    if !runs.iter().any(|run| run.has_delays()) {
+        return queueing(runs).unwrap_or_else(|| "No delay was injected, so all of the latency is overhead".to_owned());
     }
     if quantiles(runs, OVERHEAD_MEDIAN).any(|median| median < -ROUNDING_MS) {
         return "Writes were acknowledged sooner than their injected delays allow".to_owned();
     }
+    let has_containers = runs.iter().all(|run| matches!(run.manifest.backend.name.as_str(), "compose" | "swarm"));
     match (range(quantiles(runs, OVERHEAD_MEDIAN), short_ms), range(quantiles(runs, OVERHEAD_P99), short_ms)) {
-        (Some(p50), Some(p99)) => {
-            format!("Overhead per write{} was {p50} ms at the median and {p99} ms at p99", fault_qualifier(runs))
-        }
+        (Some(p50), Some(p99)) => format!(
+            "Beyond the injected delays, {}queueing, scheduling and processing added {p50} ms per write at the median \
+             and {p99} ms at p99{}",
+            if has_containers { "Docker, " } else { "" },
+            if runs.iter().any(|run| run.faults.is_some()) { " outside fault periods" } else { "" }
+        ),
         _ if runs.iter().all(|run| run.overhead.figures.without_trace == 0 && run.latency.n > 0) => {
             "Every acknowledged write overlapped a fault, so the overhead is unknown".to_owned()
         }
         _ => "No acknowledged write has all its delays in the trace, so the overhead is unknown".to_owned(),
     }
-}
-
-fn main_results(runs: &[RunAnalysis]) -> Option<String> {
-    if !runs.iter().any(RunAnalysis::has_delays) {
-        let no_delay = "No delay was injected, so all of the latency is overhead.";
-        return Some(queueing(runs).unwrap_or_else(|| no_delay.to_owned()));
-    }
-    let medians = quantiles(runs, OVERHEAD_MEDIAN);
-    // A negative overhead means that the leader did not wait, so it is not a cost.
-    let waits = medians.clone().all(|median| median > -ROUNDING_MS);
-    if !waits {
-        return None;
-    }
-    let has_containers = runs.iter().all(|run| matches!(run.manifest.backend.name.as_str(), "compose" | "swarm"));
-    Some(format!(
-        "Beyond the injected delays, {}queueing, scheduling and processing added {} ms per write at the median \
-         and {} ms at p99{}.",
-        if has_containers { "Docker, " } else { "" },
-        range(medians, short_ms)?,
-        range(quantiles(runs, OVERHEAD_P99), short_ms)?,
-        fault_qualifier(runs)
-    ))
 }
 
 /// Compares the overhead of the first writes with that of the rest.
@@ -144,35 +122,24 @@ fn overhead_table(runs: &[RunAnalysis]) -> Table {
         ""
     };
     let fault_qualifier =
-        if fault_qualifier(runs).is_empty() { "" } else { " Writes that overlapped a fault are excluded." };
-    Table::new(format!(
-        "Overhead in ms with distribution-free 95% confidence intervals. Variation between runs can be larger than \
-         these intervals.{dependent}{fault_qualifier}",
-    ))
-    .numbers(&["W", "n", "p50", "p95", "p99", "maximum"])
-    .rows(runs.iter().map(overhead_row))
+        if runs.iter().any(|run| run.faults.is_some()) { " Writes that overlapped a fault are excluded." } else { "" };
+    let caption = format!(
+        "Overhead with distribution-free 95% confidence intervals. Variation between runs can be larger than these \
+         intervals.{dependent}{fault_qualifier}",
+    );
+    metric_table(&caption, runs, &[OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99, OVERHEAD_MAX], Intervals::Shown)
 }
 
-fn overhead_row(run: &RunAnalysis) -> Vec<String> {
-    let o = &run.overhead.figures;
-    let mut row = vec![o.quorum.to_string(), grouped(o.n)];
-    for metric in [OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99] {
-        row.push(format_estimate(metric.measure(run).estimate(), short_ms));
-    }
-    row.push(maybe(o.max_ms, short_ms));
-    row
-}
-
-fn drivers(runs: &[RunAnalysis]) -> impl Iterator<Item = DriverCost> + Clone {
+fn drivers(runs: &[&RunAnalysis]) -> impl Iterator<Item = DriverCost> + Clone {
     runs.iter().filter_map(|run| run.load?.driver)
 }
 
-fn open_loops(runs: &[RunAnalysis]) -> impl Iterator<Item = OpenLoop> + Clone {
+fn open_loops(runs: &[&RunAnalysis]) -> impl Iterator<Item = OpenLoop> + Clone {
     runs.iter().filter_map(|run| run.load?.open_loop)
 }
 
 /// Summarizes the load generator's schedule adherence and CPU time, if either was recorded.
-fn load_finding(runs: &[RunAnalysis]) -> Option<String> {
+fn load_finding(runs: &[&RunAnalysis]) -> Option<String> {
     let late = range(open_loops(runs).map(|schedule| schedule.late_p99_ms), short_ms)
         .map(|range| format!("99% of the writes were sent within {range} ms of their scheduled time"));
     let cost = range(drivers(runs).map(|driver| driver.cpu_us_per_write), |us| fixed(us, 0))
@@ -185,14 +152,14 @@ fn load_finding(runs: &[RunAnalysis]) -> Option<String> {
 }
 
 fn load(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
-    let runs = &analysis.runs;
+    let runs = &Vec::from_iter(&analysis.runs);
     let rates = Table::new("Throughput, writes in flight and CPU usage.")
         .numbers(&["W", "acknowledged writes/s", "in flight, mean", "in flight, maximum"])
         .numbers(&["labctl CPU (µs/write)", "labctl CPU (one core)", "machine CPU"])
-        .rows(runs.iter().map(load_row));
+        .rows(analysis.runs.iter().map(load_row));
     let mut blocks = vec![Block::Table(rates)];
     if open_loops(runs).next().is_some() {
-        let has_kill = runs.iter().any(RunAnalysis::was_killed_behind_proxies);
+        let has_kill = analysis.runs.iter().any(RunAnalysis::was_killed_behind_proxies);
         let beyond = if has_kill { ", beyond the duration of any earlier kill of the leader" } else { "" };
         let caption = format!(
             "Time in ms by which writes were sent behind schedule. Late: by more than {LATE_MS} ms{beyond}. Blocked: \
@@ -200,7 +167,7 @@ fn load(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
         );
         let late = Table::new(caption)
             .numbers(&["W", "target writes/s", "median", "p99", "maximum", "late", "blocked"])
-            .rows(runs.iter().filter_map(punctuality));
+            .rows(analysis.runs.iter().filter_map(punctuality));
         blocks.push(Block::Table(late));
     }
     if drivers(runs).next().is_some() {

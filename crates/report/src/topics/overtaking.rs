@@ -12,13 +12,13 @@ use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const REORDERING: Topic = Topic {
     file: Some("overtaking.png"),
-    finding: Finding::IfAny(|analysis| analysis.race.as_ref().map(race_caption)),
+    finding: Finding::IfAny(|scope| scope.analysis.race.as_ref().map(race_caption)),
     ..Topic::new("overtaking", "A race between two writes", Chapter::Consistency, overtaking)
 };
 
 pub(super) const CONSTANT_RATE: Topic = Topic {
     file: Some("constant_rate.png"),
-    finding: Finding::IfAny(divergence_caption),
+    finding: Finding::IfAny(|scope| divergence_finding(scope.analysis)),
     ..Topic::new("constant-rate", "Divergence against W", Chapter::Consistency, divergence)
 };
 
@@ -63,12 +63,15 @@ fn crossing_write(write: RacingWrite, hue: Hue) -> CrossingWrite {
 }
 
 /// Returns `None` unless followers diverged and there are at least two points to plot.
-fn divergence_caption(analysis: &ExperimentAnalysis) -> Option<String> {
+fn divergence_finding(analysis: &ExperimentAnalysis) -> Option<String> {
     let has_diverged = analysis.convergence.iter().any(|finding| finding.state == ConvergenceState::Diverged);
-    if !has_diverged || measured(analysis).len() < 2 {
+    let points = measured(analysis);
+    let [first, .., last] = points.as_slice() else { return None };
+    if !has_diverged {
         return None;
     }
-    Some("Divergent values at each W".to_owned())
+    let [first, last] = [first, last].map(|point| format!("{} at W = {}", fixed(point.value, 1), point.quorum));
+    Some(format!("The mean number of divergent values per run was {first} and {last}"))
 }
 
 /// The mean number of divergent values per run, at each W that could be compared.
@@ -87,6 +90,7 @@ fn simulated(name: &str, hue: Hue, predicted: Vec<(u32, f64)>) -> Line {
 }
 
 fn divergence(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
+    page.set_caption("Divergent values at each W");
     let origin = analysis.origin();
     let mut reading = format!("The solid line is {}.", origin.solid());
     let mut series = vec![Line {

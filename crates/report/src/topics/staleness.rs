@@ -1,23 +1,26 @@
 //! The staleness of reads from followers.
 
+use labctl_metrics::metric::MISSED_AT_ACK;
+use labctl_metrics::metric::details::STALE_AT_ACK;
 use labctl_metrics::{Basis, CurvePoint, ExperimentAnalysis, FollowerOrder, Need, RunAnalysis, can_be_replaced};
 use labctl_text::count;
 
-use super::staleness_tables::{all_reads, describe_read, kinds, known, latencies, named_times, numbers, replicas};
+use super::metric_table::{Intervals, metric_table};
+use super::scope::{Scope, mean_of};
+use super::staleness_tables::{all_reads, describe_read, kinds, known, latencies, named_times, numbers};
 use super::writes::MAX_CURVES;
 use crate::ReportError;
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::Block;
 use crate::layout::number::{bounds, maybe, share};
-use crate::prose::several_runs::{evenly, first_and_last};
+use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("staleness.png"),
     needs: &[Need::Arrivals],
-    finding: Finding::Always(|analysis| finding(&analysis.runs)),
-    main_results: |analysis| main_results(&analysis.runs),
+    finding: Finding::Always(finding),
     ..Topic::new("staleness", "Stale reads", Chapter::Reads, blocks)
 };
 
@@ -25,7 +28,12 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &analysis.runs;
     let mut blocks = vec![figure(runs, page)?, Block::Table(kinds(runs))];
     blocks.extend(named_times(runs).map(Block::Table));
-    blocks.push(Block::Table(replicas(runs)));
+    let caption = "Reads of the local state of R random followers at the moment of acknowledgement.";
+    for metric in [MISSED_AT_ACK, STALE_AT_ACK] {
+        if runs.iter().any(|run| !metric.measure_parts(run).is_empty()) {
+            blocks.push(Block::Table(metric_table(caption, runs, &[metric], Intervals::Shown)));
+        }
+    }
     let promise = "If a read queries R followers and R + W > N, at least one of them has received the write.";
     let limit = " However, these followers apply writes in arrival order, so an older write may have overwritten it, and no \
          R guarantees a fresh read.";
@@ -40,14 +48,15 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Formats the probabilities that a read from one follower misses a just-acknowledged write, and that it is stale.
-fn at_ack(run: &RunAnalysis) -> Option<(String, Option<String>)> {
-    let at_ack = run.staleness()?.at_ack.first()?;
-    Some((bounds(at_ack.misses_write?, share), at_ack.returns_older.map(|older| bounds(older, share))))
+fn at_ack(rounds: &[&RunAnalysis]) -> Option<(String, Option<String>)> {
+    let missed = mean_of(rounds, |run| run.staleness()?.at_ack.first()?.misses_write)?;
+    let older = mean_of(rounds, |run| run.staleness()?.at_ack.first()?.returns_older);
+    Some((bounds(missed, share), older.map(|older| bounds(older, share))))
 }
 
-fn finding(runs: &[RunAnalysis]) -> String {
+fn finding(scope: &Scope<'_>) -> String {
     let read = "Estimated share of reads of a follower's local state at acknowledgement that";
-    match first_and_last(runs, at_ack).as_slice() {
+    match scope.first_and_last(at_ack).as_slice() {
         [] => "No acknowledged write has known arrival times at the followers, so staleness is unknown".to_owned(),
         [(quorum, (missed, older))] => {
             let older = older.as_ref().map(|older| format!(" (stale: {older})")).unwrap_or_default();
@@ -57,21 +66,6 @@ fn finding(runs: &[RunAnalysis]) -> String {
             format!("{read} miss the write: {low} at W = {first}, {high} at W = {last}")
         }
     }
-}
-
-fn main_results(runs: &[RunAnalysis]) -> Option<String> {
-    let mut outcomes = Vec::new();
-    for (quorum, (missed, older)) in first_and_last(runs, at_ack) {
-        let older = older.map(|older| format!(" and been stale in {older}")).unwrap_or_default();
-        outcomes.push(format!("missed the write in {missed} of cases{older} at W = {quorum}"));
-    }
-    if outcomes.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "A read of a random follower's local state at the moment of the acknowledgement would have {}.",
-        outcomes.join(", ")
-    ))
 }
 
 fn figure(runs: &[RunAnalysis], page: &mut Page<'_>) -> Result<Block, ReportError> {

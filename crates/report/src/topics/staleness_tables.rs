@@ -1,11 +1,10 @@
-//! Tables of the staleness of reads from followers.
+//! Tables of the time until a write is visible. Their rows are kinds of read, so they are not tables of per-run metrics.
 
 use labctl_metrics::{
     Bounds, ModelLatency, Probability, ReadStaleness, Reader, RunAnalysis, SeenAt, Staleness, Visibility, VisibleAfter,
 };
 use labctl_text::grouped;
 
-use super::lag;
 use crate::layout::document::Table;
 use crate::layout::number::{bounds, fixed, interval, maybe, share};
 
@@ -87,8 +86,7 @@ pub(super) fn kinds(runs: &[RunAnalysis]) -> Table {
     Table::new(format!(
         "Missed at ack: reads at the moment of acknowledgement that would miss the write{}. Visible after: the time \
          in ms until 99% or 99.9% of reads would return it. These estimates require 400 and 4,000 arrivals of a write \
-         at a follower, respectively. With fewer arrivals, only a lower bound is available{}. Lag: the mean time in \
-         ms until the last follower has the write.{readers}",
+         at a follower, respectively. With fewer arrivals, only a lower bound is available{}.{readers}",
         if has_intervals {
             ", with a 95% confidence interval"
         } else if runs.iter().any(RunAnalysis::is_append_log) {
@@ -100,11 +98,11 @@ pub(super) fn kinds(runs: &[RunAnalysis]) -> Table {
     ))
     .numbers(&columns.headings())
     .numbers(&["n", "missed at ack", "missed, predicted", "99% visible after", "99%, predicted"])
-    .numbers(&["99.9% visible after", "99.9%, predicted", "lag", "lag, predicted"])
-    .rows(all_reads(runs).map(|(staleness, read)| kind_row(runs, &columns, staleness, read)))
+    .numbers(&["99.9% visible after", "99.9%, predicted"])
+    .rows(all_reads(runs).map(|(staleness, read)| kind_row(&columns, staleness, read)))
 }
 
-fn kind_row(runs: &[RunAnalysis], columns: &KindColumns, staleness: &Staleness, read: &ReadStaleness) -> Vec<String> {
+fn kind_row(columns: &KindColumns, staleness: &Staleness, read: &ReadStaleness) -> Vec<String> {
     let predicted = read.predicted.as_ref();
     let mut row = columns.cells(staleness, read);
     row.push(grouped(staleness.n));
@@ -115,8 +113,6 @@ fn kind_row(runs: &[RunAnalysis], columns: &KindColumns, staleness: &Staleness, 
         row.push(visible_after(read.from_trace.as_ref(), read.at_latest.as_ref(), percentile));
         row.push(predicted_after(predicted, percentile));
     }
-    let lag = runs.iter().find(|run| run.quorum == staleness.quorum).and_then(RunAnalysis::lag);
-    row.extend([maybe(lag, lag::mean), maybe(lag, lag::predicted_mean)]);
     row
 }
 
@@ -245,54 +241,8 @@ fn time_heading(at: &SeenAt) -> String {
 fn chance_at(at: &SeenAt) -> String {
     let lower = at.at_latest.or(at.from_trace);
     let chances = at.from_trace.zip(lower).map(|(from, latest)| Bounds { lower: latest.value, upper: from.value });
-    with_prediction(chances, at.predicted)
-}
-
-/// Formats an estimated probability with the prediction in parentheses.
-fn with_prediction(from_trace: Option<Bounds<f64>>, predicted: Option<Probability>) -> String {
-    let from_trace = maybe(from_trace, |chance| bounds(chance, share));
-    format!("{from_trace} ({})", maybe(predicted, |chance| share(chance.value)))
-}
-
-/// Stale reads at the acknowledgement, by R.
-pub(super) fn replicas(runs: &[RunAnalysis]) -> Table {
-    let is_replayed = known(runs).any(|result| result.at_ack.iter().any(|at| at.returns_older.is_some()));
-    // Some runs may have fewer followers than others.
-    let widest =
-        known(runs).map(|result| result.at_ack.as_slice()).max_by_key(|at_ack| at_ack.len()).unwrap_or_default();
-    let mut headings = Vec::new();
-    for column in widest {
-        headings.push(format!("missed, R = {}", column.replicas));
-        if is_replayed {
-            headings.push(format!("stale, R = {}", column.replicas));
-        }
-    }
-    let mut rows = Vec::new();
-    for staleness in known(runs) {
-        let mut row = vec![staleness.quorum.to_string()];
-        for column in widest {
-            let at = staleness.at_ack.iter().find(|at| at.replicas == column.replicas);
-            row.push(maybe(at, |at| with_prediction(at.misses_write, at.predicted)));
-            if is_replayed {
-                row.push(maybe(at.and_then(|at| at.returns_older), |older| bounds(older, share)));
-            }
-        }
-        rows.push(row);
-    }
-    let stale = if runs.iter().any(RunAnalysis::is_append_log) {
-        ""
-    } else {
-        " A read is stale if every follower queried returns an older version or no value. Missed and stale reads differ \
-         because a newer write can arrive early and an older write can arrive late. Killed followers count as empty, \
-         and unreachable followers are excluded."
-    };
-    Table::new(format!(
-        "Reads of the local state of R random followers at the moment of acknowledgement. A read misses the write if it \
-         has not become readable on any follower queried (prediction in parentheses).{stale}"
-    ))
-    .numbers(&["W"])
-    .numbers(&headings)
-    .rows(rows)
+    let predicted = maybe(at.predicted, |chance| share(chance.value));
+    format!("{} ({predicted})", maybe(chances, |chance| bounds(chance, share)))
 }
 
 /// Tabulates the modelled latency of reads and writes, if reads have a delay.

@@ -1,24 +1,19 @@
-//! Plots and tables of the mean, median, p95 and p99, shared by latency and lag.
+//! Plots and captions for the mean, median, p95 and p99, shared by latency and lag.
 
-use labctl_metrics::metric::{MEAN, MEDIAN, P95, P99};
+use labctl_metrics::metric::{MEAN, MEDIAN, P95, P99, estimates};
 use labctl_metrics::{
-    ExperimentAnalysis, Interval, Mean, MonteCarlo, Origin, PooledLatency, PredictedFigures, Quantile, RunAnalysis,
-    RunSpread, SummaryRow,
+    ExperimentAnalysis, Interval, MonteCarlo, Origin, PooledLatency, PredictedFigures, RunAnalysis, RunSpread,
+    SummaryRow,
 };
 use labctl_text::{capitalized, count, grouped, listed};
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured};
-use crate::layout::document::Table;
 use crate::layout::figures::whiskers;
-use crate::layout::number::{fixed, interval, maybe, ms};
+use crate::layout::number::fixed;
 
 /// The basis of the predictions. A timeout can cap them, but a user's node may have none.
 pub(super) const BASIS: &str = "the injected delays and any timeouts";
-
-/// The columns that [`beside_prediction`] fills.
-pub(super) const BESIDE_PREDICTION: [&str; 8] =
-    ["mean", "mean predicted", "median", "median predicted", "p95", "p95 predicted", "p99", "p99 predicted"];
 
 /// A measured time in milliseconds and its interval.
 pub(super) type Estimate = Option<(f64, Interval)>;
@@ -32,12 +27,6 @@ pub(super) struct Statistics {
     measured: [Estimate; 4],
     predicted: Option<PredictedFigures>,
     is_dependent: bool,
-}
-
-/// The four statistics of a sample.
-pub(super) fn estimates(mean: Option<Mean>, quantiles: [Option<Quantile>; 3]) -> [Estimate; 4] {
-    let [median, p95, p99] = quantiles.map(|quantile| quantile.map(|q| (q.value_ms, q.interval_ms)));
-    [mean.map(|mean| (mean.value_ms, mean.interval_ms)), median, p95, p99]
 }
 
 impl Statistics {
@@ -216,31 +205,12 @@ pub(super) fn chart(all: &[Statistics], y_title: &'static str) -> Chart {
     Chart::new(y_title, "ms", series)
 }
 
-/// Tabulates each statistic with its confidence interval.
-pub(super) fn intervals(all: &[Statistics], quantity: &str) -> Table {
-    Table::new(format!(
-        "{quantity} in ms with 95% confidence intervals (Student's t for the mean, distribution-free for percentiles).{}",
-        correlation_note(all)
-    ))
-    .numbers(&["W", "n", "mean", "median", "p95", "p99"])
-    .rows(all.iter().map(interval_row))
-}
-
-fn interval_row(statistics: &Statistics) -> Vec<String> {
-    let mut row = vec![statistics.quorum.to_string(), grouped(statistics.n)];
-    row.extend(statistics.measured.map(|estimate| format_estimate(estimate, ms)));
-    row
-}
-
-/// Formats a value with its interval in parentheses.
-pub(super) fn format_estimate(estimate: Estimate, format: fn(f64) -> String) -> String {
-    maybe(estimate, |(value, ends)| format!("{} ({})", format(value), interval(ends, format)))
-}
-
-/// Returns the measured and the predicted value of each statistic, alternately.
-pub(super) fn beside_prediction(s: &Statistics) -> impl Iterator<Item = String> {
-    let predicted = s.predicted.as_ref().map(predicted_values);
-    (0..4)
-        .flat_map(move |i| [s.measured[i].map(|(value, _)| value), predicted.map(|values| values[i])])
-        .map(|values| maybe(values, ms))
+/// The sentences on confidence intervals and predictions, for the caption of a table.
+pub(super) fn table_notes(all: &[Statistics]) -> String {
+    let intervals = if has_intervals(all) {
+        " The 95% confidence intervals in parentheses use Student's t for the mean, and are distribution-free for percentiles."
+    } else {
+        ""
+    };
+    format!("{intervals}{}{}", correlation_note(all), method_sentence(all))
 }

@@ -1,15 +1,14 @@
 //! Measured losses: writes missing from the new leader after a failover, or from every final dump.
 
-use std::collections::BTreeSet;
-
-use labctl_core::collections::CollectBTree as _;
-use labctl_core::model::{FailoverKind, NodeId, WriteId};
+use labctl_core::model::{FailoverKind, WriteId};
+use labctl_metrics::metric::{MISSED_AFTER_FAILURE, MISSING};
 use labctl_metrics::{Bounds, ExperimentAnalysis, FailoverFigures, Need, RunAnalysis, Survival};
 use labctl_text::{count, grouped, listed};
 
-use super::faults::has_leader_loss;
+use super::metric_table::{Intervals, metric_table};
+use super::scope::{Scope, at_quorums, out_of, total_of};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{bounds, fixed, maybe, ms};
+use crate::layout::number::{bounds, maybe, ms};
 use crate::prose::several_runs::quorums_where;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
@@ -19,34 +18,28 @@ const MAX_NUMBERS: usize = 8;
 /// Maximum number of lost writes listed. `summary.json` contains the rest.
 const MAX_WRITES: usize = 200;
 
-/// Maximum number of per-node columns.
-const MAX_NODES: usize = 8;
-
 pub(super) const FAILOVER: Topic = Topic {
-    finding: Finding::IfAny(|analysis| failover_finding(&failovers(&analysis.runs))),
-    main_results: |analysis| failover_finding(&failovers(&analysis.runs)).map(|finding| format!("{finding}.")),
+    finding: Finding::IfAny(failover_finding),
     ..Topic::new("failover", "Failover", Chapter::Faults, failover_blocks)
 };
 
 pub(super) const SURVIVAL: Topic = Topic {
     needs: &[Need::Stores],
-    finding: Finding::IfAny(
-        |analysis| if is_relevant(&analysis.runs) { Some(survival_finding(&analysis.runs)) } else { None },
-    ),
-    main_results: |analysis| survival_results(&analysis.runs),
+    finding: Finding::IfAny(|scope| if is_relevant(&scope.runs) { Some(survival_finding(scope)) } else { None }),
     ..Topic::new("survival", "Acknowledged writes that were lost", Chapter::Durability, survival_blocks)
 };
 
-fn failovers(runs: &[RunAnalysis]) -> Vec<&FailoverFigures> {
-    runs.iter().filter_map(|run| run.failover.as_ref()).collect()
-}
-
 fn failover_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let all = failovers(&analysis.runs);
+    let all: Vec<&FailoverFigures> = analysis.runs.iter().filter_map(|run| run.failover.as_ref()).collect();
     let mut blocks = vec![Block::paragraph(format!("{}.", page.finding()))];
     blocks.extend(all.first().map(|failover| Block::paragraph(documented(failover))));
     blocks.push(Block::Table(failover_table(&all)));
-    blocks.extend(missed_table(&all).map(Block::Table));
+    if all.iter().any(|failover| failover.missed.is_some()) {
+        let caption = "Acknowledged writes that a read would miss after the failure, if the read queries one random \
+            survivor (mean), the least up-to-date survivor, or the worst-case majority of all nodes. The last has a value \
+            only if a majority survived.";
+        blocks.push(Block::Table(metric_table(caption, &analysis.runs, &[MISSED_AFTER_FAILURE], Intervals::Shown)));
+    }
     for FailoverFigures { quorum, error, .. } in &all {
         if let Some(error) = error {
             blocks.push(Block::paragraph(format!("At W = {quorum}, the failover ended with an error: {error}.")));
@@ -81,32 +74,36 @@ fn lost_writes<'a>(
 }
 
 /// Counts the lost writes at each W. Returns `None` if there was no failover.
-fn failover_finding(all: &[&FailoverFigures]) -> Option<String> {
-    let nodes = match all.first()?.facts.kind {
+fn failover_finding(scope: &Scope<'_>) -> Option<String> {
+    let nodes = match scope.runs.iter().find_map(|run| run.failover.as_ref())?.facts.kind {
         FailoverKind::ReadBack => "the most up-to-date follower",
         FailoverKind::Promotion => "the promoted follower",
         FailoverKind::Election => "the elected leader",
         FailoverKind::AnyNode => "every survivor",
     };
-    let violations = all.iter().filter(|failover| violates_guarantee(failover));
-    let broken = listed(violations.map(|failover| format!("W = {}", failover.quorum)));
+    let violations = scope.by_quorum(|rounds| rounds.iter().find(|run| violates_guarantee(run)).map(drop));
+    let broken = listed(violations.iter().map(|(quorum, ())| format!("W = {quorum}")));
     let broken = if broken.is_empty() {
         String::new()
     } else {
         format!("; the system is documented to lose none at {broken} if only the leader fails")
     };
-    let lost = listed(all.iter().copied().map(lost_in_failover));
+    let lost = listed(at_quorums(scope.by_quorum(lost_in_failover)));
     Some(format!("Acknowledged writes missing from {nodes} after the leader failure: {lost}{broken}"))
 }
 
-fn lost_in_failover(failover: &FailoverFigures) -> String {
-    let lost = failover.lost.map_or_else(|| "an unknown number".to_owned(), |lost| bounds(lost, grouped));
-    format!("{lost} of {} at W = {}", grouped(failover.acknowledged), failover.quorum)
+fn lost_in_failover(rounds: &[&RunAnalysis]) -> Option<String> {
+    let acknowledged =
+        rounds.iter().filter_map(|run| Some(run.failover.as_ref()?.acknowledged)).reduce(|a, b| a + b)?;
+    let lost =
+        total_of(rounds, |run| run.failover.as_ref().and_then(|result| Some((result.lost?, result.acknowledged))));
+    Some(lost.map_or_else(|| format!("an unknown number of {}", grouped(acknowledged)), out_of))
 }
 
 /// The guarantee is contradicted only if a write was definitely lost.
-fn violates_guarantee(failover: &FailoverFigures) -> bool {
-    failover.promises_none_lost() && failover.lost.is_some_and(|lost| lost.lower > 0)
+fn violates_guarantee(run: &RunAnalysis) -> bool {
+    let failover = run.failover.as_ref();
+    failover.is_some_and(|failover| failover.promises_none_lost() && failover.lost.is_some_and(|lost| lost.lower > 0))
 }
 
 /// Describes the system's guarantee and how the failover was timed.
@@ -187,27 +184,8 @@ fn lost_write_numbers(failover: &FailoverFigures) -> String {
     text
 }
 
-/// Tabulates the writes that reads miss in a leaderless system. Returns `None` for other systems.
-fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
-    let rows: Vec<Vec<String>> = all
-        .iter()
-        .filter_map(|failover| {
-            let missed = failover.missed?;
-            let quorum = missed.quorum.map_or_else(|| "too few survivors".to_owned(), grouped);
-            Some(vec![failover.quorum.to_string(), fixed(missed.one, 1), grouped(missed.worst), quorum])
-        })
-        .collect();
-    let caption = "Acknowledged writes that a read would miss after the failure, if the read queries a random \
-        survivor (mean), the least up-to-date survivor, or the worst-case majority of all nodes.";
-    let columns = ["W", "one survivor", "worst survivor", "a quorum"];
-    if rows.is_empty() {
-        return None;
-    }
-    Some(Table::new(caption).numbers(&columns).rows(rows))
-}
-
 /// Returns whether the topic adds information: writes were lost, or the dumps are the only evidence.
-fn is_relevant(runs: &[RunAnalysis]) -> bool {
+fn is_relevant(runs: &[&RunAnalysis]) -> bool {
     runs.iter().any(|run| has_loss(&run.survival) || run.withheld(&[Need::Trace]).is_some())
 }
 
@@ -224,13 +202,14 @@ fn survival_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks
     Ok([found, Block::Table(survival_table(runs))].into_iter().chain(Block::details("Each lost write", lost)).collect())
 }
 
-fn survival_finding(runs: &[RunAnalysis]) -> String {
-    let gone = listed(runs.iter().filter(|run| has_loss(&run.survival)).map(lost_at_end));
+fn survival_finding(scope: &Scope<'_>) -> String {
+    let runs = &scope.runs;
+    let gone = listed(at_quorums(scope.by_quorum(lost_at_end)));
     if !gone.is_empty() {
         return format!("Acknowledged writes that no node held at the end: {gone}");
     }
     let unknown = runs.iter().filter(|run| run.survival.lost.is_none()).count();
-    let is_log = runs.iter().any(RunAnalysis::is_append_log);
+    let is_log = runs.iter().any(|run| run.is_append_log());
     if unknown == runs.len() {
         "No node could be read at the end, so it is unknown whether acknowledged writes were lost".to_owned()
     } else if unknown > 0 {
@@ -243,18 +222,9 @@ fn survival_finding(runs: &[RunAnalysis]) -> String {
     }
 }
 
-/// Formats a loss, as in `37 of 100 at W = 1`.
-fn lost_at_end(run: &RunAnalysis) -> String {
-    let lost = format_count(run.survival.lost);
-    format!("{lost} of {} at W = {}", grouped(run.survival.acknowledged), run.quorum)
-}
-
-/// Reports the losses, unless the topic on faults already does.
-fn survival_results(runs: &[RunAnalysis]) -> Option<String> {
-    if !runs.iter().any(|run| has_loss(&run.survival)) || runs.iter().any(has_leader_loss) {
-        return None;
-    }
-    Some(format!("{}.{}", survival_finding(runs), emptied(runs)))
+fn lost_at_end(rounds: &[&RunAnalysis]) -> Option<String> {
+    let total = total_of(rounds, |run| Some((run.survival.lost?, run.survival.acknowledged)));
+    total.filter(|(lost, _)| lost.upper > 0).map(out_of)
 }
 
 /// Attributes the loss to an empty restart of the leader, where the data show that.
@@ -267,9 +237,6 @@ fn emptied(runs: &[RunAnalysis]) -> String {
 }
 
 fn survival_table(runs: &[RunAnalysis]) -> Table {
-    let nodes: BTreeSet<NodeId> =
-        runs.iter().flat_map(|run| run.survival.nodes.iter().map(|entry| entry.node)).collect_btree();
-    let nodes: Vec<NodeId> = nodes.into_iter().take(MAX_NODES).collect();
     let superseded = if runs.iter().any(RunAnalysis::is_append_log) {
         ""
     } else if runs.iter().all(|run| run.manifest.capabilities().versions) {
@@ -278,21 +245,10 @@ fn survival_table(runs: &[RunAnalysis]) -> Table {
         " and had not been superseded by a newer write. If the leader stayed healthy, its value counts as the newest \
          among concurrent writes. Otherwise the order of concurrent writes is unknown, and the result is a range"
     };
-    Table::new(format!(
-        "Acknowledged writes that were missing from each node at the end{superseded}. Unreadable nodes are omitted."
-    ))
-    .numbers(&["W", "acknowledged", "on no node"])
-    .numbers(&nodes.iter().map(|node| format!("not on {node}")).collect::<Vec<_>>())
-    .rows(runs.iter().map(|run| survival_row(&run.survival, &nodes)))
-}
-
-fn survival_row(survival: &Survival, nodes: &[NodeId]) -> Vec<String> {
-    let mut row = vec![survival.quorum.to_string(), grouped(survival.acknowledged), format_count(survival.lost)];
-    for node in nodes {
-        let entry = survival.nodes.iter().find(|entry| entry.node == *node);
-        row.push(format_count(entry.map(|entry| entry.lacking)));
-    }
-    row
+    let caption = format!(
+        "Of n acknowledged writes, those that were missing at the end{superseded}. Unreadable nodes are omitted."
+    );
+    metric_table(&caption, runs, &[MISSING], Intervals::Shown)
 }
 
 fn format_count(writes: Option<Bounds<u64>>) -> String {

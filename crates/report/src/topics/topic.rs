@@ -2,9 +2,13 @@
 //!
 //! To add a topic, define a [`Topic`] in a new file under `topics/` and list it in `topics/mod.rs`. It then appears as a
 //! subsection wherever the templates place the rest of its [`Chapter`].
+//!
+//! A topic words its result once, as its [`Finding`]. That sentence is the caption of its figure, its entry in `summary.json`
+//! and its variable in the templates, so they cannot disagree.
 
 use labctl_metrics::{ClientReads, ExperimentAnalysis, Need, RunAnalysis, SummaryRow};
 
+use super::scope::Scope;
 use crate::ReportError;
 use crate::charts::Scene;
 use crate::layout::document::{Block, Table};
@@ -28,8 +32,6 @@ pub(crate) struct Topic {
     /// The evidence that the topic requires. If the system cannot provide it, the topic only states the reason.
     pub(crate) needs: &'static [Need],
     pub(crate) finding: Finding,
-    /// The topic's main results in prose. They form part of the `answer` field of `summary.json`.
-    pub(crate) main_results: fn(&ExperimentAnalysis) -> Option<String>,
     pub(crate) blocks: fn(&ExperimentAnalysis, &mut Page<'_>) -> Blocks,
 }
 
@@ -39,9 +41,9 @@ pub(crate) type Blocks = Result<Vec<Block>, ReportError>;
 #[derive(Clone, Copy)]
 pub(crate) enum Finding {
     None,
-    Always(fn(&ExperimentAnalysis) -> String),
+    Always(fn(&Scope<'_>) -> String),
     /// The topic is omitted if the function returns `None`.
-    IfAny(fn(&ExperimentAnalysis) -> Option<String>),
+    IfAny(fn(&Scope<'_>) -> Option<String>),
 }
 
 /// A group of related topics.
@@ -93,25 +95,29 @@ impl Topic {
         chapter: Chapter,
         blocks: fn(&ExperimentAnalysis, &mut Page<'_>) -> Blocks,
     ) -> Self {
-        Self { id, heading, chapter, file: None, needs: &[], finding: Finding::None, main_results: |_| None, blocks }
+        Self { id, heading, chapter, file: None, needs: &[], finding: Finding::None, blocks }
     }
 
-    /// Returns the finding, or the reason why it is unavailable.
+    /// Returns the finding over all rounds, or the reason why it is unavailable.
     pub(crate) fn finding(&self, analysis: &ExperimentAnalysis) -> Option<String> {
-        let finding = match (self.finding, self.unavailable(analysis)) {
-            (Finding::None, _) => return None,
-            (_, Some(reason)) => return Some(reason),
-            (Finding::Always(describe), None) => describe(analysis),
-            (Finding::IfAny(describe), None) => describe(analysis)?,
-        };
-        Some(self.with_source(analysis, finding))
+        self.unavailable(analysis).or_else(|| self.finding_in(&Scope::all_rounds(analysis)))
     }
 
-    pub(crate) fn main_results(&self, analysis: &ExperimentAnalysis) -> Option<String> {
+    /// Returns the finding over all rounds with a full stop, or `None` if it is unavailable.
+    pub(crate) fn sentence(&self, analysis: &ExperimentAnalysis) -> Option<String> {
         if self.unavailable(analysis).is_some() {
             return None;
         }
-        (self.main_results)(analysis).map(|text| self.with_source(analysis, text))
+        self.finding(analysis).map(|finding| format!("{}.", finding.trim_end_matches('.')))
+    }
+
+    fn finding_in(&self, scope: &Scope<'_>) -> Option<String> {
+        let finding = match self.finding {
+            Finding::None => return None,
+            Finding::Always(describe) => describe(scope),
+            Finding::IfAny(describe) => describe(scope)?,
+        };
+        Some(self.with_source(scope.analysis, finding))
     }
 
     /// Marks a sentence that is based on polling.
@@ -140,7 +146,7 @@ impl Topic {
         if let Some(reason) = self.unavailable(analysis) {
             return Ok(vec![Block::paragraph(format!("{reason}."))]);
         }
-        let finding = self.finding(analysis);
+        let finding = self.finding_in(&Scope::first_round(analysis));
         if finding.is_none() && matches!(self.finding, Finding::IfAny(_)) {
             return Ok(Vec::new());
         }
@@ -187,7 +193,7 @@ pub(crate) struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Returns the topic's finding, without a full stop.
+    /// Returns the topic's finding in the first round, without a full stop.
     pub(crate) fn finding(&self) -> &str {
         &self.finding
     }

@@ -6,14 +6,15 @@ use labctl_metrics::{
 };
 use labctl_text::{capitalized, grouped};
 
+use super::scope::Scope;
 use super::statistics::{BASIS, Statistics, method};
 use crate::charts::copies::{LaneMark, LanePanel, LaneRow, Lanes};
 use crate::charts::rows::{Scatter, ScatterPanel, Shade};
 use crate::charts::shares::{SHOWN, ShareChart, ShareCurve};
 use crate::charts::{Hue, Shape};
 use crate::layout::document::{Block, Table};
-use crate::layout::number::{NONE, maybe, ms, percent};
-use crate::prose::several_runs::{evenly, first_and_last};
+use crate::layout::number::{NONE, maybe, ms, percent, range};
+use crate::prose::several_runs::evenly;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 /// Maximum number of quorums in a plot with one curve per quorum.
@@ -27,13 +28,13 @@ const MAX_FOLLOWERS: usize = 9;
 
 pub(super) const DISTRIBUTION: Topic = Topic {
     file: Some("latency_distributions.png"),
-    finding: Finding::Always(|analysis| fastest_and_slowest(&analysis.runs)),
+    finding: Finding::Always(fastest_and_slowest),
     ..Topic::new("distribution", "Latency distributions", Chapter::Latency, distribution)
 };
 
 pub(super) const LATENCY_OVER_TIME: Topic = Topic {
     file: Some("latency_over_time.png"),
-    finding: Finding::IfAny(|analysis| halves(&analysis.runs)),
+    finding: Finding::IfAny(halves),
     ..Topic::new("course", "Latency over time", Chapter::Latency, latency_over_time)
 };
 
@@ -92,16 +93,18 @@ fn distribution_row(run: &RunAnalysis) -> Vec<String> {
     [l.quorum.to_string(), grouped(l.n)].into_iter().chain(times).collect()
 }
 
-fn fastest_and_slowest(runs: &[RunAnalysis]) -> String {
-    match first_and_last(runs, latency_range).as_slice() {
+fn fastest_and_slowest(scope: &Scope<'_>) -> String {
+    match scope.first_and_last(latency_range).as_slice() {
         [] => "The latency distribution over the whole run is unknown".to_owned(),
         [(quorum, range)] => format!("At W = {quorum} a write took {range}"),
         [(first, low), .., (last, high)] => format!("A write took {low} at W = {first}, and {high} at W = {last}"),
     }
 }
 
-fn latency_range(run: &RunAnalysis) -> Option<String> {
-    Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)))
+fn latency_range(rounds: &[&RunAnalysis]) -> Option<String> {
+    let fastest = rounds.iter().filter_map(|run| run.latency.min_ms).reduce(f64::min)?;
+    let slowest = rounds.iter().filter_map(|run| run.latency.max_ms).reduce(f64::max)?;
+    Some(format!("{} to {} ms", ms(fastest), ms(slowest)))
 }
 
 fn latency_over_time(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
@@ -124,11 +127,11 @@ fn halves_row(run: &RunAnalysis) -> Vec<String> {
 
 /// Compares the median latency of the two halves of a run. Returns `None` if there were faults, which have a separate
 /// plot.
-fn halves(runs: &[RunAnalysis]) -> Option<String> {
-    if runs.iter().any(|run| run.faults.is_some()) {
+fn halves(scope: &Scope<'_>) -> Option<String> {
+    if scope.runs.iter().any(|run| run.faults.is_some()) {
         return None;
     }
-    match first_and_last(runs, medians_of_halves).as_slice() {
+    match scope.first_and_last(medians_of_halves).as_slice() {
         [] => None,
         [(w, (first, second))] => Some(format!(
             "The median latency at W = {w} was {first} ms in the first half of the run, {second} ms in the second"
@@ -140,9 +143,9 @@ fn halves(runs: &[RunAnalysis]) -> Option<String> {
     }
 }
 
-fn medians_of_halves(run: &RunAnalysis) -> Option<(String, String)> {
-    let [(_, first), (_, second)] = run.series.halves;
-    Some((ms(first?), ms(second?)))
+fn medians_of_halves(rounds: &[&RunAnalysis]) -> Option<(String, String)> {
+    let [first, second] = [0, 1].map(|half| range(rounds.iter().filter_map(|run| run.series.halves[half].1), ms));
+    first.zip(second)
 }
 
 /// Plots latency against start time.
@@ -199,16 +202,16 @@ fn timelines(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Describes the slowest write.
-fn slowest(analysis: &ExperimentAnalysis) -> String {
-    let timelines = analysis.runs.iter().flat_map(|run| &run.timelines);
+fn slowest(scope: &Scope<'_>) -> String {
+    let timelines = scope.runs.iter().flat_map(|run| &run.timelines);
     let slowest = timelines.filter(|timeline| timeline.exemplar == Exemplar::Worst);
     let Some(worst) = slowest.max_by(|a, b| a.latency_ms.total_cmp(&b.latency_ms)) else {
-        return "Timelines of individual writes at each W".to_owned();
+        return "No acknowledged write appears in the replication trace".to_owned();
     };
     let awaited = worst.followers.iter().filter(|leg| leg.in_quorum);
     let cause = match awaited.max_by_key(|leg| leg.ack_rank) {
         // During a fault, the write may have waited for the leader instead.
-        Some(last) if !analysis.has_faults() => format!(": it waited for {}", last.follower),
+        Some(last) if !scope.analysis.has_faults() => format!(": it waited for {}", last.follower),
         _ => String::new(),
     };
     format!("The slowest write, at W = {}, took {} ms{cause}", worst.quorum, ms(worst.latency_ms))

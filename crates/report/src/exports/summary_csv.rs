@@ -1,11 +1,9 @@
-//! The released outputs that describe only the first round: `summary.csv`, and the sentences in `summary.json`.
+//! Writes `summary.csv`, a released format that describes only the first round.
 //!
 //! Add nothing here. A new result belongs in [`SummaryRow`](labctl_metrics::SummaryRow), which covers all rounds.
 
-use std::collections::BTreeMap;
 use std::iter::once;
 
-use labctl_core::collections::CollectBTree as _;
 use labctl_core::output::csv_text;
 use labctl_metrics::ExperimentAnalysis;
 use labctl_metrics::metric::{
@@ -14,35 +12,6 @@ use labctl_metrics::metric::{
 };
 
 use crate::exports::metric_files::field;
-use crate::options::Presentation;
-use crate::prose::method::method;
-use crate::prose::warnings::total_failures;
-use crate::topics::topic::Finding;
-use crate::topics::{FORMER_TOPICS, TOPICS};
-
-#[derive(Debug)]
-pub(crate) struct FirstRound {
-    /// The main results, one item per topic.
-    pub(crate) answer: Vec<String>,
-    /// A paragraph on confidence intervals, the workload and clocks.
-    pub(crate) method: String,
-    /// Each topic's finding, by topic ID.
-    pub(crate) findings: BTreeMap<&'static str, Option<String>>,
-}
-
-impl FirstRound {
-    pub(crate) fn new(analysis: &ExperimentAnalysis, presentation: &Presentation) -> Self {
-        let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
-        let findings = with_finding.map(|topic| (topic.id, topic.finding(analysis)));
-        Self {
-            answer: total_failures(analysis, presentation)
-                .chain(TOPICS.iter().filter_map(|topic| topic.main_results(analysis)))
-                .collect(),
-            method: method(&analysis.runs),
-            findings: findings.chain(FORMER_TOPICS.map(|id| (id, None))).collect_btree(),
-        }
-    }
-}
 
 /// The part of a metric that a column of `summary.csv` contains.
 enum Content {

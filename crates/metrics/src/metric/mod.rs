@@ -1,10 +1,18 @@
-//! Defines each per-run metric once, for the CSV files, the limits and the plots.
+//! Defines each per-run metric once, for the CSV files, the limits, the plots and the tables.
+//!
+//! A number of a run may be exact, have a confidence interval, be known only within bounds, or be missing for a reason. A
+//! [`Metric`] decides that once and returns a [`MetricValue`], so that each output needs only one way to print every metric.
+
+pub mod details;
+mod value;
 
 use labctl_core::model::TimeSpan;
 
+pub use self::value::{MetricValue, Range, midpoint_if_narrow, without};
+use self::value::{between, count, counted, plain};
 use crate::{
-    Bounds, Interval, LagFigures, Loss, LossAtDeath, Need, Overhead, PredictedFigures, PredictedLagFigures, Quantile,
-    RunAnalysis, Survival, Verdict,
+    Bounds, Interval, LagFigures, Latency, Loss, LossAtDeath, Mean, Need, Overhead, Quantile, RunAnalysis, RunSpread,
+    Survival, Verdict,
 };
 
 /// A named quantity and the function that extracts it from a run.
@@ -12,37 +20,19 @@ use crate::{
 pub struct Metric {
     pub name: &'static str,
     pub unit: &'static str,
+    /// The heading of its column in a table.
+    pub label: &'static str,
+    /// Explains the label below a table, without a full stop. Empty if the label is a standard term.
+    pub definition: &'static str,
     value_of: fn(&RunAnalysis) -> MetricValue,
     /// An optional breakdown, such as by node or by read quorum.
-    pub parts_of: Option<PartsOf>,
+    parts_of: Option<PartsOf>,
 }
 
 /// Returns the name and value of each part of a metric.
 type PartsOf = fn(&RunAnalysis) -> Vec<(String, MetricValue)>;
 
-/// The value of a metric in one run.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct MetricValue {
-    pub value: Option<f64>,
-    pub range: Option<Range>,
-    /// The theoretical or simulated value.
-    pub predicted: Option<f64>,
-    /// The sample size.
-    pub samples: Option<u64>,
-    /// Why there is no value.
-    pub why_not: Option<String>,
-}
-
-/// The uncertainty of a value.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Range {
-    /// A 95% confidence interval.
-    Interval(Interval),
-    /// Hard bounds implied by incomplete data.
-    Bounds(Bounds<f64>),
-}
-
-/// All metrics, in the order of `metrics.csv`.
+/// The metrics of `metrics.csv`, in its order.
 pub const METRICS: &[Metric] = &[
     ACKNOWLEDGED,
     FAILED,
@@ -63,33 +53,18 @@ pub const METRICS: &[Metric] = &[
     OVERHEAD_P99,
     LOST,
     LOST_RANDOM,
-    Metric::new("lost_by_all_followers", "writes", |run| lost(run, run.loses_nothing, |result| result.union)),
+    LOST_BY_ALL,
     BEHIND,
     DIVERGENT,
-    Metric::new("last_follower_mean", "ms", |run| {
-        lag(run, |result| result.mean.map(|mean| (mean.value_ms, mean.interval_ms)), |prediction| prediction.mean_ms)
-    }),
-    Metric::new("last_follower_median", "ms", |run| {
-        lag(
-            run,
-            |result| result.median.map(|result| (result.value_ms, result.interval_ms)),
-            |prediction| prediction.median_ms,
-        )
-    }),
-    Metric::new("last_follower_p99", "ms", |run| {
-        lag(
-            run,
-            |result| result.p99.map(|result| (result.value_ms, result.interval_ms)),
-            |prediction| prediction.p99_ms,
-        )
-    }),
-    Metric::new("stale_reads_at_ack", "%", |_| MetricValue::default()).by(stale_reads),
-    Metric::new("gone_in_the_end", "writes", |run| counted(run.survival.lost, run.survival.acknowledged))
-        .by(missing_per_node),
+    LAG_MEAN,
+    LAG_MEDIAN,
+    LAG_P99,
+    MISSED_AT_ACK,
+    MISSING,
     Metric::new("lost_at_failover", "writes", |run| {
         run.failover.as_ref().map(|result| counted(result.lost, result.acknowledged)).unwrap_or_default()
     }),
-    Metric::new("missed_after_death", "writes", |_| MetricValue::default()).by(missed_per_reader),
+    MISSED_AFTER_FAILURE,
     Metric::new("without_leader", "ms", |run| plain(run.failover.as_ref().and_then(|result| result.leaderless_ms))),
     WALL,
     IN_GAPS,
@@ -103,31 +78,32 @@ pub const METRICS: &[Metric] = &[
 ];
 
 pub const ACKNOWLEDGED: Metric = Metric::new("acknowledged", "writes", |run| count(run.latency.n));
-pub const FAILED: Metric = Metric::new("failed", "writes", |run| count(run.latency.failed));
-pub const UNANSWERED: Metric = Metric::new("unanswered", "writes", |run| count(run.latency.unknown));
-pub const MEAN: Metric = Metric::new("latency_mean", "ms", |run| {
-    let mean = run.latency.mean.map(|mean| (mean.value_ms, mean.interval_ms));
-    latency(run, mean, |prediction| prediction.mean_ms)
-});
-pub const P95: Metric =
-    Metric::new("latency_p95", "ms", |run| quantile(run, run.latency.p95, |prediction| prediction.p95_ms));
-pub const OVERHEAD_MEDIAN: Metric = Metric::new("overhead_median", "ms", |run| overhead(run, |result| result.p50));
-pub const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |result| result.p95));
-pub const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99));
-pub const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
-    let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
-    let samples = Some(run.consistency.at_last_ack.total.pairs());
-    MetricValue { samples, ..follower_values(run, run.summary.behind_at_last_ack, expected) }
-});
+pub const FAILED: Metric = Metric::new("failed", "writes", |run| count(run.latency.failed)).labelled("rejected");
+pub const UNANSWERED: Metric =
+    Metric::new("unanswered", "writes", |run| count(run.latency.unknown)).labelled("unknown outcome");
+
+pub const MEAN: Metric = Metric::new("latency_mean", "ms", |run| latency(run, Statistic::Mean)).labelled("mean");
+pub const MEDIAN: Metric =
+    Metric::new("latency_median", "ms", |run| latency(run, Statistic::Median)).labelled("median");
+pub const P95: Metric = Metric::new("latency_p95", "ms", |run| latency(run, Statistic::P95)).labelled("p95");
+pub const P99: Metric = Metric::new("latency_p99", "ms", |run| latency(run, Statistic::P99)).labelled("p99");
+
+pub const OVERHEAD_MEDIAN: Metric =
+    Metric::new("overhead_median", "ms", |run| overhead(run, |result| result.p50)).labelled("median");
+pub const OVERHEAD_P95: Metric =
+    Metric::new("overhead_p95", "ms", |run| overhead(run, |result| result.p95)).labelled("p95");
+pub const OVERHEAD_P99: Metric =
+    Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99)).labelled("p99");
+
+pub const LAG_MEAN: Metric = Metric::new("last_follower_mean", "ms", |run| lag(run, Statistic::Mean)).labelled("mean");
+pub const LAG_MEDIAN: Metric =
+    Metric::new("last_follower_median", "ms", |run| lag(run, Statistic::Median)).labelled("median");
+pub const LAG_P99: Metric = Metric::new("last_follower_p99", "ms", |run| lag(run, Statistic::P99)).labelled("p99");
+
 /// The duration of the run, including cluster startup.
 pub const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));
 /// Writes that were in flight while labctl or the machine stalled.
 pub const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));
-pub const MEDIAN: Metric =
-    Metric::new("latency_median", "ms", |run| quantile(run, run.latency.median, |prediction| prediction.median_ms));
-
-pub const P99: Metric =
-    Metric::new("latency_p99", "ms", |run| quantile(run, run.latency.p99, |prediction| prediction.p99_ms));
 
 /// The mean loss if the leader fails at a random instant and the most up-to-date follower is promoted.
 pub const LOST: Metric =
@@ -138,15 +114,68 @@ pub const LOST_RANDOM: Metric = Metric::new("lost_any_successor", "writes", |run
     lost(run, run.loses_nothing && run.quorum >= run.followers(), |result| result.random)
 });
 
+/// The mean loss if the data of all followers is combined.
+const LOST_BY_ALL: Metric =
+    Metric::new("lost_by_all_followers", "writes", |run| lost(run, run.loses_nothing, |result| result.union));
+
+pub const MISSING: Metric =
+    Metric::new("gone_in_the_end", "writes", |run| counted(run.survival.lost, run.survival.acknowledged))
+        .by(missing_per_node)
+        .defined("missing", "on no node at all, or not on the named node");
+
+pub const MISSED_AFTER_FAILURE: Metric =
+    Metric::in_parts("missed_after_death", "writes", missed_per_reader).labelled("missed");
+
+pub const MISSED_AT_ACK: Metric = Metric::in_parts("stale_reads_at_ack", "%", stale_reads)
+    .defined("missed", "the write has not become readable on any follower queried");
+
+pub const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
+    let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack);
+    let samples = Some(run.consistency.at_last_ack.total.pairs());
+    MetricValue { samples, ..follower_values(run, run.summary.behind_at_last_ack).expecting(expected) }
+})
+.defined("behind", "values that differed when the last write was acknowledged");
+
 /// Follower values that differ from the leader's after replication has finished.
 pub const DIVERGENT: Metric = Metric::new("wrong", "copies", |run| {
-    follower_values(run, run.summary.diverged, run.expected.as_ref().map(|model| model.diverged.mean))
+    follower_values(run, run.summary.diverged).expecting(run.expected.as_ref().map(|model| model.diverged))
 })
-.by(divergent_per_follower);
+.by(divergent_per_follower)
+.labelled("divergent");
+
+/// A statistic of a sample of times. Its discriminant is its index in the arrays of all four.
+#[derive(Clone, Copy)]
+enum Statistic {
+    Mean,
+    Median,
+    P95,
+    P99,
+}
+
+impl Statistic {
+    fn of_lag(self, lag: &LagFigures) -> Option<(f64, Interval)> {
+        estimates(lag.mean, [lag.median, lag.p95, lag.p99])[self as usize]
+    }
+
+    fn spread(self, spread: Option<RunSpread>) -> Option<Interval> {
+        spread.map(|runs| [runs.mean_ms, runs.median_ms, runs.p95_ms, runs.p99_ms][self as usize])
+    }
+}
+
+/// The mean, median, p95 and p99 of a sample in milliseconds, each with its confidence interval.
+pub fn estimates(mean: Option<Mean>, quantiles: [Option<Quantile>; 3]) -> [Option<(f64, Interval)>; 4] {
+    let [median, p95, p99] = quantiles.map(|quantile| quantile.map(|q| (q.value_ms, q.interval_ms)));
+    [mean.map(|mean| (mean.value_ms, mean.interval_ms)), median, p95, p99]
+}
 
 impl Metric {
     const fn new(name: &'static str, unit: &'static str, value_of: fn(&RunAnalysis) -> MetricValue) -> Self {
-        Self { name, unit, value_of, parts_of: None }
+        Self { name, unit, label: name, definition: "", value_of, parts_of: None }
+    }
+
+    /// Creates a metric that has only a breakdown. Without a label, the names of its parts are the headings.
+    const fn in_parts(name: &'static str, unit: &'static str, parts_of: PartsOf) -> Self {
+        Self::new(name, unit, |_| MetricValue::default()).by(parts_of).labelled("")
     }
 
     /// Adds a breakdown.
@@ -154,71 +183,30 @@ impl Metric {
         Self { parts_of: Some(parts_of), ..self }
     }
 
+    #[must_use]
+    pub const fn without_parts(self) -> Self {
+        Self { parts_of: None, ..self }
+    }
+
+    const fn labelled(self, label: &'static str) -> Self {
+        Self { label, ..self }
+    }
+
+    const fn defined(self, label: &'static str, definition: &'static str) -> Self {
+        Self { label, definition, ..self }
+    }
+
     pub fn measure(&self, run: &RunAnalysis) -> MetricValue {
         (self.value_of)(run)
     }
-}
 
-impl MetricValue {
-    /// Returns the value and its 95% confidence interval, or `None` if only bounds are known.
-    pub fn estimate(&self) -> Option<(f64, Interval)> {
-        match self.range? {
-            Range::Interval(range) => Some((self.value?, range)),
-            Range::Bounds(_) => None,
-        }
+    /// Returns the value as a part without a name, and then its breakdown. Omits those that do not apply to the run.
+    pub fn measure_parts(&self, run: &RunAnalysis) -> Vec<(String, MetricValue)> {
+        let mut parts = vec![(String::new(), self.measure(run))];
+        parts.extend(self.parts_of.into_iter().flat_map(|parts_of| parts_of(run)));
+        parts.retain(|(_, value)| *value != MetricValue::default());
+        parts
     }
-
-    /// Returns the bounds that the data imply. Both equal the value if it is known exactly.
-    pub fn bounds(&self) -> Option<Bounds<f64>> {
-        match self.range {
-            Some(Range::Bounds(bounds)) => Some(bounds),
-            _ => self.value.map(Bounds::exactly),
-        }
-    }
-}
-
-/// Returns the midpoint of bounds that are at most 25% or 0.5 apart.
-pub fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option<f64> {
-    if upper - lower <= f64::max(0.25 * upper, 0.5) { Some(f64::midpoint(lower, upper)) } else { None }
-}
-
-/// Wraps a value that has no range. `None` means that the metric does not apply.
-fn plain(value: Option<f64>) -> MetricValue {
-    MetricValue { value, ..MetricValue::default() }
-}
-
-fn count(number: u64) -> MetricValue {
-    plain(Some(number as f64))
-}
-
-/// Wraps a count out of `all` writes. `number` is `None` if no node could be read.
-fn counted(number: Option<Bounds<u64>>, all: u64) -> MetricValue {
-    match number {
-        Some(number) => between(number.map(|writes| writes as f64), all),
-        None => MetricValue { why_not: Some("no node could be read".to_owned()), ..MetricValue::default() },
-    }
-}
-
-/// Returns an exact value if the bounds are equal, and a range otherwise.
-fn between(range: Bounds<f64>, samples: u64) -> MetricValue {
-    if let Some(value) = range.exact() {
-        return MetricValue { samples: Some(samples), ..plain(Some(value)) };
-    }
-    MetricValue {
-        range: Some(Range::Bounds(range)),
-        samples: Some(samples),
-        why_not: Some("the recorded data give only a lower and an upper bound".to_owned()),
-        ..MetricValue::default()
-    }
-}
-
-/// Returns a missing value, with the reason why the required evidence is unavailable.
-pub fn without(run: &RunAnalysis, needs: &[Need]) -> MetricValue {
-    let why = run.withheld(needs).map(ToString::to_string);
-    let otherwise =
-        if run.latency.n == 0 { "no write was acknowledged" } else { "the run has no usable record of arrival times" };
-    let why = why.unwrap_or_else(|| otherwise.to_owned());
-    MetricValue { why_not: Some(why), ..MetricValue::default() }
 }
 
 fn overhead(run: &RunAnalysis, quantile: fn(&Overhead) -> Option<Quantile>) -> MetricValue {
@@ -231,16 +219,15 @@ fn overhead(run: &RunAnalysis, quantile: fn(&Overhead) -> Option<Quantile>) -> M
 }
 
 /// Extracts a statistic of the time from acknowledgement until the last follower has the write.
-fn lag(
-    run: &RunAnalysis,
-    statistic: fn(&LagFigures) -> Option<(f64, Interval)>,
-    prediction: fn(&PredictedLagFigures) -> Option<f64>,
-) -> MetricValue {
+fn lag(run: &RunAnalysis, statistic: Statistic) -> MetricValue {
     let Some(lag) = run.lag().filter(|lag| lag.n > 0) else { return without(run, &[Need::Arrivals]) };
-    let predicted = lag.predicted.as_ref().and_then(prediction);
-    let result = match lag.ends(|result| Some(statistic(result)?.0)) {
+    let predicted = lag
+        .predicted
+        .and_then(|model| [model.mean_ms, model.median_ms, model.p95_ms, model.p99_ms][statistic as usize]);
+    let spread = lag.predicted.and_then(|model| statistic.spread(model.run_spread));
+    let result = match lag.ends(|result| Some(statistic.of_lag(result)?.0)) {
         (Some(lower), Some(upper)) if lower == upper => {
-            let range = statistic(&lag.figures).map(|(_, interval)| Range::Interval(interval));
+            let range = statistic.of_lag(&lag.figures).map(|(_, interval)| Range::Interval(interval));
             MetricValue { value: Some(lower), range, samples: Some(lag.n), ..MetricValue::default() }
         }
         (Some(lower), upper) => between(Bounds { lower, upper: upper.unwrap_or(f64::INFINITY) }, lag.n),
@@ -250,7 +237,7 @@ fn lag(
             ..MetricValue::default()
         },
     };
-    MetricValue { predicted, ..result }
+    MetricValue { predicted, spread, ..result }
 }
 
 /// Returns the percentage of reads that miss a just-acknowledged write, for each read quorum R.
@@ -292,11 +279,9 @@ fn divergent_per_follower(run: &RunAnalysis) -> Vec<(String, MetricValue)> {
     parts
 }
 
-fn quantile(run: &RunAnalysis, result: Option<Quantile>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
-    latency(run, result.map(|result| (result.value_ms, result.interval_ms)), prediction)
-}
-
-fn latency(run: &RunAnalysis, value: Option<(f64, Interval)>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
+fn latency(run: &RunAnalysis, statistic: Statistic) -> MetricValue {
+    let Latency { mean, median, p95, p99, predicted, .. } = run.latency;
+    let value = estimates(mean, [median, p95, p99])[statistic as usize];
     let why = match run.latency.cut_off {
         0 => "no write was acknowledged".to_owned(),
         _ => "a fault interrupted slow writes, so the remaining writes would understate latency".to_owned(),
@@ -304,7 +289,9 @@ fn latency(run: &RunAnalysis, value: Option<(f64, Interval)>, prediction: fn(&Pr
     MetricValue {
         value: value.map(|(value, _)| value),
         range: value.map(|(_, interval)| Range::Interval(interval)),
-        predicted: run.latency.predicted.as_ref().map(prediction),
+        predicted: predicted
+            .map(|model| [model.mean_ms, model.median_ms, model.p95_ms, model.p99_ms][statistic as usize]),
+        spread: predicted.and_then(|model| statistic.spread(model.run_spread)),
         samples: Some(run.latency.n),
         why_not: if value.is_none() { Some(why) } else { None },
     }
@@ -330,19 +317,17 @@ fn lost(run: &RunAnalysis, is_guaranteed: bool, successor: fn(&LossAtDeath) -> L
     MetricValue {
         value,
         range: Some(Range::Bounds(bounds)),
-        predicted: None,
         samples: Some(durability.acknowledged),
         why_not,
+        ..MetricValue::default()
     }
 }
 
-fn follower_values(run: &RunAnalysis, number: Option<u64>, predicted: Option<f64>) -> MetricValue {
+fn follower_values(run: &RunAnalysis, number: Option<u64>) -> MetricValue {
     let is_unknown = number.is_none() || run.consistency.verdict == Verdict::Unknown;
     MetricValue {
-        value: number.map(|number| number as f64),
-        range: None,
-        predicted,
         samples: Some(run.consistency.settled.total.pairs()),
         why_not: if is_unknown { Some("not every follower value could be compared".to_owned()) } else { None },
+        ..plain(number.map(|number| number as f64))
     }
 }
