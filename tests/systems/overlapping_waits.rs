@@ -37,3 +37,9 @@ fn one_job_overlaps_no_wait() {
 fn a_start_that_an_earlier_cluster_prevents_is_repeated_alone() {
     assert!(overlaps("one-port", &[]));
 }
+
+#[test]
+#[ignore = "needs python"]
+fn a_run_whose_store_the_next_cluster_empties_is_repeated_alone() {
+    assert!(!overlaps("empties-store", &[]));
+}

@@ -139,6 +139,14 @@ if "late-routes" in MODES:
     )
 if "one-port" in MODES and lab.LEADER:
     metrics = socket.create_server(("127.0.0.1", int(os.environ["METRICS_PORT"])))
+if "empties-store" in MODES and lab.LEADER:
+    # Like a database server that every cluster uses, and that each new leader empties.
+    owner = pathlib.Path(".store/owner")
+    owner.parent.mkdir(exist_ok=True)
+    owner.write_text(str(os.getpid()))
+    replaced["answer"] = lambda request, answer=replaced["answer"]: (
+        answer(request) if owner.read_text() == str(os.getpid()) else (200, {})
+    )
 if "caps-w" in MODES:
     replaced["QUORUM"] = min(QUORUM, len(FOLLOWERS))
 if "exits" in MODES and QUORUM > len(FOLLOWERS):

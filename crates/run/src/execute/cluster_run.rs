@@ -36,6 +36,11 @@ pub trait RunObserver: Progress {
     fn remote_write_done(&self, _outcome: WriteOutcome, _latency_us: TimeSpan) {}
 }
 
+/// The error of a run that must be repeated. No later cluster of its round overlaps another.
+#[derive(Debug, thiserror::Error)]
+#[error("the nodes' data changed while the next run started, so the clusters may share a store")]
+pub(super) struct DataReplaced;
+
 /// A run at one quorum on real nodes.
 #[derive(Clone, Copy)]
 pub(super) struct ClusterRun<'a> {
@@ -137,14 +142,13 @@ impl ClusterRun<'_> {
     }
 
     /// Nodes can share a store that labctl cannot see, such as a database server, and the next cluster may empty it.
-    fn check_isolation(&self, recorded: &RunRecord) -> anyhow::Result<()> {
+    fn check_isolation(&self, recorded: &RunRecord) -> Result<(), DataReplaced> {
         let [before, after] = [&recorded.at_last_ack, &recorded.settled]
             .map(|dumps| dumps.values().map(|dump| dump.store.len()).sum::<usize>());
-        ensure!(
-            !recorded.has_met_another_run && (after >= before || !self.experiment.faults.is_empty()),
-            "the nodes' data were replaced while the next run started, so the clusters share a store, such as a data \
-             file; pass --jobs 1, or keep each node's files in `{{folder}}`"
-        );
+        if recorded.has_met_another_run || after < before && self.experiment.faults.is_empty() {
+            self.prior.formation.record_sharing();
+            return Err(DataReplaced);
+        }
         Ok(())
     }
 

@@ -24,6 +24,7 @@ pub mod remote;
 mod removals;
 mod round;
 mod schedule;
+mod testing;
 mod turns;
 mod watch;
 

@@ -8,17 +8,18 @@ use std::sync::Arc;
 use anyhow::{Context, bail};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::data::{ExperimentTests, IntegrationTests, NewRuns, Placement, RunData};
+use labctl_core::data::{ExperimentTests, NewRuns, Placement, RunData};
 use labctl_core::model::Quorum;
 use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 use super::choice::{Choice, explain_refusal};
-use super::cluster_run::ClusterRun;
+use super::cluster_run::{ClusterRun, DataReplaced};
 use super::observer::{FinishedRun, Observer};
-use super::plan::{AfterRuns, Plan};
+use super::plan::Plan;
 use super::round::{Round, RunningNodes};
+use super::testing::run_tests;
 use super::turns::{Turn, Turns};
 use crate::control::{Control, MachineFault};
 use crate::machine::process_limit_warning;
@@ -157,7 +158,7 @@ impl<O: Observer> Attempt<'_, O> {
         self.round.check_resources(self.backend.as_ref())?;
         self.observer.round_begins(self.round, self.backend.as_ref());
         let tests = match self.run_quorums().await {
-            Ok(()) => self.run_tests().await,
+            Ok(()) => run_tests::<O>(self.round, &self.backend, self.cancel).await,
             Err(error) => Err(error),
         };
         self.observer.activity("stopping the nodes");
@@ -186,13 +187,29 @@ impl<O: Observer> Attempt<'_, O> {
         Ok(())
     }
 
-    /// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs. They
-    /// are still awaited, so that their nodes are removed, and are saved if they had finished.
     async fn run_quorums(&mut self) -> anyhow::Result<()> {
-        let quorums = &self.round.plan.quorums;
         // The survey refuses a directory that is not a run, which `kept_quorums` would report as a damaged run.
         let mut placement = self.survey_saved_runs()?;
         let kept = self.round.kept_quorums(self.backend.as_ref())?;
+        let mut quorums = self.round.plan.quorums.as_slice();
+        while let Some(position) = self.run_in_turns(quorums, &kept, &mut placement).await? {
+            quorums = &quorums[position..];
+            O::note(&format!("W = {}: {DataReplaced}; continuing with one cluster at a time", quorums[0]));
+            self.round.stop_kept_nodes().await?;
+            self.round.removals.finish().await?;
+        }
+        Ok(())
+    }
+
+    /// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs. They
+    /// are still awaited, so that their nodes are removed, and are saved if they had finished. Returns the position from which
+    /// the runs must be repeated, if the clusters were not isolated after all.
+    async fn run_in_turns(
+        &mut self,
+        quorums: &[Quorum],
+        kept: &[Quorum],
+        placement: &mut Option<Placement>,
+    ) -> anyhow::Result<Option<usize>> {
         let measured: Vec<Quorum> = quorums.iter().copied().filter(|quorum| !kept.contains(quorum)).collect();
         let turns = Turns::new(self.round.overlap(&measured, self.backend.as_ref(), O::backend_note)?, measured.len());
         if turns.jobs().is_some()
@@ -208,27 +225,35 @@ impl<O: Observer> Attempt<'_, O> {
         let mut waiting = measured.into_iter().enumerate();
         let mut active = VecDeque::new();
         let mut result = Ok(());
-        for &quorum in quorums {
+        let mut repeat_from = None;
+        for (position, &quorum) in quorums.iter().enumerate() {
             while active.len() < turns.width()
                 && let Some((number, next)) = waiting.next()
             {
                 active.push_back(self.spawn_run(next, turns.turn(number), cancel_runs.clone()));
             }
             if kept.contains(&quorum) {
-                result = result.and_then(|()| self.load_kept_run(quorum));
+                if repeat_from.is_none() {
+                    result = result.and_then(|()| self.load_kept_run(quorum));
+                }
             } else if let Some(thread) = active.pop_front() {
                 let saved = match self.await_run(thread).await {
+                    _ if repeat_from.is_some() => Ok(()),
+                    Err(error) if error.is::<DataReplaced>() && result.is_ok() => {
+                        repeat_from = Some(position);
+                        Ok(())
+                    }
                     Ok(run) => self.save_run(run, placement.as_mut()).with_context(|| format!("W = {quorum}")),
                     Err(error) => Err(error.context(BackendStep::Run(quorum))),
                 };
                 result = result.and(saved);
-                if result.is_err() {
+                if result.is_err() || repeat_from.is_some() {
                     cancel_runs.cancel();
                 }
                 turns.mark_saved();
             }
         }
-        result
+        result.map(|()| repeat_from)
     }
 
     /// Finds the earlier results that the first new run will archive.
@@ -347,42 +372,5 @@ impl<O: Observer> Attempt<'_, O> {
             self.observer.report_archived(self.round, report);
         }
         Ok(())
-    }
-
-    /// Runs the integration tests after the first round and saves their results, unless the plan resumes and has them
-    /// already. Returns `None` if the tests do not apply or could not finish, because the measurements are valid without them.
-    async fn run_tests(&self) -> anyhow::Result<Option<IntegrationTests>> {
-        let Self { round, cancel, .. } = *self;
-        let (plan, backend) = (&round.plan, self.backend.as_ref());
-        let (1, Some(suite), Some(&last)) = (round.number, plan.tests, plan.quorums.last()) else { return Ok(None) };
-        if plan.resume
-            && let Some(data) = &round.data
-            && let Ok(Some(saved)) = ExperimentTests::read(data)
-            && saved.apply_to(&round.conditions(backend))
-            && round.sources.version().conflict_with(&saved.version).is_none()
-        {
-            return Ok(Some(saved.tests));
-        }
-        let nodes = round.resume_kept_nodes(cancel).await;
-        let after = AfterRuns { backend: Arc::clone(&self.backend), prior: round.prior_starts(), nodes };
-        let Some(running) = suite.start(&plan.name, &round.experiment, after, cancel) else { return Ok(None) };
-        if !backend.is_virtual_time() {
-            O::note("running the integration tests");
-        }
-        match running.await {
-            Ok(tests) => {
-                round.sources.remember(O::backend_note);
-                if let Some(data) = &round.data {
-                    ExperimentTests::save(data, last, &tests)?;
-                }
-                Ok(Some(tests))
-            }
-            Err(_) if cancel.is_cancelled() => Ok(None),
-            Err(error) if error.is::<Edited>() => Err(error),
-            Err(error) => {
-                O::note(&format!("warning: the integration tests could not finish: {error:#}"));
-                Ok(None)
-            }
-        }
     }
 }

@@ -214,7 +214,9 @@ impl Turn {
 
     /// Whether no measurement of this round can follow [`Self::may_stop`], and the clusters can exist side by side.
     pub(super) fn may_stop_in_background(&self) -> bool {
-        self.turns.overlap == Overlap::Together || self.is_last() && self.is_released.get() == Some(&true)
+        // Only a second cluster shows that the nodes need no fixed port.
+        let is_isolated = self.number > 0 && self.is_released.get() == Some(&true);
+        self.turns.overlap == Overlap::Together || self.is_last() && is_isolated
     }
 
     fn is_last(&self) -> bool {
