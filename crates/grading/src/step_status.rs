@@ -31,9 +31,9 @@ impl StepStatus {
         self.wait.describe(activity);
     }
 
-    /// The writes are overdue on `followers`, so load can no longer change the result.
-    pub(crate) fn awaits_loss(&self, followers: &[NodeId], waited: Duration) {
-        self.overlap.set_waiting(true);
+    /// The `followers` have gained no write for the time `waited`. Load can change the result until the writes are overdue.
+    pub(crate) fn awaits_loss(&self, followers: &[NodeId], waited: Duration, is_overdue: bool) {
+        self.overlap.set_waiting(is_overdue);
         self.wait.describe(&for_missing_writes(followers, waited, LOSS_BOUND));
     }
 

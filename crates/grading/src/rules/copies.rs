@@ -109,7 +109,7 @@ pub(super) async fn await_copies(
 /// When each follower that still lacks writes last gained one.
 struct Gains(Mutex<BTreeMap<NodeId, Duration>>);
 
-/// Once the writes are overdue, reports the followers that lack some.
+/// After the longest delay, reports the followers that lack some.
 async fn report_wait(cluster: &TestCluster<'_>, gains: &Gains) -> ! {
     let Some(status) = cluster.status else {
         loop {
@@ -121,7 +121,7 @@ async fn report_wait(cluster: &TestCluster<'_>, gains: &Gains) -> ! {
         cluster.clock.sleep(STATUS_INTERVAL).await;
         let gains = ignore_poison(gains.0.lock()).clone();
         let waited = gains.values().max().map_or(Duration::ZERO, |latest| cluster.now() - *latest);
-        status.awaits_loss(&Vec::from_iter(gains.into_keys()), waited);
+        status.awaits_loss(&Vec::from_iter(gains.into_keys()), waited, waited > cluster.longest_delay());
     }
 }
 
