@@ -176,6 +176,7 @@ impl<'a> Lane<'a> {
             let Some(verdict) = step.attempts.record(seed, result) else { continue };
             if self.status.has_seen_loss() && matches!(verdict, CheckVerdict::Fails(_)) {
                 run.candidate.formation.record_loss();
+                run.known().has_confirmed_loss = true;
             }
             if is_unwritable {
                 run.known().unwritable.insert(quorum);

@@ -37,6 +37,8 @@ pub(super) struct Known {
     pub(super) starts: BTreeMap<(Quorum, u64), Checked>,
     /// Whether the nodes have started before, which excuses a timeout.
     pub(super) has_started: bool,
+    /// Whether a check has failed because of lost writes.
+    pub(super) has_confirmed_loss: bool,
     /// The values of W at which the nodes have repeatedly failed to start or to accept a write.
     pub(super) unwritable: BTreeSet<Quorum>,
     /// The result of every check that reads the followers, once they are known to be unreadable.

@@ -26,10 +26,15 @@ impl Step {
 impl GradingRun<'_> {
     /// Whether a suspected failure of the next attempt would be the verdict, so that the attempt must wait out its bounds.
     ///
-    /// A check without points is not repeated. Once a loss is known, one more confirms it, and other checks do not wait for it.
+    /// A check without points is not repeated. Once a loss is known, one more confirms it. Other checks then do not wait for
+    /// it, but one with points does so until a check has confirmed it, because a run may lose writes for its own reasons.
     pub(super) fn is_decisive(&self, step: &Step) -> bool {
-        if step.check.reads_followers && self.is_loss_known() {
-            return step.check.reports_loss;
+        if step.check.reports_loss && self.is_loss_known() {
+            return true;
+        }
+        let expects_loss = self.known().has_confirmed_loss || self.is_loss_known() && self.is_unscored(step.check);
+        if step.check.reads_followers && expects_loss {
+            return false;
         }
         step.attempts.is_next_decisive() || self.is_unscored(step.check)
     }
