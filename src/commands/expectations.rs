@@ -38,7 +38,9 @@ impl Expectations {
     pub(super) fn of_run(run: &RunData, finding: &Convergence, expect: &Expect) -> Self {
         let reads = if expect.guarantees.is_empty() { Vec::new() } else { ClientReads::from_run(run) };
         let timed_out = run.replication.iter().filter(|message| message.outcome == ReplicationOutcome::Timeout);
-        Self::new(finding, &reads, timed_out.count() as u64, expect)
+        // The trace can be long, and only a mismatch quotes this number.
+        let timed_out = if finding.causes.timed_out > 0 { timed_out.count() as u64 } else { 0 };
+        Self::new(finding, &reads, timed_out, expect)
     }
 
     /// Every round must meet the expectations. The unmet guarantees are those of the first round that has any.
