@@ -112,9 +112,9 @@ fn the_count_at_the_last_acknowledgement_has_its_own_total() {
         assert!(checked.split(';').any(|printed| printed.trim() == clause), "{checked}");
 
         lab.ok(&["report", "--data", "store"]);
-        for page in ["report/report.md", "report/details.md"].map(|name| lab.read(name)) {
-            assert!(page.contains(&format!("| {} | {behind} |", 3 * final_keys)), "{page}");
-        }
+        let [report, details] = ["report/report.md", "report/details.md"].map(|name| lab.read(name));
+        assert!(report.contains(&format!("| {} | {behind} |", 3 * final_keys)), "{report}");
+        assert!(details.contains(&format!("| 1 | {} | 0 | {behind} |", 3 * final_keys)), "{details}");
         let metrics = lab.read("report/metrics.csv");
         let row = metrics.lines().find(|row| row.contains("behind_at_last_ack")).unwrap();
         assert!(row.ends_with(",12,"), "{row}");
