@@ -146,9 +146,7 @@ impl GradingRun<'_> {
         }
         let jobs = if self.candidate.is_built_in() { LABNODE_JOBS } else { None };
         if self.tests_one_key() {
-            // The tests at W = 1 take longest, unless two of them wait for a loss in lanes of their own.
-            let at_one = later.partition_point(|step| step.check.at == CheckedQuorum::One);
-            let position = if self.allows_overlap(jobs) && !self.is_loss_known() { later.len() } else { at_one };
+            let position = later.partition_point(|step| step.check.at == CheckedQuorum::One);
             later.insert(position, Step::new(&ONE_KEY, Quorum::constant(1), ONE_KEY.delays));
         }
         self.run_steps(later, lane, jobs).await

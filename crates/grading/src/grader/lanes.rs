@@ -62,7 +62,7 @@ impl GradingRun<'_> {
         main.run(steps).await.map(drop)
     }
 
-    pub(super) fn allows_overlap(&self, jobs: Option<NonZeroU32>) -> bool {
+    fn allows_overlap(&self, jobs: Option<NonZeroU32>) -> bool {
         let Some(backend) = self.backend.get() else { return false };
         match jobs {
             Some(jobs) => jobs.get() > 1 && backend.only_one_at_a_time().is_none(),
