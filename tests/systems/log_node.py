@@ -9,6 +9,7 @@ lists-late    The leader lists a message only when it responds.
 waking        The leader rejects every write in its first 2 s.
 resets-count  The leader has one count of acknowledgements, which each write resets. Only its last follower has a delay.
 capped        The leader lowers W to the number of followers.
+duplicates    A follower lists each message twice.
 gap-status    A follower responds with status 503 while it has a gap.
 keeps-file    A node starts with the messages that the leader of an earlier cluster wrote to a file.
 lazy          The leader replicates nothing at W = 0.
@@ -85,7 +86,8 @@ def append(message, quorum):
 def visible():
     if lab.LEADER and "lists-late" in MODES:
         return list(completed)
-    return [messages[at] for at in itertools.takewhile(messages.__contains__, itertools.count())]
+    shown = [messages[at] for at in itertools.takewhile(messages.__contains__, itertools.count())]
+    return shown + shown if "duplicates" in MODES and not lab.LEADER else shown
 
 
 def write(message, quorum):

@@ -176,3 +176,12 @@ fn only_a_log_that_starts_empty_can_fail() {
     assert!(ended.code == Some(4) && ended.stdout.contains("{folder}"), "{ended:?}");
     assert_eq!(conformance(&log("capped"), "--only impossible-quorum").code, Some(1));
 }
+
+#[test]
+#[ignore = "needs python"]
+fn every_node_must_list_concurrent_messages_once_and_in_one_order() {
+    for (mode, got) in [("appends", "which differ from position"), ("duplicates", "more than once")] {
+        let ended = conformance(&log(mode), "--only replication");
+        assert!(ended.code == Some(1) && ended.stdout.contains(got), "{mode}: {ended:?}");
+    }
+}

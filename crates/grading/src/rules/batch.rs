@@ -9,6 +9,7 @@ use labctl_run::systems::{LOSS_BOUND, PlannedWrite, system_of};
 use labctl_text::list;
 
 use super::copies::{WAIT_LIMIT, await_copies, per_follower};
+use super::order;
 use super::replication::{OVERLAP, RULE};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
@@ -17,7 +18,7 @@ const SIZE: usize = 10;
 /// The longest wait for the responses.
 const RESPONSE_LIMIT: Duration = Duration::from_secs(30);
 
-/// No follower loses an acknowledged write. Other checks report the writes that fail or get no response.
+/// No follower loses an acknowledged write, and the nodes of a log agree on their order. Other checks report the writes that fail or get no response.
 ///
 /// Sets `is_spent` unless every write has succeeded and reached every follower, because messages may then still be queued.
 pub(super) async fn concurrent_writes(cluster: &TestCluster<'_>, is_spent: &mut bool) -> Checked {
@@ -40,6 +41,9 @@ pub(super) async fn concurrent_writes(cluster: &TestCluster<'_>, is_spent: &mut 
     }
     if !shortfall.unreadable.is_empty() {
         return Err(Finding::NotJudged(format!("{} could not be read after {sent}", list(&shortfall.unreadable))));
+    }
+    if cluster.is_append_log() {
+        order::is_shared(cluster, &Vec::from_iter(shortfall.late.keys().copied()), &acknowledged, &sent).await?;
     }
     *is_spent = !failed.is_empty() || !shortfall.late.is_empty();
     Ok(())

@@ -11,6 +11,7 @@ mod fake;
 mod gaps;
 pub(crate) mod integration;
 mod leader;
+mod order;
 pub(crate) mod overlap;
 mod overwrites;
 pub(crate) mod quorum;
