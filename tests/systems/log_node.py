@@ -12,6 +12,7 @@ capped        The leader lowers W to the number of followers.
 duplicates    A follower lists each message twice.
 gap-status    A follower responds with status 503 while it has a gap.
 keeps-file    A node starts with the messages that the leader of an earlier cluster wrote to a file.
+resends       The leader sends all messages with each one.
 lazy          The leader replicates nothing at W = 0.
 """
 
@@ -50,6 +51,8 @@ def store_pending():
 
 
 def send(url, entry):
+    for position in range(entry["position"] if "resends" in MODES else 0):
+        lab.post(f"{url}/replicate", {"position": position, "message": messages[position]})
     is_stored = lab.post(f"{url}/replicate", entry)
     with changed:
         acknowledged[url] += bool(is_stored)

@@ -185,3 +185,23 @@ fn every_node_must_list_concurrent_messages_once_and_in_one_order() {
         assert!(ended.code == Some(1) && ended.stdout.contains(got), "{mode}: {ended:?}");
     }
 }
+
+#[test]
+#[ignore = "needs python"]
+fn a_restarted_follower_must_catch_up_only_if_the_mapping_says_so() {
+    thread::scope(|scope| {
+        for (mode, restart, fails) in
+            [("resends", "resync", false), ("sound", "empty", false), ("sound", "resync", true)]
+        {
+            scope.spawn(move || {
+                let lab = log(mode);
+                lab.edit("experiments.toml", |text| {
+                    text.replace("state =", &format!("restart = '{restart}'\nstate ="))
+                });
+                let ended = conformance(&lab, "--only no-quorum");
+                assert_eq!(ended.code, Some(i32::from(fails)), "{mode}, {restart}: {ended:?}");
+                assert_eq!(ended.stdout.contains("never reappeared"), fails, "{ended:?}");
+            });
+        }
+    });
+}

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
-use labctl_core::model::{NodeAction, NodeId};
-use labctl_run::systems::PlannedWrite;
+use labctl_core::model::{NodeAction, NodeId, RestartState};
+use labctl_run::systems::{PlannedWrite, system_of};
 use labctl_text::list;
 
 use super::leader::survives_overwrite;
@@ -289,5 +289,26 @@ pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
              lock, or a restarted follower rejects writes because it missed earlier ones",
         )
     })?;
-    if overwrites { survives_overwrite(cluster, &earlier, &write).await } else { Ok(()) }
+    if overwrites {
+        survives_overwrite(cluster, &earlier, &write).await
+    } else {
+        catch_up(cluster, &killed, &earlier).await
+    }
+}
+
+/// The `restarted` followers of a log show the `earlier` message again, if the mapping says that a restart keeps the data.
+async fn catch_up(cluster: &TestCluster<'_>, restarted: &[NodeId], earlier: &PlannedWrite) -> Checked {
+    let keeps_data =
+        system_of(cluster.experiment).is_ok_and(|system| system.capabilities().restart != RestartState::Empty);
+    if !cluster.is_append_log() || !keeps_data {
+        return Ok(());
+    }
+    let missing = cluster.await_arrival(restarted, earlier, cluster.loss_deadline()).await?;
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let sent = format!("{}, then a restart of {}", cluster.describe(earlier), list(restarted));
+    let got = format!("writes succeed again, but the message never reappeared on {}", list(&missing));
+    Err(Finding::suspected(sent, got, "a restarted follower must show the earlier messages, as `restart` declares")
+        .hint("the leader resends only the messages that the follower has not acknowledged"))
 }
