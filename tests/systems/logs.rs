@@ -183,6 +183,7 @@ fn every_node_must_list_concurrent_messages_once_and_in_one_order() {
     for (mode, got) in [("appends", "which differ from position"), ("duplicates", "more than once")] {
         let ended = conformance(&log(mode), "--only replication");
         assert!(ended.code == Some(1) && ended.stdout.contains(got), "{mode}: {ended:?}");
+        assert!(!ended.stdout.contains("key"), "{ended:?}");
     }
 }
 

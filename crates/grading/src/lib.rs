@@ -30,6 +30,7 @@
 mod candidate;
 mod checks;
 mod class;
+mod descriptions;
 mod discovered;
 mod feedback;
 mod finding;

@@ -10,9 +10,10 @@ use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, name
 use labctl_run::machine::CpuTicks;
 use labctl_run::systems::{Clock, LOSS_BOUND, PlannedWrite, ProbeStep, Session};
 use labctl_run::visibility::{Goal, Patience, Shown, Sought, shows, until_shown};
-use labctl_text::{list, truncated};
+use labctl_text::list;
 use rand::RngExt as _;
 
+use crate::descriptions::Vocabulary;
 use crate::finding::{Checked, Finding};
 use crate::mapping::is_append_log;
 use crate::step_status::StepStatus;
@@ -265,9 +266,12 @@ impl<'a> TestCluster<'a> {
         })
     }
 
-    /// For example, `a write of c1 = v2 at W = 3`.
+    pub(crate) fn words(&self) -> Vocabulary {
+        Vocabulary { is_log: self.is_append_log(), quorum: self.quorum }
+    }
+
     pub(crate) fn describe(&self, write: &PlannedWrite) -> String {
-        format!("a write of {} = {} at W = {}", write.key, abbreviate(&write.value), self.quorum)
+        self.words().write(write)
     }
 
     /// Whether the mapping defines a read request.
@@ -290,7 +294,20 @@ impl<'a> TestCluster<'a> {
 
     /// Whether a node returns the written value at once. A failed read counts against the node.
     pub(crate) async fn holds(&self, node: NodeId, write: &PlannedWrite) -> Checked<bool> {
-        judge_answer(node, write, self.shows(node, write).await)
+        self.judge_answer(node, write, self.shows(node, write).await)
+    }
+
+    /// Whether the node has the write. Call this only with the last answer of a wait.
+    pub(crate) fn judge_answer(&self, node: NodeId, write: &PlannedWrite, answer: Shown) -> Checked<bool> {
+        match answer {
+            Shown::Yes => Ok(true),
+            Shown::No => Ok(false),
+            Shown::Failed(error) => {
+                let rule = "every node must return its data, by a read or a dump";
+                Err(Finding::suspected(self.words().read(node, write), error.to_string(), rule))
+            }
+            Shown::NoRequest => Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}"))),
+        }
     }
 
     /// Reads `nodes` concurrently, and returns those that lack the write.
@@ -338,7 +355,7 @@ impl<'a> TestCluster<'a> {
     ) -> Checked<Vec<NodeId>> {
         let mut missing = Vec::new();
         for (node, answer) in self.until_shown(nodes, deadline, |node| self.shows(node, write)).await {
-            if !judge_answer(node, write, answer)? {
+            if !self.judge_answer(node, write, answer)? {
                 missing.push(node);
             }
         }
@@ -373,25 +390,3 @@ impl<'a> TestCluster<'a> {
     }
 }
 
-/// Whether the node has the write. Call this only with the last answer of a wait.
-pub(crate) fn judge_answer(node: NodeId, write: &PlannedWrite, answer: Shown) -> Checked<bool> {
-    match answer {
-        Shown::Yes => Ok(true),
-        Shown::No => Ok(false),
-        Shown::Failed(error) => {
-            let sent = format!("a read of {} from {node}", write.key);
-            Err(Finding::suspected(sent, error.to_string(), "every node must return its data, by a read or a dump"))
-        }
-        Shown::NoRequest => {
-            Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}")))
-        }
-    }
-}
-
-/// Escapes and truncates a value for use in a message.
-pub(crate) fn abbreviate(value: &str) -> String {
-    const MAX_CHARS: usize = 40;
-    let escaped = value.escape_debug().to_string();
-    let shown = truncated(&escaped, MAX_CHARS);
-    if shown == escaped { shown } else { format!("{shown} ({} bytes)", value.len()) }
-}

@@ -10,7 +10,7 @@ use labctl_text::list;
 
 use super::copies::{WAIT_LIMIT, await_copies, per_follower};
 use super::order;
-use super::replication::{OVERLAP, RULE};
+use super::replication::{RULE, overlap_cause};
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
@@ -33,11 +33,11 @@ pub(super) async fn concurrent_writes(cluster: &TestCluster<'_>, is_spent: &mut 
         if has_succeeded { acknowledged.push(write) } else { failed.push(write) }
     }
     let shortfall = await_copies(cluster, &acknowledged, &failed, end).await;
-    let sent = format!("{SIZE} concurrent writes to different keys at W = {}", cluster.quorum);
+    let sent = cluster.words().writes(SIZE, "concurrent");
     if !shortfall.lost.is_empty() {
         let lost = per_follower(&shortfall.lost);
         let got = format!("successful writes that were still missing after {} s: {lost}", LOSS_BOUND.as_secs());
-        return Err(Finding::suspected(sent, got, RULE).hint(OVERLAP));
+        return Err(Finding::suspected(sent, got, RULE).hint(overlap_cause(cluster)));
     }
     if !shortfall.unreadable.is_empty() {
         return Err(Finding::NotJudged(format!("{} could not be read after {sent}", list(&shortfall.unreadable))));

@@ -7,9 +7,10 @@ use labctl_core::model::{NodeId, WriteOutcome};
 use labctl_run::systems::PlannedWrite;
 
 use super::leader::{WRITES, keeps_writes};
+use crate::descriptions::abbreviate;
 use crate::finding::{Checked, Finding};
 use crate::mapping::setting;
-use crate::test_cluster::{TestCluster, abbreviate};
+use crate::test_cluster::TestCluster;
 
 /// The number of times that all keys are read together.
 const CONCURRENT_ROUNDS: usize = 2;
@@ -54,6 +55,9 @@ async fn read_back(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked {
         Ok(Some(found)) => Err(Finding::proven(sent, format!("the value {}", abbreviate(&found.value)), rule)),
         Err(error) if cluster.has_read_request(&write.key).await => Err(Finding::suspected(sent, error.to_string(), rule)),
         Err(_) if cluster.holds(NodeId::Leader, write).await? => Ok(()),
+        _ if cluster.is_append_log() => Err(Finding::proven(sent, "a list without the message", rule).hint(
+            "the leader runs as several worker processes, each with its own log, or appends after it responds",
+        )),
         Ok(None) | Err(_) => Err(Finding::proven(sent, "key not found", rule).hint(
             "the leader runs as several worker processes, each with its own store, or commits after it responds; or its \
              read is missing, uses another key or store than the write, or responds in another format",
@@ -71,7 +75,8 @@ pub(crate) async fn read_after_write(cluster: &TestCluster<'_>) -> Checked {
     let first = cluster.new_write();
     round_trip(cluster, first.clone()).await?;
     round_trip(cluster, overwritten.clone()).await?;
-    for _ in 0..2 {
+    let overwrites = if cluster.is_append_log() { 0 } else { 2 };
+    for _ in 0..overwrites {
         overwritten = PlannedWrite { key: overwritten.key, ..cluster.new_write() };
         round_trip(cluster, overwritten.clone()).await.map_err(|finding| {
             finding.in_state("after an earlier write to that key had succeeded").hint(

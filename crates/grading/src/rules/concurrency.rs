@@ -193,7 +193,7 @@ impl Burst {
             _ => format!("{} timed out", self.timeouts),
         };
         let got = format!("{outcome}, although one write alone takes {} ms", self.alone.as_millis());
-        let sent = format!("{BURST_WRITES} concurrent writes to different keys at W = {}", cluster.quorum);
+        let sent = cluster.words().writes(BURST_WRITES as usize, "concurrent");
         Finding::suspected(sent, got, CONCURRENT_RULE)
     }
 }

@@ -17,7 +17,7 @@ use labctl_text::list;
 
 use crate::finding::{Checked, Finding};
 use crate::step_status::CHECKING;
-use crate::test_cluster::{POLL, TestCluster, judge_answer};
+use crate::test_cluster::{POLL, TestCluster};
 
 /// The longest wait. If a backoff doubles its pauses, the first one that exceeds [`LOSS_BOUND`] ends after this time.
 pub(super) const WAIT_LIMIT: Duration = Duration::from_secs(80);
@@ -162,7 +162,7 @@ async fn watch(
         }
         if is_last_poll || !answer.is_pending() {
             let counts = !has_responded || !cluster.is_decisive;
-            return Copies::Unreadable(if counts { judge_answer(node, write, answer).err() } else { None });
+            return Copies::Unreadable(if counts { cluster.judge_answer(node, write, answer).err() } else { None });
         }
         cluster.clock.sleep(poll_interval(cluster.now() - start, POLL)).await;
     }

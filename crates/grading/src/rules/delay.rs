@@ -10,7 +10,7 @@ use labctl_run::systems::{PlannedWrite, system_of};
 
 use super::arrivals::{Arrival, Bounds, EarlyCause, MAX_WRITES, Sample, Verdict, judge};
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{DECISIVE_LEAD, TestCluster, judge_answer};
+use crate::test_cluster::{DECISIVE_LEAD, TestCluster};
 
 pub(crate) const DELAY_RULE: &str =
     "before each replication request, the leader must wait for an independent random delay from the configured range";
@@ -130,7 +130,7 @@ async fn observe(
         missing.retain(|node| !answers[node].is_yes());
         for (node, answer) in answers {
             if is_last_round || !answer.is_pending() {
-                judge_answer(node, write, answer)?;
+                cluster.judge_answer(node, write, answer)?;
             }
         }
         let by_ms = millis(cluster.now() - start);

@@ -34,5 +34,5 @@ pub(crate) async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
 pub(crate) async fn followers_match(cluster: &TestCluster<'_>) -> Checked {
     let writes = replication::replicated_keys(cluster).await?;
     leader::keeps_writes(cluster, &writes).await?;
-    overwrites::replaces_values(cluster, writes[0].key).await
+    if cluster.is_append_log() { Ok(()) } else { overwrites::replaces_values(cluster, writes[0].key).await }
 }

@@ -21,12 +21,17 @@ pub(crate) async fn keeps_writes(cluster: &TestCluster<'_>, writes: &[PlannedWri
     if missing == 0 {
         return Ok(());
     }
-    let sent = format!("{} successful writes to different keys at W = {}", writes.len(), cluster.quorum);
-    let got = format!("a leader that lacks {missing} of the {} values", writes.len());
-    Err(Finding::suspected(sent, got, "the leader must keep each value after writes to other keys").hint(
+    let words = cluster.words();
+    let got = format!("a leader that lacks {missing} of the {} {}", writes.len(), words.either("values", "messages"));
+    let rule = words.either(
+        "the leader must keep each value after writes to other keys",
+        "the leader must keep each message after later writes",
+    );
+    Err(Finding::suspected(words.writes(writes.len(), "successful"), got, rule).hint(words.either(
         "the leader does not store its own copy, a write replaces its whole store, or the stored keys or values refer to \
          memory that later requests reuse",
-    ))
+        "the leader does not append to its own log, or lists only its latest messages",
+    )))
 }
 
 /// After the write `failed`, the leader must have either its value or the `earlier` value of the same key. A failed read

@@ -12,7 +12,7 @@ use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
 
 use crate::finding::{Checked, Finding};
-use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster, judge_answer};
+use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 
 pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
 pub(super) const SERIAL: &str = "the leader handles one write at a time: it holds a lock while it replicates, has a \
@@ -84,7 +84,7 @@ async fn are_queued(cluster: &TestCluster<'_>, requests: &[Request], node: NodeI
         let mut absent = Vec::new();
         for request in requests.iter().filter(|request| request.is_in_flight()) {
             let answer = cluster.shows(node, &request.write).await;
-            let is_stored = if is_last_poll { judge_answer(node, &request.write, answer)? } else { answer.is_yes() };
+            let is_stored = if is_last_poll { cluster.judge_answer(node, &request.write, answer)? } else { answer.is_yes() };
             if is_stored { stored.push(request) } else { absent.push(request) }
         }
         cluster.clock.sleep(RESPONSE_LAG).await;

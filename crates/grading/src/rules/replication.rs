@@ -23,8 +23,15 @@ pub(super) const RULE: &str = "every write must eventually reach every follower,
 pub(crate) const NEWEST_WRITE_RULE: &str = "a follower should keep the newest write even if writes arrive out of order";
 pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
     it counts itself, or the followers return their data neither by a read nor by a dump";
-pub(super) const OVERLAP: &str = "a write that is sent alone is stored, so overlapping writes interfere: the followers \
-    keep one version for all keys and discard late writes, or the leader's writes share a variable, a task or a queue";
+
+pub(super) fn overlap_cause(cluster: &TestCluster<'_>) -> &'static str {
+    cluster.words().either(
+        "a write that is sent alone is stored, so overlapping writes interfere: the followers keep one version for all \
+         keys and discard late writes, or the leader's writes share a variable, a task or a queue",
+        "a write that is sent alone is stored, so overlapping writes interfere: the followers discard a message that \
+         arrives out of order, or the leader gives two messages the same position",
+    )
+}
 
 pub(crate) async fn sequential_writes(cluster: &TestCluster<'_>) -> Checked {
     if cluster.required_acks() == 0 {
@@ -45,7 +52,7 @@ pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<Pl
     if missing.is_empty() {
         return Ok(writes);
     }
-    let sent = format!("{WRITES} successful writes to different keys at W = {}", cluster.quorum);
+    let sent = cluster.words().writes(WRITES, "successful");
     if !cluster.has_shown.load(Ordering::Relaxed) {
         let cause = if cluster.required_acks() == 0 {
             "the leader skips replication if it need not wait"
@@ -85,7 +92,7 @@ async fn cause_of_loss(cluster: &TestCluster<'_>, missing: &BTreeMap<NodeId, usi
         }
         .to_owned();
     }
-    OVERLAP.to_owned()
+    overlap_cause(cluster).to_owned()
 }
 
 /// Writes a key, and returns the write and the followers that receive it (at least one).
@@ -182,7 +189,7 @@ pub(crate) async fn own_copies(cluster: &TestCluster<'_>) -> Checked {
     cluster.kill(&[NodeId::Leader]).await?;
     for node in followers {
         if !cluster.shows(node, &write).await.is_yes() {
-            let sent = format!("a read of {} from {node}, before and after the leader was killed", write.key);
+            let sent = format!("{}, before and after the leader was killed", cluster.words().read(node, &write));
             return Err(Finding::suspected(
                 sent,
                 "only the first read returned the value",

@@ -126,7 +126,7 @@ async fn diagnose(cluster: &TestCluster<'_>, miss: &Miss) -> Finding {
     }
     let sent = format!("{}, as one of {WRITERS} concurrent writes", cluster.describe(&miss.write));
     miss.finding(sent).hint(if miss.is_lost {
-        super::replication::OVERLAP
+        super::replication::overlap_cause(cluster)
     } else {
         "a write that is sent alone is stored in time, so the leader probably counts the acknowledgements of other \
          writes, in a counter or a queue that all writes share; or the followers acknowledge before they store"
