@@ -24,7 +24,11 @@ impl Vocabulary {
     }
 
     pub(crate) fn read(self, node: NodeId, write: &PlannedWrite) -> String {
-        if self.is_log { format!("a read of the log from {node}") } else { format!("a read of {} from {node}", write.key) }
+        if self.is_log {
+            format!("a read of the log from {node}")
+        } else {
+            format!("a read of {} from {node}", write.key)
+        }
     }
 
     /// Selects the text for this kind of system.

@@ -306,7 +306,9 @@ impl<'a> TestCluster<'a> {
                 let rule = "every node must return its data, by a read or a dump";
                 Err(Finding::suspected(self.words().read(node, write), error.to_string(), rule))
             }
-            Shown::NoRequest => Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}"))),
+            Shown::NoRequest => {
+                Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}")))
+            }
         }
     }
 
@@ -389,4 +391,3 @@ impl<'a> TestCluster<'a> {
         result.and_then(|value| resumed.map(|()| value))
     }
 }
-

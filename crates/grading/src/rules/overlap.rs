@@ -84,7 +84,8 @@ async fn are_queued(cluster: &TestCluster<'_>, requests: &[Request], node: NodeI
         let mut absent = Vec::new();
         for request in requests.iter().filter(|request| request.is_in_flight()) {
             let answer = cluster.shows(node, &request.write).await;
-            let is_stored = if is_last_poll { cluster.judge_answer(node, &request.write, answer)? } else { answer.is_yes() };
+            let is_stored =
+                if is_last_poll { cluster.judge_answer(node, &request.write, answer)? } else { answer.is_yes() };
             if is_stored { stored.push(request) } else { absent.push(request) }
         }
         cluster.clock.sleep(RESPONSE_LAG).await;

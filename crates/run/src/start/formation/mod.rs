@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::time::{Instant, sleep_until};
 
 use crate::load::unmeasured::UnmeasuredWrites;
@@ -19,11 +20,14 @@ use crate::visibility::{Goal, Patience, Shown, Sought, until_shown};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeId, ignore_poison};
-use labctl_systems::Clock;
+use labctl_systems::{Clock, PlannedWrite};
 
 pub(crate) const FORMATION_LIMIT: Duration = Duration::from_secs(15);
 /// The pause after a failed write. After a successful one, it follows the longest delay, so that writes do not queue up.
 pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(400);
+/// The number of writes without a pause, once the leader is seen to skip followers. If each write reaches only one of five
+/// followers, all have one after this many in 99% of the starts.
+const QUICK_WRITES: u64 = 30;
 const ARRIVAL_POLL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,6 +81,7 @@ impl Formation {
         let mut pending = self.expected(experiment, quorum);
         let start = Instant::now();
         let mut deadline = start + FORMATION_LIMIT;
+        let mut first_skip = None;
         for number in 0.. {
             let write = writes.attempt(number);
             if pending.is_empty() {
@@ -91,7 +96,15 @@ impl Formation {
                 self.record_warm_up(elapsed);
             }
             pending.awaits_successful_write &= !has_succeeded;
-            let pause = if has_succeeded { longest_delay + RETRY_PAUSE } else { RETRY_PAUSE };
+            if has_succeeded && number > 0 && first_skip.is_none() && any_has(client, &pending.followers, &write).await
+            {
+                first_skip = Some(number);
+            }
+            let pause = match first_skip {
+                _ if !has_succeeded => RETRY_PAUSE,
+                Some(first) if number < first + QUICK_WRITES => Duration::ZERO,
+                _ => longest_delay + RETRY_PAUSE,
+            };
             let end = deadline.min(Instant::now() + pause);
             let sought = Sought::series_of(&write, &writes.marker);
             let patience = Patience { goal: Goal::All, limit: end - Instant::now(), poll: ARRIVAL_POLL };
@@ -174,4 +187,11 @@ impl Formation {
             known.failing_quorum = Some(known.failing_quorum.map_or(quorum, |failing| failing.min(quorum)));
         }
     }
+}
+
+/// Whether one of the `followers`, which lack all earlier writes, has this one already. That follower was skipped, not slow,
+/// so waiting for it observes nothing, and further writes cannot queue up.
+async fn any_has(client: &(impl TestClient + ?Sized), followers: &BTreeSet<NodeId>, write: &PlannedWrite) -> bool {
+    let answers = join_all(followers.iter().map(|node| client.shows(*node, Sought::value_of(write)))).await;
+    answers.iter().any(Shown::is_yes)
 }

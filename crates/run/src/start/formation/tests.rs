@@ -2,7 +2,6 @@ use std::cell::{Cell, RefCell};
 
 use super::*;
 use labctl_core::model::Quorum;
-use labctl_systems::PlannedWrite;
 
 const NEVER: u64 = u64::MAX;
 
@@ -116,5 +115,37 @@ async fn an_impossible_quorum_awaits_one_success_and_no_follower() {
         let nodes = Nodes::new(1, [first_known_s, NEVER, NEVER, NEVER, NEVER]);
         Formation::default().wait(&nodes, &experiment, async || nodes.state).await;
         assert_eq!(nodes.start.elapsed().as_secs(), expected_s);
+    }
+}
+
+/// A leader whose write number `n` reaches follower `index` after `lag(n, index)`, or never.
+struct Lagging {
+    lag: fn(usize, u32) -> Option<Duration>,
+    sent: RefCell<Vec<(String, Instant)>>,
+}
+
+impl TestClient for Lagging {
+    async fn send(&self, write: &PlannedWrite, _: ClusterState) -> Reply {
+        self.sent.borrow_mut().push((write.value.clone(), Instant::now()));
+        Reply { is_success: true, ..Reply::default() }
+    }
+
+    async fn shows(&self, node: NodeId, sought: Sought<'_>) -> Shown {
+        let NodeId::Follower(index) = node else { return Shown::Yes };
+        let sent = self.sent.borrow();
+        let mut matching = sent.iter().enumerate().filter(|(_, (value, _))| value.contains(sought.text()));
+        matching.any(|(number, (_, at))| (self.lag)(number, index).is_some_and(|lag| at.elapsed() >= lag)).into()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn writes_follow_each_other_at_once_only_if_the_leader_skips_followers() {
+    let skips: fn(usize, u32) -> _ = |number, index| (number == 2 * index as usize).then_some(Duration::ZERO);
+    let sleeps: fn(usize, u32) -> _ = |_, index| Some(Duration::from_millis(1_400) * index);
+    for (lag, expected) in [(skips, (9, 2)), (sleeps, (4, 5))] {
+        let (nodes, start) = (Lagging { lag, sent: RefCell::default() }, Instant::now());
+        let experiment = Experiment { quorums: vec![Quorum::constant(1)], ..Experiment::default() };
+        Formation::default().wait(&nodes, &experiment, async || NodeStates::Running).await;
+        assert_eq!((nodes.sent.borrow().len(), start.elapsed().as_secs()), expected);
     }
 }
