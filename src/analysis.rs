@@ -36,14 +36,15 @@ pub fn analyze(
             runs => compared.push(runs?),
         }
     }
+    let grade = saved.grade()?;
     let input = AnalyzedRuns {
         none_lost_from: documented_guarantee(&first.manifest.config),
-        before: earlier.and_then(|earlier| BeforeAfter::new(&earlier, &lab_sample(&runs, samples)?)),
+        before: earlier.and_then(|earlier| BeforeAfter::new(&earlier, &lab_sample(&runs, samples, grade.as_ref())?)),
         runs,
         others: compared,
         left_out: saved.left_out.iter().cloned().chain(saved.skipped_runs()).collect(),
         one_key: saved.one_key,
-        grade: saved.grade()?,
+        grade,
         configured: configured.cloned(),
     };
     ExperimentAnalysis::new(input).ok_or(ReportError::NoRuns)

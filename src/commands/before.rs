@@ -45,7 +45,7 @@ fn read(directory: &Path, present: &SavedExperiment<'_>) -> anyhow::Result<LabSa
         earlier.read(|run| (RunAnalysis::of(&run, Depth::Totals, None), sample_of(&run)))?.into_iter().unzip();
     saved::warn(&earlier);
     earlier.check_sound()?;
-    lab_sample(&runs, samples).context("there are no runs")
+    lab_sample(&runs, samples, earlier.grade()?.as_ref()).context("there are no runs")
 }
 
 fn has_common_quorum(earlier: &SavedExperiment<'_>, present: &SavedExperiment<'_>) -> bool {

@@ -71,6 +71,7 @@ fn failed_writes_a_busy_machine_and_an_older_sample_are_named() {
     lab.ok(&["report", "--before", "earlier"]);
     let text = section(&lab).unwrap();
     assert!(text.contains("did not change beyond chance") && text.contains("`--rounds`"), "{text}");
+    assert!(text.contains("| Integration tests passed | 5 of 5 | 5 of 5 |"), "{text}");
     assert!(!text.contains("busy") && !text.contains("failed writes") && !text.contains("has no confidence"), "{text}");
 
     let mut sample: serde_json::Value = serde_json::from_str(&lab.read("data/before.json")).unwrap();
@@ -86,6 +87,7 @@ fn failed_writes_a_busy_machine_and_an_older_sample_are_named() {
     }
 
     sample.as_object_mut().unwrap().remove("quorums");
+    sample.as_object_mut().unwrap().remove("marks");
     sample["runs"][0]["is_dependent"] = false.into();
     lab.edit("data/before.json", |_| sample.to_string());
     lab.ok(&["report"]);

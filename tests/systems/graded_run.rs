@@ -45,6 +45,8 @@ fn the_grade_stays_with_the_runs_of_its_code() {
     lab.shell("cp data/aside.2/grade.json data");
     lab.ok(&["report"]);
     assert!(!lab.read("report/report.md").contains("Grade"));
+    lab.ok(&["report", "--before", "data/aside.2"]);
+    assert!(lab.read("report/report.md").contains(&format!("| {} of 100 | no score |", score["earned"])));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::{invalid, read_json, replace_json};
 use super::own_files::BEFORE_FILE;
-use super::{DataError, DataFolder, Manifest, Usability};
+use super::{DataError, DataFolder, IntegrationTest, Manifest, Points, TestOutcome, Usability};
 use crate::model::{NodeVersion, Project, Quorum, TIME_LIMIT, TimeSpan};
 
 const REMEDY: &str = "run `labctl report` with `--before DIR` or `--no-before`";
@@ -25,6 +25,16 @@ pub struct LabSample {
     /// Empty in a file of labctl 0.6.
     #[serde(default)]
     pub quorums: Vec<QuorumSample>,
+    #[serde(default)]
+    pub marks: Marks,
+}
+
+/// The grade and the integration tests of a lab. Empty in a file of labctl 0.6.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Marks {
+    /// `None` if the lab was not graded, or got no score.
+    pub score: Option<Points>,
+    pub tests: Vec<(IntegrationTest, TestOutcome)>,
 }
 
 /// What the analysis of the lab found at one W, over all rounds.
@@ -56,10 +66,10 @@ pub struct KeyGroup {
 }
 
 impl LabSample {
-    pub fn new(first_run: &Manifest, runs: Vec<RunSample>, quorums: Vec<QuorumSample>) -> Self {
+    pub fn new(first_run: &Manifest, runs: Vec<RunSample>, quorums: Vec<QuorumSample>, marks: Marks) -> Self {
         // The command line may contain the paths of the user's machine.
         let manifest = Manifest { argv: Vec::new(), integration_tests: None, ..first_run.clone() };
-        Self { version: first_run.node_version().clone(), manifest, runs, quorums }
+        Self { version: first_run.node_version().clone(), manifest, runs, quorums, marks }
     }
 
     /// The manifest of the first run, with the version of its node.

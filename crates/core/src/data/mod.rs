@@ -50,7 +50,7 @@ pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
 pub use inputs::{DifferingInput, differing_inputs};
 pub use integration::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
 pub use lab_archive::LabArchive;
-pub use lab_sample::{KeyGroup, LabSample, QuorumSample, RunSample};
+pub use lab_sample::{KeyGroup, LabSample, Marks, QuorumSample, RunSample};
 pub use left_out::LeftOut;
 pub use lock::{Lock, command_line};
 pub use manifest::{

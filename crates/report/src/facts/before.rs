@@ -1,9 +1,11 @@
 //! The variables of the section that compares the lab with an earlier one.
 
+use labctl_core::data::{Marks, TestOutcome};
 use labctl_metrics::{BeforeAfter, Significance, ValueCounts};
 use labctl_text::{count, grouped, listed};
 use serde::Serialize;
 
+use super::integration::outcome_in_words;
 use super::user_text::code_in_paragraph;
 use crate::prose::several_runs::group_quorums;
 
@@ -22,6 +24,12 @@ pub(super) struct Before {
     other_conditions: String,
     /// The same conditions separately, if they are too many for a sentence.
     condition_list: Vec<String>,
+    /// The points of the earlier lab and of the present one, such as `80 of 100`. Empty for a lab without a score.
+    grades: [String; 2],
+    /// Their passed integration tests, such as `4 of 6`. Empty for a lab without results.
+    passed_tests: [String; 2],
+    /// Each test whose outcome changed, with both outcomes.
+    changed_tests: Vec<[&'static str; 3]>,
     /// `None` if no W has a count in both labs.
     divergence: Option<Divergence>,
     /// The quorums, by the change in their mean latency.
@@ -64,6 +72,9 @@ impl Before {
             changed_files: listed(names),
             other_conditions: listed(&conditions),
             condition_list: if conditions.len() > MAX_CONDITIONS_IN_SENTENCE { conditions } else { Vec::new() },
+            grades: changes.marks.each_ref().map(points),
+            passed_tests: changes.marks.each_ref().map(passed_tests),
+            changed_tests: changed_tests(&changes.marks),
             divergence: changes.divergence.map(|divergence| Divergence {
                 before: share(divergence.before),
                 after: share(divergence.after),
@@ -81,6 +92,26 @@ impl Before {
             needs_rounds: changes.needs_rounds(),
         }
     }
+}
+
+fn points(marks: &Marks) -> String {
+    marks.score.map(|score| format!("{} of {}", score.earned, score.possible)).unwrap_or_default()
+}
+
+fn passed_tests(marks: &Marks) -> String {
+    let passed = marks.tests.iter().filter(|(_, outcome)| *outcome == TestOutcome::Passed).count();
+    let applicable = marks.tests.iter().filter(|(_, outcome)| *outcome != TestOutcome::NotApplicable).count();
+    if applicable == 0 { String::new() } else { format!("{passed} of {applicable}") }
+}
+
+fn changed_tests([before, after]: &[Marks; 2]) -> Vec<[&'static str; 3]> {
+    let mut rows = Vec::new();
+    for &(test, old) in &before.tests {
+        if let Some(&(_, new)) = after.tests.iter().find(|(other, new)| *other == test && *new != old) {
+            rows.push([test.requirement(), outcome_in_words(old), outcome_in_words(new)]);
+        }
+    }
+    rows
 }
 
 fn failed_writes(changes: &BeforeAfter) -> Option<[u64; 2]> {

@@ -11,7 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{
-    Conditions, KeyGroup, LabSample, Manifest, QuorumSample, RunData, RunSample, Usability, WriteOutcome,
+    Conditions, KeyGroup, LabSample, Manifest, Marks, QuorumSample, RunData, RunSample, SavedGrade, Usability,
+    WriteOutcome,
 };
 use labctl_core::model::{Micros, Quorum, SystemName, TimeSpan};
 use statrs::distribution::{ContinuousCDF as _, Normal};
@@ -37,6 +38,8 @@ pub struct BeforeAfter {
     pub other_conditions: Vec<String>,
     /// Whether the machine was busy in the earlier lab, and in the present one.
     pub was_busy: [bool; 2],
+    /// The grade and the integration tests of the earlier lab, and of the present one.
+    pub marks: [Marks; 2],
     /// The quorums of both labs, in ascending order.
     pub quorums: Vec<QuorumChange>,
     /// The change in divergence, at the quorums for which both labs have a count. `None` if there is none.
@@ -103,7 +106,7 @@ pub fn sample_of(run: &RunData) -> RunSample {
 }
 
 /// Joins the samples of a lab with the analysis of the same runs. Returns `None` if there are no runs.
-pub fn lab_sample(runs: &[RunAnalysis], samples: Vec<RunSample>) -> Option<LabSample> {
+pub fn lab_sample(runs: &[RunAnalysis], samples: Vec<RunSample>, grade: Option<&SavedGrade>) -> Option<LabSample> {
     let mut quorums = Vec::new();
     for quorum in quorums_of(&samples) {
         let rounds: Vec<&RunAnalysis> = runs.iter().filter(|run| run.manifest.quorum == quorum).collect();
@@ -115,7 +118,12 @@ pub fn lab_sample(runs: &[RunAnalysis], samples: Vec<RunSample>) -> Option<LabSa
             usability: usability(&rounds),
         });
     }
-    Some(LabSample::new(&runs.first()?.manifest, samples, quorums))
+    let tests = Manifest::newest_tests(runs.iter().filter(|run| run.round == 1).map(|run| &run.manifest));
+    let marks = Marks {
+        score: grade.and_then(|grade| grade.score),
+        tests: tests.iter().flat_map(|tests| &tests.results).map(|result| (result.test, result.outcome)).collect(),
+    };
+    Some(LabSample::new(&runs.first()?.manifest, samples, quorums, marks))
 }
 
 fn acknowledged_latencies(run: &RunData) -> Vec<TimeSpan> {
@@ -167,6 +175,7 @@ impl BeforeAfter {
             has_other_binary: has_other_binary(&earlier, &present),
             other_conditions,
             was_busy: [before, after].map(|lab| lab.quorums.iter().any(|found| found.was_busy)),
+            marks: [before, after].map(|lab| lab.marks.clone()),
             quorums,
             divergence: DivergenceChange::new(&keys_before, &keys_after, critical),
         })

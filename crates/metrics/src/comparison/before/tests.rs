@@ -13,7 +13,7 @@ fn runs(seed: u64, configure: impl Fn(&mut Experiment)) -> Vec<RunData> {
 
 fn lab(runs: &[RunData]) -> LabSample {
     let analyzed: Vec<_> = runs.iter().map(|run| RunAnalysis::of(run, Depth::Totals, None)).collect();
-    lab_sample(&analyzed, runs.iter().map(sample_of).collect()).unwrap()
+    lab_sample(&analyzed, runs.iter().map(sample_of).collect(), None).unwrap()
 }
 
 fn changes(before: &[RunData], after: &[RunData]) -> BeforeAfter {
