@@ -1,5 +1,7 @@
 //! Template variables that describe the measured nodes: their services, endpoints, environment and source files.
 
+use std::collections::BTreeSet;
+
 use labctl_core::data::Manifest;
 use labctl_core::model::SystemName;
 use labctl_metrics::{ExperimentAnalysis, RunAnalysis};
@@ -25,6 +27,11 @@ pub(super) struct Deployment {
     compose: Option<Compose>,
     /// The source files of a user's node.
     sources: String,
+    /// The SHA-256 of those files, as the first run recorded it.
+    fingerprint: Option<String>,
+    /// The Git commits at which the runs were made. Empty outside a repository.
+    commits: Vec<String>,
+    has_uncommitted_changes: bool,
     /// Whether the topics `compose` and `request` have a listing, which comes from the run at the lowest W.
     has_compose_listing: bool,
     has_request_listing: bool,
@@ -51,11 +58,15 @@ impl Deployment {
         } else {
             Vec::new()
         };
+        let checkouts: Vec<_> = analysis.all_rounds().filter_map(|run| run.manifest.git.as_ref()).collect();
         Self {
             endpoints: if is_http { endpoints(&settings, &records, manifest.config.followers) } else { Vec::new() },
             variables,
             compose: if is_compose { compose(&settings["start"]["compose"], manifest) } else { None },
             sources: sources(&manifest.sources),
+            fingerprint: manifest.fingerprint().map(|fingerprint| code_in_paragraph(fingerprint.sha256())),
+            commits: Vec::from_iter(BTreeSet::from_iter(checkouts.iter().map(|git| code_in_paragraph(&git.commit)))),
+            has_uncommitted_changes: checkouts.iter().any(|git| git.dirty),
             has_compose_listing: run.listings.compose.is_some(),
             has_request_listing: run.listings.request.is_some(),
         }
