@@ -26,10 +26,10 @@ pub(crate) fn with_guarantee(runs: &[RunData]) -> Rendered {
     format(AnalyzedRuns { none_lost_from: Some(1), ..analyzed(runs) }, &Presentation::default()).unwrap()
 }
 
-fn analyzed(runs: &[RunData]) -> AnalyzedRuns {
+pub(crate) fn analyzed(runs: &[RunData]) -> AnalyzedRuns {
     AnalyzedRuns { runs: runs.iter().map(RunAnalysis::for_report).collect(), ..AnalyzedRuns::default() }
 }
 
-fn format(input: AnalyzedRuns, presentation: &Presentation) -> Result<Rendered, ReportError> {
+pub(crate) fn format(input: AnalyzedRuns, presentation: &Presentation) -> Result<Rendered, ReportError> {
     Rendered::new(ExperimentAnalysis::new(input).ok_or(ReportError::NoRuns)?, presentation)
 }

@@ -5,6 +5,7 @@ mod assumptions;
 mod browser;
 mod causes;
 mod databases;
+mod earlier_lab;
 mod edge;
 mod experiments;
 mod fault_schedules;

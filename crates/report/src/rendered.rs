@@ -22,7 +22,7 @@ use crate::prose::method;
 use crate::prose::warnings::{data_warnings, failures, total_failures, warnings};
 use crate::recipe::{RECIPE, recipe};
 use crate::summary::answer::Answer;
-use crate::summary::{QuotableRow, SummaryTable, TerminalSummary, answer_csv, quotable_rows, terminal_reads};
+use crate::summary::{Quotable, SummaryTable, TerminalSummary, answer_csv, quotable_values, terminal_reads};
 use crate::topics::TOPICS;
 use crate::topics::exhibits::Exhibits;
 use crate::topics::topic::Inputs;
@@ -113,9 +113,10 @@ fn render(analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<R
     )?;
     let mut document = front_matter(&analysis, notes, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
-    let appendices = document.split_off_details();
-    let own_notes = notes_with_figures(presentation, &quotable_rows(&analysis), &figures)?;
-    let own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
+    let mut appendices = document.split_off_details();
+    let own_notes = notes_with_figures(presentation, &quotable_values(&analysis), &figures)?;
+    let mut own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
+    outline::number_figures([&mut document, &mut appendices], |text, last| own_text.number_figures(text, last));
     let templates = &presentation.templates;
     let html = page::render(templates, HTML, &document, Some(link("Details", "details.html")), own_text.style())?;
     let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
@@ -161,7 +162,7 @@ fn client_reads(analysis: &ExperimentAnalysis) -> Vec<&ClientReads> {
 
 fn notes_with_figures(
     presentation: &Presentation,
-    values: &[QuotableRow],
+    values: &[Quotable],
     figures: &Figures,
 ) -> Result<Option<Notes>, ReportError> {
     let Some(notes) = &presentation.notes else { return Ok(None) };

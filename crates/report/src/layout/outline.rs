@@ -6,7 +6,7 @@
 
 use tera::{Error, TeraResult};
 
-use crate::layout::document::{Block, Document, Section, Table};
+use crate::layout::document::{Block, Document, Figure, Maps, Section, Table};
 
 /// Appends the sections in `prose` to `document`. `expand` returns the blocks for a directive.
 pub(crate) fn assemble(
@@ -42,7 +42,6 @@ pub(crate) fn assemble(
             });
         }
     }
-    number_figures(document);
     Ok(())
 }
 
@@ -119,14 +118,18 @@ fn add_row(table: &mut Table, cells: Vec<String>) -> TeraResult<()> {
     Ok(())
 }
 
-fn number_figures(document: &mut Document) {
-    let blocks = document.sections.iter_mut().chain(&mut document.appendices).flat_map(|section| &mut section.blocks);
-    let captions = blocks.filter_map(|block| match block {
-        Block::Figure(figure) => Some(&mut figure.caption),
-        Block::Maps(maps) => Some(&mut maps.caption),
-        _ => None,
-    });
-    for (number, caption) in (1..).zip(captions) {
-        *caption = format!("Figure {number}. {caption}");
+/// Numbers the figures in the order of the `pages`. A paragraph may stand for text with further figures, so `in_paragraph`
+/// receives each paragraph, and advances the latest number in use.
+pub(crate) fn number_figures(pages: [&mut Document; 2], mut in_paragraph: impl FnMut(&str, &mut usize)) {
+    let mut last = 0;
+    for block in pages.into_iter().flat_map(|page| &mut page.sections).flat_map(|section| &mut section.blocks) {
+        match block {
+            Block::Figure(Figure { caption, .. }) | Block::Maps(Maps { caption, .. }) => {
+                last += 1;
+                *caption = format!("Figure {last}. {caption}");
+            }
+            Block::Paragraph { text } => in_paragraph(text, &mut last),
+            _ => {}
+        }
     }
 }

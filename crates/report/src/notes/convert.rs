@@ -5,22 +5,23 @@ use std::io::{self, ErrorKind};
 use std::mem::take;
 use std::ops::Range;
 use std::path::Path;
+use std::slice;
 
-use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
 use pulldown_cmark::{CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
 use pulldown_latex::config::DisplayMode;
 
+use super::delimiters::unrecognized_formula;
 use super::error::{NotesError, warning_at};
 use super::mathml::{FormulaError, typeset};
-use super::output::{Output, Text, formula_markdown, link_end, literal, with_links};
-use super::parse::{self, GITHUB, Spanned, formula_source};
+use super::output::{
+    EMPTY_COMMENT, Output, Text, caption, formula_markdown, link_end, literal, may_continue_block,
+    override_definitions, with_links,
+};
+use super::parse::{self, GITHUB, Spanned, formula_source, plain, split_element, without_backticks};
 use super::project::{Project, Target, heading_fragment};
 use super::tags::{self, Image, Piece, attribute};
-
-/// Replaces omitted HTML in the Markdown, so that the text on both sides cannot combine into new syntax.
-pub(super) const EMPTY_COMMENT: &str = "<!-- -->";
 
 /// Lets a wide table scroll on a screen, as the report's own tables do.
 const SCROLL: &str = "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"Table\">";
@@ -107,6 +108,7 @@ impl<'a> Converter<'a> {
             override_definitions(&mut passage.body.markdown);
             self.add_anchor(passage);
         }
+        self.warnings.dedup();
         Ok((passages, self.warnings))
     }
 
@@ -140,16 +142,26 @@ impl<'a> Converter<'a> {
                 rest = after;
                 continue;
             }
+            if let (Event::Start(Tag::Paragraph), [(Event::Start(Tag::Image { .. }), _), ..]) = (event, after)
+                && let Some((image, [(Event::End(TagEnd::Paragraph), _), after @ ..])) = split_element(after)
+            {
+                self.figure(image)?;
+                rest = after;
+                continue;
+            }
             match event {
                 Event::Text(text) => {
                     self.output.push_html(if self.is_in_link { escape_xml(text) } else { with_links(text) });
                     self.output.escape_delimiters(range.clone());
-                    if let Some(offset) = parse::unbalanced_formula(&self.source[range.clone()]) {
-                        self.warn_about_formula(range.start + offset, &FormulaError::Braces);
+                    if let Some((position, error)) = unrecognized_formula(self.source, range.clone()) {
+                        self.warn_about_formula(position, &error);
                     }
                 }
-                Event::InlineMath(latex) => self.formula(event, latex, DisplayMode::Inline, range),
-                Event::DisplayMath(latex) => self.formula(event, latex, DisplayMode::Block, range),
+                Event::InlineMath(_) | Event::DisplayMath(_) => {
+                    self.output.escape_formula(range.clone());
+                    let html = self.formula(event, range).html;
+                    self.output.push_html(html);
+                }
                 Event::InlineHtml(html) => {
                     let markdown = self.raw_html(html, range.start, literal)?;
                     self.output.replace(range.clone(), if markdown.is_empty() { EMPTY_COMMENT } else { &markdown });
@@ -197,7 +209,7 @@ impl<'a> Converter<'a> {
                 };
                 let markdown = match self.image(&image, range.start)? {
                     Some(url) => format!("![{}{}", literal(&image.alt), link_end(&url, title)),
-                    None => literal(&placeholder(&image)),
+                    None => literal(&image.placeholder()),
                 };
                 self.output.replace(range, &markdown);
             }
@@ -212,18 +224,38 @@ impl<'a> Converter<'a> {
     }
 
     /// Converts a pair of dollar signs, which stays text unless it encloses a valid formula.
-    fn formula(&mut self, event: &Event<'_>, latex: &str, mode: DisplayMode, range: &Range<usize>) {
+    fn formula(&mut self, event: &Event<'_>, range: &Range<usize>) -> Text {
         let source = formula_source(event).unwrap_or_default();
-        self.output.escape_formula(range.clone());
-        if parse::is_formula(self.source, latex, range)
-            && let Some(html) = self.mathml(latex, mode, range.start)
+        let mut text = Text { html: escape_xml(&source), markdown: formula_markdown(&source) };
+        let mode = if matches!(event, Event::DisplayMath(_)) { DisplayMode::Block } else { DisplayMode::Inline };
+        if let Event::InlineMath(latex) | Event::DisplayMath(latex) = event
+            && parse::is_formula(self.source, latex, range)
+            && let Some(html) = self.mathml(without_backticks(latex), mode, range.start)
         {
-            self.output.push_html(html.clone());
-            let markdown = formula_markdown(&source);
-            self.formulas.push((source, Text { html, markdown }));
-        } else {
-            self.output.push_html(escape_xml(&source));
+            text.html = html;
+            self.formulas.push((source, text.clone()));
         }
+        text
+    }
+
+    /// Converts an image that is alone in its paragraph. The Markdown stays on one line, which needs no prefix within a list.
+    fn figure(&mut self, image: &[Spanned<'a>]) -> Result<(), NotesError> {
+        self.output.push_html("<figure>".to_owned());
+        self.convert(image)?;
+        let mut alt = Text::default();
+        for part @ (event, range) in image {
+            let text = if matches!(event, Event::InlineMath(_) | Event::DisplayMath(_)) {
+                self.formula(event, range)
+            } else {
+                let text = plain(slice::from_ref(part));
+                Text { html: escape_xml(&text), markdown: literal(&text) }
+            };
+            alt.html += &text.html;
+            alt.markdown += &text.markdown;
+        }
+        self.output.push_html(format!("<figcaption>{}</figcaption></figure>\n", caption(&alt.html)));
+        self.output.replace(self.output.copied..self.output.copied, &format!("<br>{}", caption(&alt.markdown)));
+        Ok(())
     }
 
     fn mathml(&mut self, latex: &str, mode: DisplayMode, position: usize) -> Option<String> {
@@ -264,7 +296,7 @@ impl<'a> Converter<'a> {
         let found = match Target::parse(&image.source) {
             Target::Web(url) => {
                 self.warn(position, &format!("report.html only links to {name}; to show it, save it in the project"));
-                let text = escape_xml(&placeholder(image));
+                let text = escape_xml(&image.placeholder());
                 self.output.push_html(if self.is_in_link {
                     text
                 } else {
@@ -288,7 +320,7 @@ impl<'a> Converter<'a> {
             }),
             Err(error) => {
                 self.warn(position, &format!("cannot show the image {name}: {error}"));
-                self.output.push_html(escape_xml(&placeholder(image)));
+                self.output.push_html(escape_xml(&image.placeholder()));
                 Ok(None)
             }
         }
@@ -297,9 +329,15 @@ impl<'a> Converter<'a> {
     /// Writes the block as one line of Markdown, which needs no prefix within a list or a quotation.
     fn html_block(&mut self, html: &str, range: Range<usize>) -> Result<(), NotesError> {
         let first_event = self.output.events.len();
-        self.output.push_html("<p>".to_owned());
-        let contents = self.raw_html(html, range.start, escape_xml)?.replace('\n', " ");
-        self.output.push_html("</p>\n".to_owned());
+        let caption = tags::lone_image(html).map(|image| caption(&escape_xml(&image.alt).replace('\n', " ")));
+        self.output.push_html(if caption.is_some() { "<figure>" } else { "<p>" }.to_owned());
+        let mut contents = self.raw_html(html, range.start, escape_xml)?.replace('\n', " ");
+        if let Some(caption) = caption {
+            self.output.push_html(format!("<figcaption>{caption}</figcaption></figure>\n"));
+            contents = format!("{}<br>{caption}", contents.trim());
+        } else {
+            self.output.push_html("</p>\n".to_owned());
+        }
         let line = if contents.trim().is_empty() {
             self.output.events.truncate(first_event);
             format!("{EMPTY_COMMENT}\n")
@@ -327,7 +365,7 @@ impl<'a> Converter<'a> {
                 }
                 Piece::Image(image) => {
                     let url = self.image(&image, position + offset)?;
-                    markdown += &url.map_or_else(|| escape(&placeholder(&image)), |url| image.tag(&url));
+                    markdown += &url.map_or_else(|| escape(&image.placeholder()), |url| image.tag(&url));
                 }
                 Piece::LineBreak => {
                     self.output.push_html("<br>".to_owned());
@@ -345,48 +383,4 @@ impl<'a> Converter<'a> {
     fn warn(&mut self, position: usize, problem: &str) {
         self.warnings.push(warning_at(self.path, self.line(position), problem));
     }
-}
-
-/// Whether the text is indented or quoted, so that it could join a list or a footnote before it.
-pub(super) fn may_continue_block(text: &str) -> bool {
-    text.trim_start_matches('\n').starts_with([' ', '\t', '>'])
-}
-
-/// Disables the link definitions that were copied, such as repeated ones, which the parser does not report. An empty definition
-/// before them takes precedence. The spaces keep a label with `^` or a backslash from changing the brackets' meaning.
-fn override_definitions(markdown: &mut String) {
-    let parser = Parser::new_ext(markdown, GITHUB);
-    let overrides: BTreeSet<String> =
-        parser.reference_definitions().iter().map(|(label, _)| format!("[ {label} ]: <>\n\n")).collect_btree();
-    markdown.insert_str(0, &String::from_iter(overrides));
-}
-
-/// Splits off the first element: a single event, or everything from a start to the matching end.
-fn split_element<'s, 'a>(events: &'s [Spanned<'a>]) -> Option<(&'s [Spanned<'a>], &'s [Spanned<'a>])> {
-    let mut depth = 0;
-    for (index, (event, _)) in events.iter().enumerate() {
-        depth += i32::from(matches!(event, Event::Start(_))) - i32::from(matches!(event, Event::End(_)));
-        if depth == 0 {
-            return Some(events.split_at(index + 1));
-        }
-    }
-    None
-}
-
-/// The text of the events without Markdown syntax.
-fn plain(events: &[Spanned<'_>]) -> String {
-    let mut plain = String::new();
-    for (event, _) in events {
-        match event {
-            Event::InlineHtml(comment) if comment.starts_with("<!--") => {}
-            Event::Text(text) | Event::Code(text) | Event::Html(text) | Event::InlineHtml(text) => plain += text,
-            Event::SoftBreak | Event::HardBreak => plain += " ",
-            _ => plain.extend(formula_source(event)),
-        }
-    }
-    plain
-}
-
-fn placeholder(image: &Image) -> String {
-    format!("[image: {}]", if image.alt.is_empty() { excerpt(&image.source) } else { image.alt.clone() })
 }

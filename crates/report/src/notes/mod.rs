@@ -1,10 +1,12 @@
 //! The author's own text, from `report-notes.md`.
 //!
-//! `placeholders` inserts the report's values. `convert` cuts the events from `parse` at the headings, and turns each passage
-//! into HTML and Markdown, in `output`. It asks `project` for images and link targets, `mathml` for formulas, and `tags` for
-//! the few HTML tags that have a meaning. `placement` assigns the passages to sections.
+//! `delimiters` protects formulas from the Markdown parser, and `placeholders` inserts the report's values.
+//! `convert` cuts the events from `parse` at the headings, and turns each passage into HTML and Markdown, in `output`.
+//! It asks `project` for images and link targets, `mathml` for formulas, and `tags` for the few HTML tags that have a meaning.
+//! `placement` assigns the passages to sections.
 
 mod convert;
+mod delimiters;
 mod error;
 mod file_names;
 mod mathml;
@@ -33,7 +35,7 @@ use self::project::Project;
 use crate::ReportError;
 use crate::layout::document::Document;
 use crate::layout::figures::Figures;
-use crate::summary::QuotableRow;
+use crate::summary::Quotable;
 
 const MAX_BYTES: u64 = MIB;
 const MAX_WARNINGS: usize = 20;
@@ -83,9 +85,9 @@ impl Notes {
         Ok(Self { passages, marker, warnings, path, source, source_warnings, project })
     }
 
-    /// Replaces the placeholders with the values in `rows`.
-    pub(crate) fn with_values(&self, rows: &[QuotableRow]) -> Result<Self, ReportError> {
-        let (source, problems) = placeholders::fill(&self.source, rows);
+    /// Replaces the placeholders with their `values`.
+    pub(crate) fn with_values(&self, values: &[Quotable]) -> Result<Self, ReportError> {
+        let (source, problems) = placeholders::fill(&self.source, values);
         if source == self.source && problems.is_empty() {
             return Ok(self.clone());
         }
@@ -146,7 +148,7 @@ fn read_text(directory: &Path, from_report: &Path) -> io::Result<(Project, Strin
         text.push('\n');
     }
     // Listings are often pasted from a terminal.
-    let source = file_names::enclose(&without_front_matter(without_colours(&text)));
+    let source = file_names::enclose(&delimiters::protect(&without_front_matter(without_colours(&text))));
     Ok((project, source))
 }
 
@@ -156,5 +158,10 @@ fn without_front_matter(text: String) -> String {
         return text;
     };
     let starts_with_key = header.split([' ', '\n']).next().is_some_and(|word| word.ends_with(':'));
-    if starts_with_key { "\n".repeat(header.matches('\n').count() + 3) + body } else { text }
+    // A header may start with a comment, which looks like a heading.
+    if starts_with_key || header.contains("\ntitle: ") {
+        "\n".repeat(header.matches('\n').count() + 3) + body
+    } else {
+        text
+    }
 }

@@ -1,15 +1,22 @@
 //! Builds both formats of a text. The HTML is generated from parser events. The Markdown is a copy of the source, in which
 //! only links, images and raw HTML are rewritten.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::mem::take;
 use std::ops::Range;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_text::escape_xml;
-use pulldown_cmark::{Event, html};
+use pulldown_cmark::{Event, Parser, html};
 
-use super::parse::is_escaped;
+use super::parse::{GITHUB, is_escaped};
 use crate::layout::escape::markdown_literal;
+
+/// Replaces omitted HTML in the Markdown, so that the text on both sides cannot combine into new syntax.
+pub(super) const EMPTY_COMMENT: &str = "<!-- -->";
+
+/// Stands for a figure's number, which depends on the figure's place in the report. No text file contains this character.
+pub(super) const FIGURE_NUMBER: char = '\0';
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Text {
@@ -53,11 +60,14 @@ impl<'a> Output<'a> {
     }
 
     /// A viewer without formulas reads their contents as Markdown. A space prevents a tag or a link, and means nothing in a
-    /// formula. No formula contains a backtick.
+    /// formula. A formula has no backticks, except for a pair that encloses it.
     pub(super) fn escape_formula(&mut self, formula: Range<usize>) {
         for (position, delimiter) in delimiters(self.source, formula) {
-            let gap = if delimiter == '<' { position + 1 } else { position };
-            self.replace(gap..gap, " ");
+            match delimiter {
+                '`' => {}
+                '<' => self.replace(position + 1..position + 1, " "),
+                _ => self.replace(position..position, " "),
+            }
         }
     }
 
@@ -130,6 +140,14 @@ pub(super) fn literal(text: &str) -> String {
     markdown_literal(text).replace('[', "\\[").replace(']', "\\]")
 }
 
+/// A figure's caption. It omits the number that the author may have typed, as in `Figure 2: Latency`.
+pub(super) fn caption(text: &str) -> String {
+    let numbered = ["Figure ", "Fig. "].iter().find_map(|label| text.strip_prefix(label));
+    let rest = numbered.and_then(|rest| rest.trim_start_matches(|c: char| c.is_ascii_digit()).split_at_checked(2));
+    let text = if let Some((". " | ": ", rest)) = rest { rest } else { text };
+    format!("<strong>{}</strong>", format!("Figure {FIGURE_NUMBER}. {text}").trim_end())
+}
+
 /// The part of a Markdown link after its text.
 pub(super) fn link_end(url: &str, title: &str) -> String {
     if title.is_empty() || url.is_empty() {
@@ -137,4 +155,18 @@ pub(super) fn link_end(url: &str, title: &str) -> String {
     } else {
         format!("]({url} \"{}\")", markdown_literal(title).replace('"', "\\\""))
     }
+}
+
+/// Whether the text is indented or quoted, so that it could join a list or a footnote before it.
+pub(super) fn may_continue_block(text: &str) -> bool {
+    text.trim_start_matches('\n').starts_with([' ', '\t', '>'])
+}
+
+/// Disables the link definitions that were copied, such as repeated ones, which the parser does not report. An empty definition
+/// before them takes precedence. The spaces keep a label with `^` or a backslash from changing the brackets' meaning.
+pub(super) fn override_definitions(markdown: &mut String) {
+    let parser = Parser::new_ext(markdown, GITHUB);
+    let overrides: BTreeSet<String> =
+        parser.reference_definitions().iter().map(|(label, _)| format!("[ {label} ]: <>\n\n")).collect_btree();
+    markdown.insert_str(0, &String::from_iter(overrides));
 }

@@ -35,6 +35,46 @@ pub(super) fn events(source: &str) -> Vec<Spanned<'_>> {
     events
 }
 
+/// The positions of formulas, and of code and comments, each in order.
+#[derive(Default)]
+pub(super) struct Regions {
+    formulas: Vec<Range<usize>>,
+    code: Vec<Range<usize>>,
+}
+
+impl Regions {
+    pub(super) fn new(source: &str) -> Self {
+        let mut regions = Self::default();
+        for (event, range) in events(source) {
+            match event {
+                Event::Start(tag) if is_math_listing(&tag) => regions.formulas.push(range),
+                Event::InlineMath(text) | Event::DisplayMath(text) if is_formula(source, &text, &range) => {
+                    regions.formulas.push(range);
+                }
+                Event::Code(_) | Event::Start(Tag::CodeBlock(_)) => regions.code.push(range),
+                Event::InlineHtml(_) | Event::Start(Tag::HtmlBlock) if source[range.clone()].starts_with("<!--") => {
+                    let length = source[range.clone()].find("-->").unwrap_or(range.len());
+                    regions.code.push(range.start..range.start + length);
+                }
+                _ => {}
+            }
+        }
+        regions
+    }
+
+    pub(super) fn is_formula(&self, position: usize) -> bool {
+        contains(&self.formulas, position)
+    }
+
+    pub(super) fn is_code(&self, position: usize) -> bool {
+        contains(&self.code, position)
+    }
+}
+
+fn contains(ranges: &[Range<usize>], position: usize) -> bool {
+    ranges.get(ranges.partition_point(|range| range.end <= position)).is_some_and(|range| range.contains(&position))
+}
+
 fn parse(source: &str, options: Options) -> Vec<Spanned<'_>> {
     TextMergeWithOffset::new(Parser::new_ext(source, options).into_offset_iter()).collect()
 }
@@ -50,12 +90,13 @@ fn ends_text((event, _): &Spanned<'_>) -> bool {
 /// Whether the event is a formula that would hide the Markdown between two unrelated dollar signs.
 fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
     let (Event::InlineMath(text) | Event::DisplayMath(text)) = event else { return false };
+    let text = without_backticks(text);
     let word_before = source[..range.start].rsplit([' ', '\n', '$']).next().unwrap_or_default();
     if word_before.contains("://") || NOT_IN_FORMULAS.iter().any(|syntax| text.contains(syntax)) {
         return true;
     }
     // The pairs in `$5-$10` and `$HOME/$USER` look the same either way.
-    if !may_have_markup(text) {
+    if is_explicit(&source[range.clone()]) || !may_have_markup(text) {
         return false;
     }
     // Double asterisks are bold text, as in `$5, so 6*5 = **$30**`.
@@ -77,6 +118,16 @@ fn is_false_formula(source: &str, (event, range): &Spanned<'_>) -> bool {
     opens_in_word || closes_before_amount || closes_before_variable || is_prose(text)
 }
 
+/// Whether the delimiters can only be those of a formula.
+fn is_explicit(formula: &str) -> bool {
+    formula.starts_with("$`") || formula.starts_with("$$\n")
+}
+
+/// GitHub lets backticks inside the dollar signs protect a formula from Markdown.
+pub(super) fn without_backticks(text: &str) -> &str {
+    text.strip_prefix('`').and_then(|rest| rest.strip_suffix('`')).unwrap_or(text)
+}
+
 /// Whether an asterisk is directly between two operands, as in `2*W` or `(a)*(b)`, but not in `(*word*)`.
 fn has_product(text: &str) -> bool {
     text.match_indices('*').any(|(position, _)| {
@@ -86,7 +137,7 @@ fn has_product(text: &str) -> bool {
 }
 
 /// Whether the text has a LaTeX command, such as `\times` or the space `\,`.
-fn has_command(text: &str) -> bool {
+pub(super) fn has_command(text: &str) -> bool {
     text.split('\\').skip(1).any(|rest| rest.starts_with(|c: char| c.is_alphabetic() || matches!(c, ',' | ';')))
 }
 
@@ -96,6 +147,9 @@ pub(super) fn is_formula(source: &str, text: &str, range: &Range<usize>) -> bool
     let after = &source[range.end..];
     let last = text.char_indices().next_back();
     let ends_with_separator = last.is_some_and(|(position, c)| SEPARATORS.contains(c) && !is_escaped(text, position));
+    if is_explicit(&source[range.clone()]) {
+        return true;
+    }
     if ends_with_separator && after.starts_with(|c: char| c.is_alphanumeric() || "_{(?!@#".contains(c)) {
         return false;
     }
@@ -112,17 +166,6 @@ pub(super) fn is_formula(source: &str, text: &str, range: &Range<usize>) -> bool
     let is_sentence = !has_operator && text.split_whitespace().count() > 2 && is_prose(text);
     // A subscript or an exponent may follow its base, as in `m$^2$`.
     (!opens_in_word || text.starts_with(['^', '_'])) && !closes_before_name && !is_sentence
-}
-
-/// The position of a formula that the parser left in `text`, because its braces are not balanced.
-pub(super) fn unbalanced_formula(text: &str) -> Option<usize> {
-    let dollars: Vec<usize> = text.match_indices('$').map(|(at, _)| at).filter(|at| !is_escaped(text, *at)).collect();
-    dollars.array_windows().find(|&&[open, close]| is_unbalanced_latex(&text[open + 1..close])).map(|&[open, _]| open)
-}
-
-fn is_unbalanced_latex(text: &str) -> bool {
-    let is_latex = has_command(text) || text.contains("^{") || text.contains("_{");
-    is_latex && text.matches('{').count() != text.matches('}').count()
 }
 
 /// Whether the tag starts a listing that GitHub shows as a formula.
@@ -161,4 +204,30 @@ pub(super) fn formula_source(event: &Event<'_>) -> Option<String> {
         Event::DisplayMath(text) => Some(format!("$${text}$$")),
         _ => None,
     }
+}
+
+/// Splits off the first element: a single event, or everything from a start to the matching end.
+pub(super) fn split_element<'s, 'a>(events: &'s [Spanned<'a>]) -> Option<(&'s [Spanned<'a>], &'s [Spanned<'a>])> {
+    let mut depth = 0;
+    for (index, (event, _)) in events.iter().enumerate() {
+        depth += i32::from(matches!(event, Event::Start(_))) - i32::from(matches!(event, Event::End(_)));
+        if depth == 0 {
+            return Some(events.split_at(index + 1));
+        }
+    }
+    None
+}
+
+/// The text of the events without Markdown syntax.
+pub(super) fn plain(events: &[Spanned<'_>]) -> String {
+    let mut plain = String::new();
+    for (event, _) in events {
+        match event {
+            Event::InlineHtml(comment) if comment.starts_with("<!--") => {}
+            Event::Text(text) | Event::Code(text) | Event::Html(text) | Event::InlineHtml(text) => plain += text,
+            Event::SoftBreak | Event::HardBreak => plain += " ",
+            _ => plain.extend(formula_source(event)),
+        }
+    }
+    plain
 }

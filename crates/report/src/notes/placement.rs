@@ -7,8 +7,8 @@ use std::mem::replace;
 
 use labctl_text::escape_xml;
 
-use super::convert::{EMPTY_COMMENT, Passage, may_continue_block};
-use super::output::{Text, literal};
+use super::convert::Passage;
+use super::output::{EMPTY_COMMENT, FIGURE_NUMBER, Text, literal, may_continue_block};
 use crate::layout::document::{Block, Document, Section};
 use crate::layout::escape::markdown_literal;
 
@@ -32,10 +32,8 @@ const SYNONYMS: [(&str, &str); 4] = [
 #[derive(Default)]
 pub(crate) struct PlacedNotes {
     marker: String,
-    /// One text per [`Place`] in the report, followed by one per section of the author's.
+    /// One text per [`Place`] in the report, then one per section of the author's, then one per formula in their headings.
     texts: Vec<Text>,
-    /// The formulas in the headings of the author's sections.
-    formulas: Vec<Text>,
 }
 
 /// The end of a section or subsection of the report.
@@ -67,10 +65,15 @@ impl PlacedNotes {
     pub(super) fn new(passages: &[Passage], marker: &str, document: &mut Document) -> Self {
         let sections = &mut document.sections;
         let places = places(sections);
-        let (texts, openings) = distribute(passages, &places);
+        let (mut texts, openings) = distribute(passages, &places);
         let mut markers = Vec::new();
-        for (index, text) in texts.iter().enumerate() {
-            markers.push(if text.html.is_empty() { None } else { Some(Block::paragraph(format!("{marker}{index}x"))) });
+        for (index, text) in texts.iter_mut().enumerate() {
+            if text.html.is_empty() {
+                markers.push(None);
+            } else {
+                markers.push(Some(Block::paragraph(format!("{marker}{index}x"))));
+                text.html = format!("<div class=\"notes\">\n{}</div>", text.html);
+            }
         }
         let own_markers = markers.split_off(places.len());
         // Inserting from the end keeps the earlier places valid.
@@ -79,14 +82,18 @@ impl PlacedNotes {
         }
         let closing = CLOSING_SECTIONS.iter().find_map(|title| position(&places, title));
         let mut closing = closing.map_or(sections.len(), |index| places[index].section);
-        let mut formulas = Vec::new();
         for (number, (first, text_marker)) in (1..).zip(openings.into_iter().zip(own_markers)) {
             let title = if first.level.is_some() { first.title.as_str() } else { UNTITLED };
-            let mut heading = title.to_owned();
+            let mut heading = String::new();
+            let mut rest = title;
             for (source, formula) in &first.formulas {
-                heading = heading.replacen(source, &format!("{marker}{}y", formulas.len()), 1);
-                formulas.push(formula.clone());
+                if let Some((before, after)) = rest.split_once(source) {
+                    heading += &format!("{before}{marker}{}x", texts.len());
+                    texts.push(formula.clone());
+                    rest = after;
+                }
             }
+            heading += rest;
             let section = Section { id: format!("notes-{number}"), heading, blocks: Vec::from_iter(text_marker) };
             if comes_last(title) {
                 sections.push(section);
@@ -98,32 +105,33 @@ impl PlacedNotes {
         for (number, section) in (1..).zip(sections) {
             section.heading = format!("{number}. {}", without_number(&section.heading, &[]));
         }
-        Self { marker: marker.to_owned(), texts, formulas }
+        Self { marker: marker.to_owned(), texts }
     }
 
     pub(crate) fn style(&self) -> &'static str {
-        if self.texts.iter().chain(&self.formulas).all(|text| text.html.is_empty()) { "" } else { STYLE }
+        if self.texts.iter().all(|text| text.html.is_empty()) { "" } else { STYLE }
+    }
+
+    /// Numbers the figures of the text that `paragraph` stands for, if it is a marker. `last` is the latest number in use.
+    pub(crate) fn number_figures(&mut self, paragraph: &str, last: &mut usize) {
+        let index = paragraph.strip_prefix(&self.marker).and_then(|rest| rest.strip_suffix('x')?.parse().ok());
+        if let Some(text) = index.and_then(|index: usize| self.texts.get_mut(index)) {
+            let count = text.html.matches(FIGURE_NUMBER).count();
+            *text = Text { html: numbered(&text.html, *last), markdown: numbered(&text.markdown, *last) };
+            *last += count;
+        }
     }
 
     pub(crate) fn insert_html(&self, page: String) -> String {
-        let page = self.insert_formulas(page, |formula| &formula.html);
-        self.insert(page, |text| format!("<div class=\"notes\">\n{}</div>", text.html))
+        self.insert(page, |text| &text.html)
     }
 
     pub(crate) fn insert_markdown(&self, page: String) -> String {
-        let page = self.insert_formulas(page, |formula| &formula.markdown);
-        self.insert(page, |text| text.markdown.clone())
-    }
-
-    fn insert_formulas(&self, mut page: String, format: fn(&Text) -> &String) -> String {
-        for (index, formula) in self.formulas.iter().enumerate() {
-            page = page.replace(&format!("{}{index}y", self.marker), format(formula));
-        }
-        page
+        self.insert(page, |text| &text.markdown)
     }
 
     /// Replaces each marker, along with any HTML paragraph around it.
-    fn insert(&self, page: String, format: fn(&Text) -> String) -> String {
+    fn insert(&self, page: String, format: fn(&Text) -> &str) -> String {
         if self.texts.is_empty() {
             return page;
         }
@@ -137,6 +145,11 @@ impl PlacedNotes {
         }
         filled
     }
+}
+
+fn numbered(text: &str, last: usize) -> String {
+    let parts = text.split_inclusive(FIGURE_NUMBER).zip(last + 1..);
+    parts.map(|(part, number)| part.replace(FIGURE_NUMBER, &number.to_string())).collect()
 }
 
 fn comes_last(title: &str) -> bool {

@@ -1,5 +1,6 @@
 //! Finds the images and line breaks in raw HTML. The source's own tags never reach a report.
 
+use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
 
 /// Tags that only arrange their contents, as in `<p align="center"><img ...></p>`. They are omitted.
@@ -26,6 +27,11 @@ pub(super) struct Image {
 }
 
 impl Image {
+    /// The text that replaces an image which cannot be shown.
+    pub(super) fn placeholder(&self) -> String {
+        format!("[image: {}]", if self.alt.is_empty() { excerpt(&self.source) } else { self.alt.clone() })
+    }
+
     /// The tag that shows this image from `url`, which must be percent-encoded.
     pub(super) fn tag(&self, url: &str) -> String {
         let optional = [("title", &self.title), ("width", &self.width), ("height", &self.height)];
@@ -67,6 +73,13 @@ pub(super) fn pieces(html: &str) -> Vec<(usize, Piece)> {
     }
     pieces.push((text_start, Piece::Text(decode(&html[text_start..]))));
     pieces
+}
+
+/// The image, if the HTML shows nothing else.
+pub(super) fn lone_image(html: &str) -> Option<Image> {
+    let mut pieces = pieces(html);
+    pieces.retain(|(_, piece)| !matches!(piece, Piece::Text(text) if text.trim().is_empty()));
+    if let Ok([(_, Piece::Image(image))]) = <[_; 1]>::try_from(pieces) { Some(image) } else { None }
 }
 
 /// Parses the text after a `<`. Returns the tag's meaning, if it has one, and the text after the tag.

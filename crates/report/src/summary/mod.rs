@@ -9,7 +9,7 @@ mod table;
 mod terminal;
 
 pub(crate) use csv::answer_csv;
-pub(crate) use quotable::{QuotableRow, quotable_rows};
+pub(crate) use quotable::{Quotable, quotable_values};
 pub(crate) use reads::{GUARANTEE_HEADINGS, observation, read_table, terminal_reads};
 pub(crate) use table::SummaryTable;
 pub(crate) use terminal::TerminalSummary;

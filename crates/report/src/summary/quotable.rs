@@ -1,22 +1,39 @@
-//! The values that the author's notes can quote, under the names of the columns of `summary.csv`. Unlike that file, they
-//! cover all rounds, and are formatted as in the report's tables.
+//! The values that the author's notes can quote. Those of a W have the names of the columns of `summary.csv`. Unlike that file,
+//! they cover all rounds, and are formatted as in the report's tables.
 
+use labctl_core::data::Points;
 use labctl_core::model::Micros;
 use labctl_metrics::{ExperimentAnalysis, LatencySummary, PredictedFigures, RunAnalysis, Sample, SummaryRow};
 use labctl_text::grouped;
 
 use crate::layout::number::{compact_ms, fixed, short_ms};
 
-/// The quotable values of one W.
-#[derive(Debug, Clone)]
-pub(crate) struct QuotableRow {
-    pub(crate) quorum: u32,
-    /// Each column's name, and its value if the data provide one.
-    pub(crate) columns: Vec<(&'static str, Option<String>)>,
+/// A name such as `W5.mean_ms`, and its value if the data provide one.
+pub(crate) type Quotable = (String, Option<String>);
+
+pub(crate) fn quotable_values(analysis: &ExperimentAnalysis) -> Vec<Quotable> {
+    let before = analysis.before.as_ref();
+    let mut values = Vec::new();
+    for row in &analysis.rows {
+        let quorum = row.quorum;
+        values.extend(columns(analysis, row).into_iter().map(|(name, value)| (format!("W{quorum}.{name}"), value)));
+        let change = before.and_then(|before| before.quorums.iter().find(|change| change.quorum == quorum));
+        let earlier = [
+            ("failed", change.and_then(|change| change.failed_writes[0]).map(grouped)),
+            ("mean_ms", change.and_then(|change| change.mean.left_ms).map(compact_ms)),
+            ("diverged", change.and_then(|change| change.before).map(|values| grouped(values.divergent))),
+        ];
+        values.extend(earlier.map(|(name, value)| (format!("before.W{quorum}.{name}"), value)));
+    }
+    // A warning lists the names in this order.
+    values.sort_by_key(|(name, _)| name.starts_with("before"));
+    values.push(("grade".to_owned(), analysis.grade.as_ref().and_then(|grade| earned(grade.score))));
+    values.push(("before.grade".to_owned(), before.and_then(|before| earned(before.marks[0].score))));
+    values
 }
 
-pub(crate) fn quotable_rows(analysis: &ExperimentAnalysis) -> Vec<QuotableRow> {
-    analysis.rows.iter().map(|row| QuotableRow { quorum: row.quorum, columns: columns(analysis, row) }).collect()
+fn earned(score: Option<Points>) -> Option<String> {
+    Some(score?.earned.to_string())
 }
 
 fn columns(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Vec<(&'static str, Option<String>)> {

@@ -24,6 +24,8 @@ fn a_formula_is_typeset_and_keeps_its_source_in_markdown() {
         "$(N+1)*(W+1) ms$",
         "$2*W*N in total$",
         "For $5-$10 in $HOME/$USER, $W$.",
+        r"$`\text{MAX\_DELAY} * a_1 * b_1`$",
+        r"$\operatorname*{argmin}_W \bold{x} \mbox{a} \begin{alignedat}{1} a &= b \end{alignedat}$",
         "$$\na * b\nx_1 < x_2\n$$",
         "```math\n- a\n+ b\n```",
     ] {
@@ -51,10 +53,18 @@ fn a_formula_is_typeset_in_headings_tables_and_links() {
 fn an_invalid_formula_is_shown_as_its_source_with_a_warning() {
     let long = format!("${}$", "x+".repeat(1001));
     for (source, reason) in [
-        (r"$\nosuch{W}$", "unknown primitive command"),
+        (r"$\nosuch{W}$", r"\nosuch is not supported"),
+        (r"$\text{a \textbf{b}}$", r"\textbf is not supported within text"),
+        (r"$$\text{if $W$}$$", "$ is not supported within text"),
+        (r"$\text ab$", r"\text needs its argument in braces"),
+        (r"$\charé$", r"\char is not supported"),
+        (r"$\begin{alignat}{é}\end{alignat}$", "its structure"),
+        (r"$ W \le N $", "without a space inside"),
+        ("$W = 3 $", "without a space inside"),
+        ("$$ W = N", "enclose it in"),
         (r"$$\frac{1}$$", "expected a token"),
         (r"$\frac{W}{N+1$", "its braces are not balanced"),
-        (r"$\def\a{b}\a$", "macro definitions"),
+        (r"$\def\a{b}\a$", r"\def is not supported"),
         (&long, "more than 2000 characters"),
     ] {
         let pages = Lab::new().render(format!("Text.\n\n{source}"));
@@ -67,10 +77,51 @@ fn an_invalid_formula_is_shown_as_its_source_with_a_warning() {
 }
 
 #[test]
+fn a_formula_that_markdown_hides_gets_a_warning() {
+    for source in [r"At \(W \le N\).", r"\[ \frac{W}{N} \]", r"**$5** or **$6** for $W \le N$"] {
+        let pages = Lab::new().render(source);
+        assert!(!pages.html.contains("<math") && pages.warnings.len() == 1, "{pages:?}");
+    }
+    assert_eq!(Lab::new().render(r"See \[1\] \(and more\), for 5 $ or 6 $.").warnings, [""; 0]);
+}
+
+#[test]
+fn the_lines_of_a_formula_are_no_markdown() {
+    let expected = Lab::new().render(r"$$\alpha = b - c + d > e$$").html;
+    let expected = &expected[expected.find("<math").unwrap()..expected.find("</math>").unwrap()];
+    for (open, close) in [("$$\n", "\n$$"), ("\\[\n", "\n\\]"), ("So $$", "$$.")] {
+        for (first, margin) in [("", ""), ("> ", "> "), ("10. ", "    "), ("> - ", ">   ")] {
+            let formula = format!("{open}\\alpha\n=\nb\n- c\n\n+ d\n> e{close}").replace('\n', &format!("\n{margin}"));
+            let pages = Lab::new().render(format!("{first}{formula}\n\n![](gone.png)"));
+            assert_contains(&pages.html, &[expected]);
+            assert_eq!(pages.html.matches("<h2").count(), 5, "{pages:?}");
+            let line = format!(":{}: cannot show", formula.lines().count() + 2);
+            assert!(pages.warnings.len() == 1 && pages.warnings[0].starts_with(&line), "{pages:?}");
+        }
+    }
+    for source in ["```\n$$\n- a\n\n$$\n```", "The PID is $$\n\n- a\n\nas in $$"] {
+        assert_contains(&Lab::new().render(source).markdown, &[source]);
+    }
+}
+
+#[test]
+fn a_script_has_two_operands_if_one_is_a_function() {
+    let pages = Lab::new().render(r"$N \log_2 N + T_\max$");
+    assert_contains(
+        &pages.html,
+        &[
+            "<msub><mi class=\"spaced\">log</mi><mn>2</mn></msub>",
+            "<msub><mi>T</mi><mi class=\"spaced\">max</mi></msub>",
+        ],
+    );
+}
+
+#[test]
 fn no_text_in_a_formula_is_lost_or_garbled() {
     let pages = Lab::new().render(r"$p = 95% + x\ y~z \text{ of all\_keys, 5\%} \bar{T}$");
     assert_contains(&pages.html, &[">%<", "<mi>x</mi><mspace", "<mi>z</mi>", "of all_keys, 5%", "‾</mo></mover>"]);
     assert!(!pages.html.contains("&amp;"), "{pages:?}");
+    assert_contains(&Lab::new().render(r"$\text{500\,ms~{a}\ \{b\}}$").html, &["<mtext>500\u{202f}ms a {b}</mtext>"]);
 }
 
 #[test]

@@ -1,3 +1,4 @@
+mod figures;
 mod formulas;
 mod placeholders;
 mod unicode;
@@ -11,6 +12,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::layout::document::Section;
+use crate::layout::outline::number_figures;
 use crate::page;
 
 const PNG: &[u8] = b"\x89PNG\r\n\x1a\n";
@@ -38,15 +40,22 @@ impl Lab {
     }
 
     fn render(&self, source: impl AsRef<[u8]>) -> Pages {
-        let rows = [
-            QuotableRow { quorum: 1, columns: vec![("n", Some("1,000".into())), ("diverged", Some("18".into()))] },
-            QuotableRow { quorum: 5, columns: vec![("mean_ms", Some("859".into())), ("diverged", None)] },
+        let values = [
+            ("W1.n", Some("1,000")),
+            ("W1.diverged", Some("18")),
+            ("W5.mean_ms", Some("859")),
+            ("W5.diverged", None),
+            ("grade", Some("100")),
+            ("before.W1.diverged", Some("37")),
+            ("before.grade", None),
         ];
-        let notes = self.read(source).unwrap().with_values(&rows).unwrap();
+        let values = values.map(|(name, value)| (name.to_owned(), value.map(str::to_owned)));
+        let notes = self.read(source).unwrap().with_values(&values).unwrap();
         let sections = ["1. Summary", "2. Consistency", "3. Conclusions", "4. Files and reproduction"]
             .map(|heading| Section { id: String::new(), heading: heading.to_owned(), blocks: Vec::new() });
         let mut document = Document { sections: sections.into(), ..Document::default() };
-        let placed = notes.place(&mut document);
+        let mut placed = notes.place(&mut document);
+        number_figures([&mut document, &mut Document::default()], |text, last| placed.number_figures(text, last));
         let html = placed.insert_html(page::html(&document).unwrap());
         let prefix = self.path(Notes::FILE).display().to_string();
         Pages {
@@ -160,14 +169,14 @@ fn a_heading_without_text_is_kept() {
 
 #[test]
 fn github_markdown_is_rendered_and_copied() {
-    let source = "*a* ~~b~~ {{ c }} (https://example.com/a_b).[^n]\n\n2. one\n   - [x] two\n\n\
+    let source = "*a* ~~b~~ {% c %} (https://example.com/a_b).[^n]\n\n2. one\n   - [x] two\n\n\
                   ```py\nif a < b:\n\n\treturn \"<img src=x>\"\n```\n\n| W | ms |\n|---|--:|\n| 1 | 2 |\n\n[^n]: Note";
     let pages = Lab::new().render(source);
     assert_contains(&pages.markdown, &[source]);
     assert_contains(
         &pages.html,
         &[
-            "<em>a</em> <del>b</del> {{ c }} (<a href=\"https://example.com/a_b\">https://example.com/a_b</a>).<sup>n</sup>",
+            "<em>a</em> <del>b</del> {% c %} (<a href=\"https://example.com/a_b\">https://example.com/a_b</a>).<sup>n</sup>",
             "<ol start=\"2\">",
             "checked",
             "if a &lt; b:\n\n\treturn \"&lt;img src=x&gt;\"\n</code></pre>",
@@ -284,7 +293,7 @@ fn an_unusable_image_gives_a_warning_with_its_line() {
         assert_contains(&pages.warnings[1], &[":5: ", problem]);
         assert!(!pages.html.contains("<img") && pages.html.matches("[image: b]").count() == 2, "{pages:?}");
     }
-    assert_eq!(lab.render("![](gone.png)".repeat(100)).warnings.last().unwrap(), ": 81 more warnings");
+    assert_eq!(lab.render("![](gone.png)\n".repeat(100)).warnings.last().unwrap(), ": 81 more warnings");
 }
 
 #[test]
@@ -320,6 +329,7 @@ fn front_matter_and_colour_codes_are_omitted() {
     let lab = Lab::new();
     let pages = lab.render("---\ntitle: Lab\n---\n![](gone.png) \x1b[32mok\x1b[0m");
     assert_eq!(pages, lab.render("\n\n\n![](gone.png) ok"));
+    assert_eq!(lab.render("---\n## Comment\ntitle: Lab\n---\nText"), lab.render("Text"));
     assert_contains(&lab.render("---\n\nMy text\n\n---\n").html, &["My text"]);
 }
 
@@ -343,7 +353,7 @@ const SYNTAX: &[&str] = &[
     "|-|", "[", "]", "(", ")", "!", "<", ">", "\"", "[a]", "[^a]", "[a]: ", "[^a]: ", "javascript:x", "](javascript:x)",
     "<JavaScript:x>", "java&#9;script:x", "<script>", "</script>", "<!--", "-->", "<div>", "<br>", "<img src=", "<img src=x onerror=x>",
     "![a](img/my%20shot.png)", "![a](img/my shot.png)", "![", "](a b)", "https://example.com", "&lt;", "$", "$", "$$",
-    "$[a$", "$a]$", "$<$", "$a<b$", "](", "a*b", "$[a]$", "\n\n[a]: javascript:x\n",
+    "$[a$", "$a]$", "$<$", "$a<b$", "](", "a*b", "$[a]$", "$`", "`$", "\n$$\n", "\n\\[\n", "\n\\]\n", "](b.png)", "\n\n[a]: javascript:x\n",
 ];
 
 proptest! {
@@ -364,6 +374,7 @@ proptest! {
             let names: String = tag.split('"').step_by(2).collect();
             prop_assert!(!tag.starts_with("script") && !names.contains("onerror") && !tag.contains("href=\"java"), "{pages:?}");
         }
+        prop_assert!(!html.contains('\0') && !pages.markdown.contains('\0'), "{pages:?}");
         prop_assert!(headings > pages.html.matches("<section").count(), "{pages:?}");
     }
 }

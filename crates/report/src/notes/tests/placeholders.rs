@@ -14,12 +14,37 @@ fn a_placeholder_becomes_its_value_in_prose_headings_and_tables() {
 }
 
 #[test]
-fn code_and_other_braces_stay_as_typed() {
-    let source = "`{{ W5.mean_ms }}` {{ user.name }} {{ 7 * 7 }} {{ W5.mean_ms | round }} {{ W.n }} {{ W5 }} \\{{ W1.n }}\n\n\
-                  ```\n{{ W5.mean_ms }} {{ W9.x }}\n```\n\n    {{ W5.mean_ms }}";
+fn code_and_the_braces_of_formulas_stay_as_typed() {
+    let source = "`{{ W5.mean_ms }}` \\{{ W1.n }} $\\frac{{a}}{{0.5}}$\n\n```\n{{ W5.mean_ms }} {{ W9.x }}\n```\n\n    {{ W5.mean_ms }}";
     let pages = Lab::new().render(format!("{source}\n\n<!-- {{{{ W9.x }}}} -->"));
     assert_contains(&pages.markdown, &[source]);
     assert!(!pages.html.contains("859") && pages.warnings.is_empty(), "{pages:?}");
+}
+
+#[test]
+fn any_other_text_in_braces_stays_and_gets_a_warning() {
+    for (source, choices) in [
+        ("{{ user.name }}", "W1.*, W5.*, grade or before.*"),
+        ("{{ w5.mean_ms }}", "W1.*, W5.*, grade or before.*"),
+        ("{{ W5.mean_ms | round }}", "mean_ms or diverged"),
+        ("{{ before.tests }}", "W1.* or grade"),
+        ("{{ before.W1.n }}", "diverged"),
+    ] {
+        let pages = Lab::new().render(source);
+        assert_contains(&pages.html, &[source]);
+        assert_eq!(pages.warnings, [format!(":1: {source} is unknown; use {choices}")]);
+    }
+    assert_contains(&Lab::new().render(r"$\sqrt{{ W9.mean_ms }}$").warnings[0], &["{{ W9.mean_ms }} is unknown"]);
+}
+
+#[test]
+fn a_value_is_one_argument_in_a_formula() {
+    for formula in ["$F$", "$`F`$", "$$\nF\n$$", "```math\nF\n```"] {
+        let latex = r"\frac{{ W5.mean_ms }}{{ grade }} 2^{{ W1.n }} \text{at {{ before.W1.diverged }}}";
+        let pages = Lab::new().render(formula.replace('F', latex));
+        let fraction = "<mfrac><mrow><mn>859</mn></mrow><mrow><mn>100</mn></mrow></mfrac>";
+        assert_contains(&pages.html, &[fraction, "<mn>1,000</mn></mrow></msup>", "<mtext>at 37</mtext>"]);
+    }
 }
 
 #[test]
@@ -30,9 +55,9 @@ fn an_unknown_name_stays_and_gets_a_warning_with_the_valid_names() {
     assert_eq!(
         pages.warnings[..3],
         [
-            ":3: {{ W9.mean_ms }} is unknown; use W1 or W5",
+            ":3: {{ W9.mean_ms }} is unknown; use W1.*, W5.*, grade or before.*",
             ":5: {{ W1.mean }} is unknown; use n or diverged",
-            ":5: {{ W5.diverged }} is shown as n/a, because the runs do not provide it",
+            ":5: {{ W5.diverged }} is shown as n/a, because the data do not provide it",
         ]
     );
     assert!(pages.warnings[3].starts_with(":7: "), "{pages:?}");
