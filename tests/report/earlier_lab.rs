@@ -71,6 +71,7 @@ fn a_missing_result_is_no_change() {
 #[test]
 fn the_last_section_has_the_recorded_commit_and_fingerprint() {
     let mut runs = own_node(ReplicationOrder::Version);
+    runs.iter_mut().for_each(|run| run.manifest.git = None);
     assert_states(&render(&runs, None), &[], &["Git commit", "fingerprint"]);
     let fingerprint = Fingerprint::new([("node.py".to_owned(), "1".to_owned())].into());
     for (run, commit) in runs.iter_mut().zip(["a1", "a1", "b2"]) {
