@@ -37,13 +37,6 @@ fn run(writes: u32) -> &'static RunData {
     RUNS.get(&writes).unwrap()
 }
 
-/// Checks that the files of a run agree with each other.
-#[divan::bench(args = WRITES)]
-fn cross_check(bencher: Bencher<'_, '_>, writes: u32) {
-    let run = run(writes);
-    bencher.bench_local(|| run.cross_check());
-}
-
 /// Compares each follower with the leader and diagnoses divergent values.
 #[divan::bench(args = WRITES)]
 fn consistency(bencher: Bencher<'_, '_>, writes: u32) {

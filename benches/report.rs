@@ -84,8 +84,8 @@ fn saved_lab() -> TempDir {
     folder
 }
 
-/// Loads and cross-checks the runs in a folder.
+/// Loads the runs in a folder.
 fn loaded(folder: &Path) -> Vec<RunData> {
     let runs = DataFolder::at(folder).runs().unwrap();
-    runs.iter().map(|(_, path)| RunData::load(path).unwrap().without_contradicted()).collect()
+    runs.iter().map(|(_, path)| RunData::load(path).unwrap()).collect()
 }

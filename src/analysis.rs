@@ -35,6 +35,7 @@ pub fn analyze(
             }
             runs => compared.push(runs?),
         }
+        saved.changed_elsewhere.extend(other.changed_files());
     }
     let grade = saved.grade()?;
     let input = AnalyzedRuns {
@@ -42,7 +43,7 @@ pub fn analyze(
         before: earlier.and_then(|earlier| BeforeAfter::new(&earlier, &lab_sample(&runs, samples, grade.as_ref())?)),
         runs,
         others: compared,
-        left_out: saved.left_out.iter().cloned().chain(saved.skipped_runs()).collect(),
+        left_out: saved.left_out.iter().cloned().chain(saved.changes()).collect(),
         one_key: saved.one_key,
         grade,
         configured: configured.cloned(),

@@ -28,7 +28,7 @@ struct CheckedRun {
     consistency: RunConsistency,
     /// Counts of acknowledged writes that were lost.
     survival: Survival,
-    /// Contradictions between the run's files. If there are any, the verdict is unknown.
+    /// The run's changed files. If there are any, the verdict is unknown.
     contradictions: Vec<Contradiction>,
     #[serde(skip)]
     round: u32,
@@ -196,7 +196,7 @@ fn sentence(CheckedQuorum { expectations, rounds, .. }: &CheckedQuorum) -> Strin
     let Convergence { quorum, divergent, compared, .. } = finding;
     if let Some(CheckedRun { round, .. }) = rounds.iter().find(|run| !run.contradictions.is_empty()) {
         let subject = if rounds.len() > 1 { format!("round {round}") } else { "this run".to_owned() };
-        return format!("W={quorum}  unknown: the files of {subject} contradict each other");
+        return format!("W={quorum}  unknown: the files of {subject} were changed");
     }
     let mut counts = match finding.missing {
         Some(missing) => missing.reason().to_owned(),

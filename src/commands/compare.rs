@@ -106,7 +106,7 @@ fn first_round(folder: &Path) -> Result<(SavedExperiment<'static>, Vec<RunData>)
     Ok((saved, runs))
 }
 
-/// Prints the warnings about the runs, and fails if every run has contradictory files.
+/// Prints the warnings about the runs, and fails if every run has changed.
 fn check_usable(saved: &SavedExperiment<'_>, usable_runs: usize) -> Result<(), DataError> {
     saved::warn(saved);
     if usable_runs == 0 { saved.check_sound() } else { Ok(()) }

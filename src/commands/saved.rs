@@ -10,9 +10,6 @@ use crate::cli::{ExperimentSelection, Paths};
 use crate::lab::{Lab, experiments};
 use crate::terminal::output::note;
 
-/// The number of contradictions printed per run. The rest are only counted.
-const MAX_PRINTED: usize = 10;
-
 /// Prints every warning about the runs that have been read. A report has its own warning about changed code.
 pub(super) fn warn(saved: &SavedExperiment<'_>) {
     warn_about_excluded(saved);
@@ -21,7 +18,7 @@ pub(super) fn warn(saved: &SavedExperiment<'_>) {
     }
 }
 
-/// Warns about excluded runs and about contradictions within each run.
+/// Warns about excluded runs.
 pub(super) fn warn_about_excluded(saved: &SavedExperiment<'_>) {
     for left_out in &saved.left_out {
         match left_out {
@@ -30,15 +27,6 @@ pub(super) fn warn_about_excluded(saved: &SavedExperiment<'_>) {
                 saved.folder.round(*round).path().display()
             ),
             runs => note!("In {} {runs}", saved.folder.path().display()),
-        }
-    }
-    for run in saved.runs() {
-        let path = run.path.display();
-        for contradiction in run.contradictions.iter().take(MAX_PRINTED) {
-            note!("{path}/{contradiction}");
-        }
-        if run.contradictions.len() > MAX_PRINTED {
-            note!("{path}: {} more contradictions of this kind", run.contradictions.len() - MAX_PRINTED);
         }
     }
 }

@@ -76,6 +76,11 @@ fn failed_writes_a_busy_machine_and_an_older_sample_are_named() {
 
     let mut sample: serde_json::Value = serde_json::from_str(&lab.read("data/before.json")).unwrap();
     sample["quorums"][0]["was_busy"] = true.into();
+    lab.edit("data/before.json", |_| sample.to_string());
+    let ended = lab.run(&["report"]);
+    assert!(ended.code == Some(2) && ended.stderr.contains("data/before.json changed"), "{ended:?}");
+    assert!(section(&lab).is_none() && lab.read("report/report.md").contains("omitted: `before.json`"));
+    sample.as_object_mut().unwrap().remove("checksum");
     sample["quorums"][0]["failed_writes"] = 12.into();
     sample["quorums"][0]["usability"]["exclusion"] = "most_failed".into();
     lab.edit("data/before.json", |_| sample.to_string());

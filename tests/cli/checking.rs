@@ -117,7 +117,7 @@ fn expectations_decide_the_exit_code() {
 fn unsettled_run_has_an_unknown_verdict() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "-e", "versioned", "--no-report"]);
-    lab.edit("data/versioned/W1/manifest.json", |text| text.replace("\"settled\": true", "\"settled\": false"));
+    lab.forge("data/versioned/W1/manifest.json", |text| text.replace("\"settled\": true", "\"settled\": false"));
     let ended = lab.run(&["check-consistency", "-e", "versioned"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");
     assert!(ended.stdout.contains("unknown: replication had not finished"), "{}", ended.stdout);
@@ -188,10 +188,10 @@ fn simulated() -> Lab {
 }
 
 #[test]
-fn dump_that_contradicts_the_trace_gives_no_verdict() {
+fn changed_dump_gives_no_verdict() {
     let lab = simulated();
     fs::copy(lab.path("data/W1/leader.json"), lab.path("data/W1/f2.json")).unwrap();
-    let expected = "data/W1/f2.json: f2: the file contains the dump of another node, `leader`";
+    let expected = "labctl: data/W1/f2.json changed after labctl saved it";
     for args in [
         &["check-consistency"][..],
         &["staleness"],
@@ -202,11 +202,10 @@ fn dump_that_contradicts_the_trace_gives_no_verdict() {
         let ended = lab.run(args);
         assert_eq!(ended.code, Some(2), "{args:?}: {ended:?}");
         assert!(!ended.stdout.is_empty(), "{args:?}: what can be said is said");
-        assert!(ended.stderr.contains(expected), "{args:?}: {}", ended.stderr);
-        assert!(ended.stderr.lines().last().unwrap().contains("contradict each other"), "{}", ended.stderr);
+        assert!(ended.stderr.lines().last().unwrap().starts_with(expected), "{args:?}: {}", ended.stderr);
     }
     let ended = lab.run(&["check-consistency"]);
-    assert!(ended.stdout.contains("W=1  unknown: the files of this run contradict each other"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("W=1  unknown: the files of this run were changed"), "{}", ended.stdout);
     assert!(ended.stdout.contains("W=3  divergent") || ended.stdout.contains("W=3  consistent"));
     let json = lab.run(&["check-consistency", "--format", "json"]).stdout;
     let runs: serde_json::Value = serde_json::from_str(&json).unwrap();
@@ -217,21 +216,23 @@ fn dump_that_contradicts_the_trace_gives_no_verdict() {
         assert_eq!(column(&csv, count)[0], "", "{csv}");
     }
     let report = lab.read("report/report.md");
-    assert!(report.contains("At W = 1, the files of the run contradict each other"), "{report}");
+    assert!(report.contains("these files are omitted: `W1/f2.json`."), "{report}");
     assert!(!report.contains("did not respond at the end"), "{report}");
+    assert!(lab.run(&["run", "all", "--backend", "sim", "--resume"]).stderr.contains("data/W1/f2.json changed"));
+    // A report on another experiment reads these runs for its comparison.
+    let ended = lab.run(&["run", "1", "-e", "versioned", "--backend", "sim"]);
+    assert!(ended.code == Some(2) && ended.stderr.contains("data/W1/f2.json changed"), "{ended:?}");
 }
 
 #[test]
-fn run_with_contradictory_writes_is_excluded() {
+fn run_with_changed_writes_is_excluded() {
     let lab = simulated();
     let one_ack_less = |text: String| text.replacen(",ok,200,1,3,", ",ok,200,1,2,", 1);
     lab.edit("data/W3/writes.csv", one_ack_less);
     let ended = lab.run(&["report"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
-    let expected = "writes.csv:2: k0: write 0 is `ok` with 2 acknowledgements, fewer than W = 3";
-    assert!(ended.stderr.contains(&format!("data/W3/{expected}")), "{}", ended.stderr);
-    let report = lab.read("report/report.md");
-    assert!(report.contains(&format!("W = 3 is excluded: its files contradict each other: {expected}.")), "{report}");
+    assert!(ended.stderr.contains("data/W3/writes.csv changed"), "{}", ended.stderr);
+    assert!(lab.read("report/report.md").contains("these files are omitted: `W3/writes.csv`."));
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2, "W = 1 alone");
     // Without a valid run there is no report.
     fs::remove_dir_all(lab.path("data/W1")).unwrap();
@@ -243,7 +244,7 @@ fn run_with_contradictory_writes_is_excluded() {
 #[test]
 fn early_acknowledgements_are_reported() {
     let lab = simulated();
-    lab.edit("data/W3/writes.csv", |text| {
+    lab.forge("data/W3/writes.csv", |text| {
         let headings: Vec<&str> = text.lines().next().unwrap().split(',').collect();
         let [write, latency] =
             ["write", "latency_us"].map(|name| headings.iter().position(|each| *each == name).unwrap());

@@ -83,7 +83,7 @@ fn a_temporary_directory_that_cannot_hold_the_image_is_named() {
 fn runs_made_on_compose_are_replaced_only_by_a_whole_experiment() {
     let lab = lab();
     lab.ok(&["run", "1", "--backend", "process", "--no-report"]);
-    lab.edit("data/W1/manifest.json", |text| text.replace("\"name\": \"process\"", "\"name\": \"compose\""));
+    lab.forge("data/W1/manifest.json", |text| text.replace("\"name\": \"process\"", "\"name\": \"compose\""));
     let saved = files(&lab.path("data"));
     for (responses, args) in [(VPN, "3"), (VPN, "all --backend compose"), (STOPPED, "3"), (STOPPED, "all --resume")] {
         let engine = if responses == VPN { ENGINE } else { "" };

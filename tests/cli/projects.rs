@@ -78,7 +78,7 @@ fn runs_of_different_code_are_never_combined_silently() {
 
     // Earlier releases saved no fingerprint.
     for manifest in ["lab4/data/W1/manifest.json", "lab4/data/W2/manifest.json"] {
-        lab.edit(manifest, |manifest| manifest.replace("\"project\"", "\"unknown\""));
+        lab.forge(manifest, |manifest| manifest.replace("\"project\"", "\"unknown\""));
     }
     assert!(!output(&lab, "echo >>node.sh && labctl run 1 --resume --no-report", 0).contains("node.sh"));
 }

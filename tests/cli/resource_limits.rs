@@ -72,7 +72,7 @@ fn resume_refuses_runs_of_another_configuration_binary_or_backend() {
     refused(&["run", "all", "--resume", "--dry-run"], "made with workload.writes = 20 instead of 30;");
     lab.edit("experiments.toml", |text| text.replacen("writes = 30", "writes = 20", 1));
     assert_eq!(files(&lab.path("data/W1")), before);
-    lab.edit("data/W1/manifest.json", |text| {
+    lab.forge("data/W1/manifest.json", |text| {
         let manifest: serde_json::Value = serde_json::from_str(&text).unwrap();
         text.replace(manifest["node_sha256"].as_str().unwrap(), &"0".repeat(64))
     });

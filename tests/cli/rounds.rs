@@ -25,7 +25,7 @@ fn run_fails_for_a_saved_round_only_at_a_selected_quorum() {
 
 #[test]
 #[ignore = "slow"]
-fn contradictory_files_in_a_later_round_are_an_error() {
+fn changed_files_in_a_later_round_are_an_error() {
     let lab = three_rounds();
     lab.edit("data/rounds/3/W5/writes.csv", |text| text.replacen(",ok,200,2,", ",ok,200,1,", 1));
     for command in [&["check-consistency"][..], &["report"], &["advise", "data"]] {
@@ -33,7 +33,7 @@ fn contradictory_files_in_a_later_round_are_an_error() {
         assert!(ended.code == Some(2) && ended.stderr.contains("data/rounds/3/W5"), "{ended:?}");
         assert!(!ended.stdout.contains("as expected"), "{ended:?}");
     }
-    assert!(lab.both_pages().contains("W = 5 of round 3 is excluded"));
+    assert!(lab.both_pages().contains("omitted: `rounds/3/W5/writes.csv`"));
 
     fs::remove_dir_all(lab.path("data/rounds/3/W5")).unwrap();
     assert!(lab.ok(&["check-consistency"]).contains("(2 rounds)"), "an unfinished round is no damage");

@@ -72,7 +72,7 @@ fn sorted(table: &[u8], first: usize, is_descending: bool, then: &[usize]) -> Ve
 }
 
 #[test]
-fn sorting_never_causes_a_contradiction() {
+fn sorting_is_never_a_change() {
     // The end of a pause delivers many messages in one microsecond.
     for (seed, network) in [(1, "order = 'arrival'"), (2, "order = 'version'"), (3, "catch_up = 'snapshot'")] {
         let lab = Lab::new(&format!(
@@ -97,8 +97,8 @@ fn sorting_never_causes_a_contradiction() {
             for (column, is_descending) in (0..columns).flat_map(|column| [(column, false), (column, true)]) {
                 for then in later_sorts {
                     fs::write(run.join(name), sorted(table, column, is_descending, then)).unwrap();
-                    let found = RunData::load(&run).unwrap().cross_check();
-                    assert_eq!(found, [], "{network}: {name:?} by {column}, {is_descending}, {then:?}");
+                    let error = RunData::load(&run).err();
+                    assert!(error.is_none(), "{network}: {name:?} by {column}, {is_descending}, {then:?}: {error:?}");
                 }
             }
             fs::write(run.join(name), table).unwrap();

@@ -17,7 +17,7 @@ fn run_of_an_unknown_system_is_checked_and_reported() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     for run in ["W1", "W3"] {
-        lab.edit(&format!("data/{run}/manifest.json"), |text| {
+        lab.forge(&format!("data/{run}/manifest.json"), |text| {
             let mut manifest: serde_json::Value = serde_json::from_str(&text).unwrap();
             manifest["system"]["name"] = "mine".into();
             manifest["config"]["system"] =

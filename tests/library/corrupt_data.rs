@@ -48,15 +48,14 @@ fn valid_run() -> (tempfile::TempDir, PathBuf) {
             }
         }
     }
+    // With checksums, no mutation would reach the analysis.
+    fs::remove_file(to.join(".checksums")).unwrap();
     fs::copy(root().join("tests/corpus/data/faults.csv/good-kill"), to.join("faults.csv")).unwrap();
     (folder, to)
 }
 
-/// Loads a run and analyzes it twice: with and without its contradicted data.
 fn load_and_analyse(run: &Path) -> Result<(), DataError> {
-    let run = RunData::load(run)?;
-    analyse(&run);
-    analyse(&run.without_contradicted());
+    analyse(&RunData::load(run)?);
     Ok(())
 }
 
@@ -67,7 +66,6 @@ fn analyse(run: &RunData) {
     let RunAnalysis { arrivals, polling, survival, timelines, manifest, .. } = &figures;
     serde_json::to_string(&(arrivals, polling, survival, timelines, manifest)).unwrap();
     let _ = diagnose(&run.manifest.config, figures.evidence.as_slice());
-    serde_json::to_string(&run.contradictions).unwrap();
 }
 
 /// Asserts that the error is a single line that names the file.

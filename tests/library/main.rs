@@ -4,7 +4,6 @@ mod config_faults;
 mod config_file;
 mod config_network;
 mod corrupt_data;
-mod cross_check;
 mod documented;
 mod generated;
 mod reference_page;

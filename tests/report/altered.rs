@@ -1,4 +1,4 @@
-//! Renders runs that a test has altered. The loader would exclude many of them, because their files contradict each other.
+//! Renders runs that a test has altered, without the loader's selection of runs.
 
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{OneKey, RunData};

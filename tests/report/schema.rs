@@ -173,13 +173,11 @@ fn runs_with_faults_match_the_schema() {
 }
 
 #[test]
-fn a_run_with_contradictory_files_matches_the_schema() {
+fn a_run_with_a_changed_file_matches_the_schema() {
     let runs = sample::runs("quorum", &Experiment { quorums: vec![1.try_into().unwrap()], ..Experiment::default() });
-    let sound: Vec<_> = runs.iter().cloned().map(labctl_core::data::RunData::without_contradicted).collect();
-    assert_eq!(sound[0].contradictions, []);
     let mut run = runs[0].clone();
-    run.arrivals.edit().swap(3, 4);
-    let summary = crate::altered::render(&[run.without_contradicted()], &[]).unwrap().json;
+    run.contradictions.push(labctl_core::data::Contradiction::new("arrivals.csv".as_ref()));
+    let summary = crate::altered::render(&[run], &[]).unwrap().json;
     let summary: Value = serde_json::from_str(&summary).unwrap();
     assert_eq!(summary["runs"][0]["consistency"]["verdict"], "unknown");
     assert_eq!(summary["runs"][0]["summary"]["diverged"], Value::Null);

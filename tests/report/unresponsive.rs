@@ -1,6 +1,6 @@
 //! Warnings and consistency maps for nodes that did not respond.
 
-use labctl_core::data::Unreadable;
+use labctl_core::data::{Contradiction, Unreadable};
 use labctl_core::model::NodeId;
 use labctl_report::Rendered;
 
@@ -41,9 +41,10 @@ fn a_map_without_keys_lists_only_unresponsive_followers() {
     runs[0].settled.remove(&NodeId::Follower(2));
     assert_eq!(silent_followers(&render(&runs)), ["f3"]);
 
-    // labctl sent no request to f3, and withholds the dump of f1 because it contradicts the trace.
+    // labctl sent no request to f3, and withholds the dump of f1 because it was changed.
     runs[0].manifest.unreadable.insert(NodeId::Follower(2), Unreadable::NoRequest);
-    runs[0].settled.get_mut(&NodeId::Follower(0)).unwrap().store.clear();
-    let rendered = render(&[runs.remove(0).without_contradicted()]);
+    runs[0].settled.remove(&NodeId::Follower(0));
+    runs[0].contradictions.push(Contradiction::new("f1.json".as_ref()));
+    let rendered = render(&runs);
     assert!(rendered.details_html.contains("0 of 300 differ") && silent_followers(&rendered).is_empty());
 }

@@ -68,7 +68,6 @@ fn values_from_an_earlier_run_are_ignored() {
     let token = manifest["run_token"].as_str().unwrap();
     assert!(final_values(&lab, 1, "leader").values().all(|value| value.ends_with(token)));
     assert_eq!((final_values(&lab, 1, "f2").len(), manifest["held_before"]["f2"].as_u64()), (0, Some(20)));
-    assert!(!lab.read("report/report.md").contains("contradict each other"));
 }
 
 #[test]

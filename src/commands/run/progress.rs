@@ -213,8 +213,6 @@ fn has_shown_nothing(run: &RunData) -> bool {
 fn not_compared(run: &RunData) -> &'static str {
     if is_gone(run, NodeId::Leader) {
         "leader down: values not compared"
-    } else if !run.contradictions.is_empty() {
-        "files contradict each other: values not compared"
     } else if run.settled.contains_key(&NodeId::Leader) {
         "replication did not finish"
     } else {

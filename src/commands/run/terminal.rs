@@ -214,7 +214,7 @@ impl Observer for Terminal<'_> {
                 result.has_warned_about_load = true;
             }
         }
-        let data = run.data.without_contradicted();
+        let data = run.data;
         let summary = Summary::of(&data);
         let consistency = RunConsistency::without_matches(&data);
         if self.args.format == Format::Text {

@@ -114,6 +114,12 @@ impl Lab {
         fs::write(self.path(name), change(self.read(name))).unwrap();
     }
 
+    /// Edits a file of a run and removes the run's checksums, so that labctl takes the new contents for a measurement.
+    pub fn forge(&self, name: &str, change: impl FnOnce(String) -> String) {
+        self.edit(name, change);
+        let _ = fs::remove_file(self.path(name).with_file_name(".checksums"));
+    }
+
     /// Builds a labctl command that runs in this directory.
     pub fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(program::labctl());

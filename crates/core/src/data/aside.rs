@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::changes::changed_results;
 use super::own_files::{foreign_in_run, is_file_manager_metadata};
 use super::{ARCHIVE_PREFIX, Checksums, DataError, entries, read};
 use crate::config::ExperimentName;
@@ -228,6 +229,8 @@ impl Archive {
             }
         }
         foreign_files.extend(Checksums::read(path).edited(path).map(|name| name.display().to_string()));
+        foreign_files
+            .extend(changed_results(path).iter().filter_map(|file| Some(file.file_name()?.display().to_string())));
         foreign_files.sort();
         foreign_files.dedup();
         let bytes = size(path).map_err(io)?;

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::changes::is_changed_result;
 use super::files::{read_json, replace_json};
 use super::own_files::TESTS_FILE;
 use super::{Conditions, DataError, DataFolder, IntegrationTests, Manifest, OneKey, read};
@@ -28,10 +29,10 @@ impl ExperimentTests {
         folder.path().join(TESTS_FILE)
     }
 
-    /// Returns `None` if the file does not exist.
+    /// Returns `None` if the file does not exist, or has changed since it was saved.
     pub fn read(folder: &DataFolder) -> Result<Option<Self>, DataError> {
         let path = Self::path(folder);
-        if !path.exists() {
+        if !path.exists() || is_changed_result(&path) {
             return Ok(None);
         }
         let mut saved: Self = read_json(&path)?;

@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::DataError;
 use crate::config::refuse_pointer;
 use crate::input::{Decoder, MIB, NotText, decode};
-use crate::model::{Columns, Keys};
+use crate::model::{Columns, Keys, sha256};
 
 /// The separators that spreadsheets use. No column name contains one.
 const SEPARATORS: [u8; 3] = *b",;\t";
@@ -178,9 +179,45 @@ fn describe(error: &csv::Error, headers: Option<&csv::StringRecord>) -> String {
     }
 }
 
-/// Creates or replaces a JSON file atomically.
+/// Creates or replaces a JSON file atomically. It contains its own checksum, so the two are never separated.
 pub(super) fn replace_json(path: &Path, value: &impl Serialize) -> Result<(), DataError> {
-    let io = DataError::io(path, "write");
-    let text = serde_json::to_string_pretty(value).map_err(|error| io(error.into()))? + "\n";
-    crate::output::write(path, text.as_bytes()).map_err(|error| io(error.into()))
+    #[derive(Serialize)]
+    struct WithChecksum<T> {
+        #[serde(flatten)]
+        value: T,
+        checksum: String,
+    }
+    let write = || -> io::Result<()> {
+        let checksum = checksum_of(serde_json::from_slice(&serde_json::to_vec(value)?)?);
+        let text = serde_json::to_string_pretty(&WithChecksum { value, checksum })? + "\n";
+        Ok(crate::output::write(path, text.as_bytes())?)
+    };
+    write().map_err(DataError::io(path, "write"))
+}
+
+/// Whether a file of [`replace_json`] matches its checksum. `None` if it has none, as in labctl 0.6 and earlier.
+pub(super) fn has_saved_values(path: &Path) -> Result<Option<bool>, DataError> {
+    let mut content: Value = read_json(path)?;
+    let recorded = content.as_object_mut().and_then(|fields| fields.remove("checksum"));
+    Ok(recorded.map(|recorded| recorded == checksum_of(content)))
+}
+
+fn checksum_of(mut content: Value) -> String {
+    content.sort_all_objects();
+    drop_zero_fractions(&mut content);
+    sha256(content.to_string().as_bytes())
+}
+
+/// Some formatters write `1.0` as `1`.
+fn drop_zero_fractions(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(drop_zero_fractions),
+        Value::Object(fields) => fields.values_mut().for_each(drop_zero_fractions),
+        Value::Number(number) => {
+            if let Some(whole) = number.to_string().strip_suffix(".0").and_then(|whole| whole.parse().ok()) {
+                *number = whole;
+            }
+        }
+        _ => {}
+    }
 }

@@ -4,8 +4,10 @@ use std::ffi::OsStr;
 use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
-use super::own_files::{BEFORE_FILE, GRADE_FILE, TESTS_FILE, is_file_manager_metadata};
-use super::{ARCHIVE_PREFIX, DataError, LabArchive, Lock, Manifest, entries, read, staging};
+use super::changes::changed_in_run;
+use super::files::has_saved_values;
+use super::own_files::{RESULT_FILES, RUN_FOLDERS, foreign_in_run, is_file_manager_metadata};
+use super::{ARCHIVE_PREFIX, Checksums, DataError, LabArchive, Lock, Manifest, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 use crate::programs::shell_word;
@@ -85,6 +87,47 @@ impl DataFolder {
         }
         runs.sort();
         Ok(runs)
+    }
+
+    /// The directories of the runs of every round that can be listed.
+    pub fn all_runs(&self) -> Vec<PathBuf> {
+        self.with_rounds().iter().flat_map(|round| round.runs().unwrap_or_default()).map(|(_, run)| run).collect()
+    }
+
+    /// The test results, the grade and the earlier lab, if they exist.
+    fn result_files(&self) -> impl Iterator<Item = PathBuf> {
+        RESULT_FILES.iter().map(|name| self.path.join(name)).filter(|file| file.exists())
+    }
+
+    /// The files that no longer have the values that labctl saved, including the missing and the malformed ones.
+    pub fn changed_files(&self) -> Vec<PathBuf> {
+        let results = self.result_files().filter(|file| !matches!(has_saved_values(file), Ok(Some(true) | None)));
+        self.all_runs().iter().flat_map(|run| changed_in_run(run)).chain(results).collect()
+    }
+
+    /// The runs and files in which a change could not be detected.
+    pub fn without_checksums(&self) -> Vec<PathBuf> {
+        let results = self.result_files().filter(|file| matches!(has_saved_values(file), Ok(None)));
+        self.all_runs().into_iter().filter(|run| Checksums::read(run).is_empty()).chain(results).collect()
+    }
+
+    /// The files that labctl saved for this experiment, without archives.
+    pub fn saved_files(&self) -> Result<Vec<PathBuf>, DataError> {
+        let mut files = Vec::from_iter(self.result_files().chain([self.path.join(Self::FLAGS_FILE)]));
+        for run in self.all_runs() {
+            let foreign = foreign_in_run(&run)?.unwrap_or_default();
+            for folder in RUN_FOLDERS {
+                for entry in entries(&run.join(folder))? {
+                    let name = entry?.file_name().to_string_lossy().into_owned();
+                    let path = Path::new(folder).join(&name);
+                    if !is_file_manager_metadata(&name) && !foreign.iter().any(|other| path == *other) {
+                        files.push(run.join(path));
+                    }
+                }
+            }
+        }
+        files.retain(|file| file.is_file());
+        Ok(files)
     }
 
     /// The manifests of the readable runs, sorted by quorum.
@@ -212,7 +255,7 @@ impl DataFolder {
         let mut names: Vec<String> = entries
             .filter(|entry| !is_empty(&entry.path()))
             .map(|entry| entry.file_name().to_string_lossy().into_owned())
-            .filter(|name| ![TESTS_FILE, GRADE_FILE, BEFORE_FILE].contains(&name.as_str()))
+            .filter(|name| !RESULT_FILES.contains(&name.as_str()))
             .filter(|name| {
                 !name.starts_with('.') && !name.starts_with(ARCHIVE_PREFIX) && !is_file_manager_metadata(name)
             })

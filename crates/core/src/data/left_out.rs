@@ -1,10 +1,10 @@
 //! The reasons for which runs are not analyzed with the others.
 
 use std::fmt;
+use std::path::PathBuf;
 
 use labctl_text::list;
 
-use super::Contradiction;
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 
@@ -17,8 +17,8 @@ pub enum LeftOut {
     Round(u32),
     /// Runs in memory that belong to another experiment.
     Experiment(ExperimentName),
-    /// The run's writes or manifest are contradicted by its other files.
-    Contradicted { round: u32, quorum: Quorum, first: Contradiction },
+    /// These files have changed since they were saved. The paths start from the experiment's directory.
+    Changed(Vec<PathBuf>),
     /// W exceeds the number of followers.
     Unreachable { quorum: Quorum, followers: u32, acknowledged: u64 },
 }
@@ -38,9 +38,11 @@ impl fmt::Display for LeftOut {
                 write!(f, "Round {round} is excluded: its conditions differ from those of the first round")
             }
             Self::Experiment(name) => write!(f, "The runs of experiment {name} are excluded"),
-            Self::Contradicted { round, quorum, first } => {
-                write!(f, "W = {quorum}{} is excluded: its files contradict each other: {first}", of_round(*round))
-            }
+            Self::Changed(files) => write!(
+                f,
+                "The data were changed after labctl saved them, so the results that depend on these files are omitted: {}",
+                list(files.iter().map(|file| format!("`{}`", file.to_string_lossy().replace('`', "'"))))
+            ),
             Self::Unreachable { quorum, followers, acknowledged } => {
                 write!(
                     f,

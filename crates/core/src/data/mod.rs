@@ -1,9 +1,9 @@
 //! Reads and writes run directories (`data/W<n>`). No other module accesses their files.
 
 mod aside;
+mod changes;
 mod checksums;
 mod conditions;
-mod cross_check;
 mod experiment_tests;
 mod files;
 mod folder;
@@ -40,9 +40,9 @@ use std::thread;
 pub use without_trace::without_trace;
 
 pub use aside::{Archive, ArchiveRequest};
+pub use changes::Contradiction;
 pub use checksums::{Checksums, sha256_of_text};
 pub use conditions::{Conditions, seed_of_round};
-pub use cross_check::{Contradiction, RunFile};
 pub use experiment_tests::ExperimentTests;
 pub use folder::DataFolder;
 pub use grade::{GradedCheck, Points, SavedGrade};
@@ -103,6 +103,10 @@ pub const COMPOSE_LOG: &str = "compose-excerpt";
 /// The log with one write to a user's node and its response, which the report quotes.
 pub const EXAMPLE_WRITE_LOG: &str = "example-write";
 
+/// The logs that are inputs of the report. They are saved in [`LISTINGS_FILE`], because Git often ignores logs.
+const LISTINGS: [&str; 3] = [COMPOSE_LOG, EXAMPLE_WRITE_LOG, ServedRequests::LOG];
+const LISTINGS_FILE: &str = "listings.json";
+
 /// The contents of one run directory.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunData {
@@ -127,9 +131,9 @@ pub struct RunData {
     pub at_last_ack: Snapshot,
     /// The nodes' stores after replication finished.
     pub settled: Snapshot,
-    /// Each node's log. Logs are saved but not loaded, except for the two that the report quotes.
+    /// Each node's log. Logs are saved but not loaded, except for those that the report quotes.
     pub logs: BTreeMap<String, Vec<u8>>,
-    /// Inconsistencies between the run's files. Filled in by [`RunData::without_contradicted`].
+    /// The files that have changed since the run was saved.
     pub contradictions: Vec<Contradiction>,
 }
 
@@ -213,11 +217,10 @@ pub enum DataError {
     Invalid { path: PathBuf, line: u64, message: String },
     #[error("{}: cannot {action}: {source}", path.display())]
     Io { path: PathBuf, action: &'static str, source: io::Error },
-    #[error("{}: the files of this run contradict each other{}: {first}", path.display(), match .more {
-        0 => String::new(),
-        more => format!(" in {} places; the first contradiction", more + 1),
-    })]
-    Contradicted { path: PathBuf, first: Box<Contradiction>, more: usize },
+    /// These files no longer have the values that labctl saved.
+    #[error("{} changed after labctl saved {}; restore the saved data, or repeat the measurement",
+        crate::paths::list(files), if files.len() == 1 { "it" } else { "them" })]
+    Changed { files: Vec<PathBuf> },
     /// The output path contains something that labctl did not create.
     #[error("{}: cannot save a run here because {what}; move the existing file or folder elsewhere, or pass another \
          folder to --data", path.display())]
@@ -234,6 +237,11 @@ pub enum DataError {
 impl DataError {
     /// The `what` of [`Self::Missing`] if repeating the run would replace the file.
     pub(crate) const MISSING_FROM_RUN: &str = "missing; repeat the run at this W";
+
+    /// Fails if any files have changed.
+    fn unless_empty(files: Vec<PathBuf>) -> Result<(), Self> {
+        if files.is_empty() { Ok(()) } else { Err(Self::Changed { files }) }
+    }
 
     /// Adds a remedy to the message about a file with invalid data.
     fn with_remedy(self, remedy: &str) -> Self {

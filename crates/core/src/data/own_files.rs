@@ -4,9 +4,11 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use super::{Checksums, DataError, read};
+use super::{Checksums, DataError, LISTINGS_FILE, read};
 use crate::model::NodeId;
 
+/// A run's directory and its subdirectories.
+pub(super) const RUN_FOLDERS: [&str; 3] = ["", "at-last-ack", "logs"];
 /// The file in `logs/` that lists the logs of the run.
 pub(super) const LOG_INDEX: &str = ".index";
 /// The integration tests of an experiment, next to its runs.
@@ -15,12 +17,13 @@ pub(super) const TESTS_FILE: &str = "integration-tests.json";
 pub(super) const GRADE_FILE: &str = "grade.json";
 /// The earlier lab with which the report compares the runs, next to them.
 pub(super) const BEFORE_FILE: &str = "before.json";
+pub(super) const RESULT_FILES: [&str; 3] = [TESTS_FILE, GRADE_FILE, BEFORE_FILE];
 
 /// The logs of earlier releases, besides those of the nodes and proxies.
 const EARLIER_LOGS: [&str; 3] = ["adapter", "leader-info", "members"];
 
 /// The files and folders of a run that labctl writes, besides the nodes' dumps.
-const OWN_NAMES: [&str; 13] = [
+const OWN_NAMES: [&str; 14] = [
     Checksums::FILE,
     "manifest.json",
     "writes.csv",
@@ -32,6 +35,7 @@ const OWN_NAMES: [&str; 13] = [
     "faults.csv",
     "failover.json",
     "forecast.csv",
+    LISTINGS_FILE,
     "at-last-ack",
     "logs",
 ];
@@ -50,7 +54,7 @@ pub(super) fn foreign_in_run(path: &Path) -> Result<Option<Vec<String>>, DataErr
     let mut names = Vec::new();
     let mut is_empty = true;
     let log_index = fs::read_to_string(path.join("logs").join(LOG_INDEX)).ok();
-    for folder in ["", "at-last-ack", "logs"] {
+    for folder in RUN_FOLDERS {
         let inner = path.join(folder);
         // Skip paths that cannot be listed as a directory.
         let Ok(entries) = fs::read_dir(&inner) else { continue };

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
+use super::changes::changed_results;
 use super::conditions::Conditions;
-use super::own_files::foreign_in_run;
+use super::own_files::{RUN_FOLDERS, foreign_in_run};
 use super::write::archive_reason;
 use super::{DataError, DataFolder, ExperimentTests, LabArchive, Manifest, own_files, read};
 use crate::collections::CollectBTree as _;
@@ -57,6 +58,8 @@ pub struct Placement {
     incompatible: Vec<(PathBuf, String)>,
     /// The paths to archive at the same time, although no difference is known.
     repeated: Vec<PathBuf>,
+    /// The changed files next to the runs, which are archived at the same time.
+    changed: Vec<PathBuf>,
     /// Whether the integration tests belong to those runs, and are archived with them.
     has_other_tests: bool,
     /// Whether the new runs start a new lab, even if nothing differs.
@@ -73,9 +76,13 @@ impl Placement {
             kept: Vec::new(),
             incompatible: Vec::new(),
             repeated: Vec::new(),
+            changed: changed_results(folder.path()),
             has_other_tests: false,
             is_new_lab: false,
         };
+        if resume {
+            DataError::unless_empty(found.changed.clone())?;
+        }
         for path in quorums.iter().map(|quorum| folder.run(*quorum)) {
             if foreign_in_run(&path)?.is_none() || resume {
                 continue;
@@ -128,7 +135,7 @@ impl Placement {
     }
 
     fn archived(&self) -> impl Iterator<Item = &PathBuf> {
-        self.incompatible.iter().map(|(path, _)| path).chain(&self.repeated)
+        self.incompatible.iter().map(|(path, _)| path).chain(&self.repeated).chain(&self.changed)
     }
 
     fn add_incompatible(&mut self, runs: Vec<(Quorum, PathBuf)>, round: u32, new: NewRuns<'_>) {
@@ -142,11 +149,10 @@ impl Placement {
     /// Fails early, before anything is measured, if an existing run cannot be moved or removed.
     fn check_permissions(&self) -> Result<(), DataError> {
         let kept = self.kept.iter().map(|(path, _)| path);
-        for path in self.replaced.iter().chain(kept).chain(self.archived()) {
+        for path in self.replaced.iter().chain(kept).chain(self.archived()).filter(|path| !self.changed.contains(path))
+        {
             // Removing a directory's entries requires write permission on the directory.
-            for folder in
-                ["", "at-last-ack", "logs"].map(|name| path.join(name)).iter().filter(|folder| folder.exists())
-            {
+            for folder in RUN_FOLDERS.map(|name| path.join(name)).iter().filter(|folder| folder.exists()) {
                 access(folder, Access::WRITE_OK | Access::EXEC_OK)
                     .map_err(|error| DataError::io(path, "replace this run")(error.into()))?;
             }
@@ -168,6 +174,9 @@ impl Placement {
 
     /// How the conditions of the runs to archive differ from the new ones.
     pub fn difference(&self) -> String {
+        if self.incompatible.is_empty() && !self.changed.is_empty() {
+            return format!("edits in {}", list(&self.changed));
+        }
         if self.incompatible.is_empty() {
             return "repeated with no known change".to_owned();
         }
@@ -207,6 +216,7 @@ impl Placement {
         let archive = LabArchive::create(&self.folder, names, what, report)?;
         self.incompatible.clear();
         self.repeated.clear();
+        self.changed.clear();
         Ok(archive)
     }
 }

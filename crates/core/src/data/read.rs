@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use labctl_history::Kind;
 
-use super::cross_check::MessageIndex;
 use super::files::{invalid, read_csv, read_json, read_rows};
 use super::manifest::OLDEST_SCHEMA;
 use super::{
-    ARCHIVE_PREFIX, ArrivalRow, COMPOSE_LOG, ClientHistory, DataError, EXAMPLE_WRITE_LOG, FailoverRecord, FaultRow,
-    HistoryRow, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, ServedRequests, Snapshot, WriteRow, at_once,
+    ARCHIVE_PREFIX, ArrivalRow, COMPOSE_LOG, ClientHistory, DataError, FailoverRecord, FaultRow, HistoryRow, LISTINGS,
+    LISTINGS_FILE, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot, WriteRow, at_once,
 };
+use crate::collections::CollectBTree as _;
 use crate::model::{Micros, NodeId, Packed, Project, RowIndex, TIME_LIMIT, TimeSpan};
 
 /// The error text for a time greater than [`TIME_LIMIT`].
@@ -37,10 +37,11 @@ impl RunData {
             writes,
             replication,
             arrivals,
-            logs: quoted_logs(folder),
+            logs: read_listings(folder)?,
             contradictions: Vec::new(),
         };
         run.sort_rows();
+        run.compare_with_checksums(folder)?;
         // Earlier releases saved credentials.
         if let Some(listing) = run.logs.get_mut(COMPOSE_LOG) {
             *listing = crate::input::masked_listing(&String::from_utf8_lossy(listing)).into_bytes();
@@ -50,11 +51,21 @@ impl RunData {
     }
 }
 
-/// Reads the logs that the report quotes. They are optional, so one that is unreadable or too large is skipped.
+fn read_listings(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, DataError> {
+    let path = folder.join(LISTINGS_FILE);
+    if !path.exists() {
+        return Ok(quoted_logs(folder));
+    }
+    let mut texts: BTreeMap<String, String> = read_json(&path)?;
+    texts.retain(|name, _| LISTINGS.contains(&name.as_str()));
+    Ok(texts.into_iter().map(|(name, text)| (name, text.into_bytes())).collect_btree())
+}
+
+/// labctl 0.6 and earlier saved the listings as logs. They are optional, so one that is unreadable or too large is skipped.
 fn quoted_logs(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     const MAX_BYTES: u64 = 64 << 10;
     let mut logs = BTreeMap::new();
-    for name in [COMPOSE_LOG, EXAMPLE_WRITE_LOG, ServedRequests::LOG] {
+    for name in LISTINGS {
         let path = folder.join(format!("logs/{name}.log"));
         // A symbolic link could copy any file into the report.
         if fs::symlink_metadata(&path).is_ok_and(|file| file.is_file() && file.len() <= MAX_BYTES)
@@ -182,9 +193,11 @@ fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Packed<ReplicationR
 }
 
 fn read_replication(path: &Path, manifest: &Manifest) -> Result<Packed<ReplicationRow>, DataError> {
-    let mut seen = MessageIndex::new(manifest);
+    let planned = manifest.config.workload.writes.get() as usize;
+    let mut seen = BTreeMap::new();
     read_rows(path, |row: &ReplicationRow| {
-        if seen.insert(row.version, row.follower, 0).is_some() {
+        let versions = seen.entry(row.follower).or_insert_with(|| RowIndex::up_to(planned));
+        if versions.insert(row.version.get(), 0).is_some() {
             return Some(format!("version {} to {} appears twice", row.version, row.follower));
         }
         let delays = [Some(row.delay_us), row.ack_delay_us];

@@ -1,7 +1,5 @@
 //! Restores the order in which labctl saved a run's rows, since a spreadsheet may have sorted them by another column.
 
-use hashbrown::HashMap;
-
 use super::{ArrivalRow, FaultRow, RunData, Snapshot};
 use crate::model::ReplicationOrder;
 
@@ -14,27 +12,21 @@ impl RunData {
             self.replication = self.replication.sorted_by_key(|row| (row.write, row.follower, row.version)).collect();
         }
         // Only the file's order shows which of two events in one microsecond came first, so a chronological file is
-        // left as it is, unless that order is impossible. Otherwise, simultaneous events are given an order in which they
+        // left as it is. Otherwise, simultaneous events are given an order in which they
         // could have happened.
         if !self.faults.is_sorted_by_key(|row| row.begun_us) {
             self.faults.sort_by_key(|row| (row.begun_us, row.ended_us, is_recovery(row), row.node));
         }
-        if !self.arrivals.is_sorted_by_key(|row| (row.follower, row.at_us))
-            || (self.has_simultaneous_arrivals_of_a_key() && !self.cross_check().is_empty())
-        {
-            self.arrivals = self
-                .arrivals
-                .sorted_by_key(|row| (row.follower, row.at_us, !row.applied, self.survival(&row), row.version))
-                .collect();
+        if !self.arrivals.is_sorted_by_key(|row| (row.follower, row.at_us)) {
+            self.sort_arrivals();
         }
     }
 
-    /// The arrivals must be sorted by follower and time.
-    fn has_simultaneous_arrivals_of_a_key(&self) -> bool {
-        let mut latest = HashMap::new();
-        self.arrivals
-            .iter()
-            .any(|row| latest.insert(row.key, (row.follower, row.at_us)) == Some((row.follower, row.at_us)))
+    pub(super) fn sort_arrivals(&mut self) {
+        self.arrivals = self
+            .arrivals
+            .sorted_by_key(|row| (row.follower, row.at_us, !row.applied, self.survival(&row), row.version))
+            .collect();
     }
 
     /// Ranks an arrival by the last dump that contains it. If followers apply writes in arrival order, the write that

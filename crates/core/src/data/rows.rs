@@ -169,23 +169,6 @@ pub struct SurvivorRow {
     pub position: u64,
 }
 
-impl FailoverRecord {
-    /// Returns an error message if the record contradicts itself or the run's faults.
-    pub(super) fn contradicts(&self, faults: &[FaultRow]) -> Option<String> {
-        let killed = |row: &FaultRow| row.node.is_leader() && row.kind.ends_the_node() && row.begun_us == self.died_us;
-        if !faults.iter().any(killed) {
-            return Some(format!("the leader died at {} us, but faults.csv has no matching fault", self.died_us));
-        }
-        let chosen = self.chosen?;
-        let times = [Some(self.died_us), self.promoted_us, self.first_ack_us];
-        if !times.iter().flatten().is_sorted() {
-            return Some(format!("{chosen} was promoted before the leader died, or wrote before it was promoted"));
-        }
-        (!self.survivors.iter().any(|row| row.node == chosen))
-            .then(|| format!("{chosen} became the leader, but is not among the survivors"))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::fmt::Debug;

@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::changes::{changed_in_run, changed_results, is_changed_result};
+use super::own_files::{BEFORE_FILE, GRADE_FILE};
 use super::{
     Conditions, Contradiction, DataError, DataFolder, ExperimentTests, LabSample, LeftOut, Manifest, OneKey,
     OutdatedRuns, RunData, SavedGrade,
 };
 use crate::config::{Declaration, ExperimentName};
 use crate::model::{LinkOrder, ReplicationOrder};
+use crate::paths::relative_path;
 
 /// The runs of one experiment that share the same conditions, in every round.
 ///
@@ -25,6 +28,8 @@ pub struct SavedExperiment<'a> {
     pub left_out: Vec<LeftOut>,
     /// The result of the `one-key` check, if the integration tests of a user's node were run.
     pub one_key: Option<OneKey>,
+    /// The changed files of the excluded runs, and of the experiments that this one was compared with.
+    pub changed_elsewhere: Vec<PathBuf>,
     /// An unreadable later round is an error only for a caller that reads those rounds.
     later_error: Option<DataError>,
 }
@@ -36,18 +41,18 @@ pub struct SavedRun<'a> {
     /// The run's manifest, with the experiment's integration tests.
     pub manifest: Manifest,
     pub path: PathBuf,
-    /// The contradictions between the run's files. They are known once the run has been read.
-    pub contradictions: Vec<Contradiction>,
-    has_sound_writes: bool,
+    /// The changed files, which are known once the run has been read.
+    contradictions: Vec<Contradiction>,
+    is_usable: bool,
     in_memory: Option<&'a RunData>,
 }
 
 impl<'a> SavedRun<'a> {
     fn new(round: u32, manifest: Manifest, path: PathBuf, in_memory: Option<&'a RunData>) -> Self {
-        Self { round, manifest, path, contradictions: Vec::new(), has_sound_writes: true, in_memory }
+        Self { round, manifest, path, contradictions: Vec::new(), is_usable: true, in_memory }
     }
 
-    /// Reads the whole run, and removes the data that its other files contradict.
+    /// Reads the whole run, and removes the contents of its changed files.
     pub fn read(&mut self) -> Result<RunData, DataError> {
         let mut run = match self.in_memory {
             Some(run) => run.clone(),
@@ -60,9 +65,8 @@ impl<'a> SavedRun<'a> {
         run.manifest.integration_tests.clone_from(&self.manifest.integration_tests);
         let config = &self.manifest.config;
         run.manifest.config.declare(Declaration { order: Some(config.network.order), link: Some(config.link_order()) });
-        let run = run.without_contradicted();
         self.contradictions.clone_from(&run.contradictions);
-        self.has_sound_writes = run.has_sound_writes();
+        self.is_usable = run.discard_changed();
         Ok(run)
     }
 }
@@ -74,6 +78,11 @@ impl<'a> SavedExperiment<'a> {
         let mut saved = Self::new(name, folder, first_round);
         saved.later_error = saved.load_later_rounds().err();
         saved.share_declarations();
+        for run in saved.folder.all_runs() {
+            if !saved.runs().any(|included| included.path == run) {
+                saved.changed_elsewhere.extend(changed_in_run(&run));
+            }
+        }
         Ok(saved)
     }
 
@@ -103,7 +112,16 @@ impl<'a> SavedExperiment<'a> {
         first_round.iter_mut().for_each(|run| run.round = 1);
         let tests = Manifest::newest_tests(first_round.iter().map(|run| &run.manifest));
         let one_key = tests.and_then(|tests| tests.one_key);
-        Self { name, folder, first_round, later_rounds: Vec::new(), left_out, one_key, later_error: None }
+        Self {
+            name,
+            folder,
+            first_round,
+            later_rounds: Vec::new(),
+            left_out,
+            one_key,
+            changed_elsewhere: Vec::new(),
+            later_error: None,
+        }
     }
 
     fn load_later_rounds(&mut self) -> Result<(), DataError> {
@@ -135,14 +153,18 @@ impl<'a> SavedExperiment<'a> {
         self.runs().all(|run| run.in_memory.is_some())
     }
 
+    fn may_read(&self, result_file: &str) -> bool {
+        !self.is_in_memory() && !is_changed_result(&self.folder.path().join(result_file))
+    }
+
     /// The earlier lab that `labctl report --before` saved.
     pub fn earlier_lab(&self) -> Result<Option<LabSample>, DataError> {
-        if self.is_in_memory() { Ok(None) } else { LabSample::read_earlier(&self.folder) }
+        if self.may_read(BEFORE_FILE) { LabSample::read_earlier(&self.folder) } else { Ok(None) }
     }
 
     /// The saved grade, if it describes the code of every run.
     pub fn grade(&self) -> Result<Option<SavedGrade>, DataError> {
-        if self.is_in_memory() {
+        if !self.may_read(GRADE_FILE) {
             return Ok(None);
         }
         SavedGrade::read(&self.folder, &Vec::from_iter(self.runs().map(|run| &run.manifest)))
@@ -154,7 +176,7 @@ impl<'a> SavedExperiment<'a> {
     }
 
     /// Reads the runs of every round. `reduce` takes each run before the next is read, so that only one is in memory. A run
-    /// whose writes or manifest are contradicted yields no metrics, and is skipped.
+    /// whose writes, faults or manifest have changed yields no metrics, and is skipped.
     pub fn read<R>(&mut self, reduce: impl FnMut(RunData) -> R) -> Result<Vec<R>, DataError> {
         read_each(self.runs_mut()?, reduce)
     }
@@ -164,23 +186,25 @@ impl<'a> SavedExperiment<'a> {
         read_each(self.first_round.iter_mut(), reduce)
     }
 
-    /// The runs that reading has skipped.
-    pub fn skipped_runs(&self) -> impl Iterator<Item = LeftOut> {
-        self.runs().filter(|run| !run.has_sound_writes).filter_map(|run| {
-            let first = run.contradictions.first()?.clone();
-            Some(LeftOut::Contradicted { round: run.round, quorum: run.manifest.quorum, first })
-        })
+    /// The changed files, except those of the runs that have not been read.
+    pub fn changed_files(&self) -> Vec<PathBuf> {
+        let mut files = if self.is_in_memory() { Vec::new() } else { changed_results(self.folder.path()) };
+        for run in self.runs() {
+            files.extend(run.contradictions.iter().map(|changed| run.path.join(&changed.file)));
+        }
+        files.extend(self.changed_elsewhere.iter().cloned());
+        files
     }
 
-    /// Fails if the files of a run that has been read contradict each other. Such data count as damaged, not as incomplete.
+    /// The report's notice about [`Self::changed_files`], if there are any.
+    pub fn changes(&self) -> Option<LeftOut> {
+        let files = Vec::from_iter(self.changed_files().iter().map(|file| relative_path(self.folder.path(), file)));
+        if files.is_empty() { None } else { Some(LeftOut::Changed(files)) }
+    }
+
+    /// Fails if there are [`Self::changed_files`]. Such data count as damaged, not as incomplete.
     pub fn check_sound(&self) -> Result<(), DataError> {
-        for run in self.runs() {
-            if let [first, more @ ..] = run.contradictions.as_slice() {
-                let (path, first) = (run.path.clone(), Box::new(first.clone()));
-                return Err(DataError::Contradicted { path, first, more: more.len() });
-            }
-        }
-        Ok(())
+        DataError::unless_empty(self.changed_files())
     }
 
     /// The runs of any round that measured an earlier version of the code.
@@ -235,7 +259,7 @@ fn read_each<'r, 'a: 'r, R>(
     let mut reduced = Vec::new();
     for saved in runs {
         let run = saved.read()?;
-        if saved.has_sound_writes {
+        if saved.is_usable {
             reduced.push(reduce(run));
         }
     }
@@ -244,9 +268,10 @@ fn read_each<'r, 'a: 'r, R>(
 
 impl RunData {
     /// Loads the run in `folder`. If data is missing, malformed or from a newer schema, the error gives the file and
-    /// line. The manifest receives the experiment's integration tests, if they are readable and apply to this run.
+    /// line. A changed file is an error too. The manifest receives the experiment's integration tests, if they are readable and apply to this run.
     pub fn load(folder: &Path) -> Result<Self, DataError> {
         let mut run = Self::read_files(folder)?;
+        DataError::unless_empty(run.contradictions.iter().map(|changed| folder.join(&changed.file)).collect())?;
         let round = DataFolder::at(folder.parent().unwrap_or(folder));
         run.round = round.round_number();
         if let Ok(Some(tests)) = ExperimentTests::read(&round) {

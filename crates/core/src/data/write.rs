@@ -1,6 +1,7 @@
 //! Writes a run directory atomically.
 
 use std::borrow::{Borrow, Cow};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -12,12 +13,15 @@ use super::aside::{ArchiveRequest, next_archive_path};
 use super::own_files::{LOG_INDEX, foreign_in_run};
 use super::staging;
 use super::{
-    ArrivalRow, Checksums, DataError, FaultRow, HistoryRow, Manifest, ReadRow, ReplicationRow, RunData, Snapshot,
-    WriteRow, at_once, read,
+    ArrivalRow, Checksums, DataError, FaultRow, HistoryRow, LISTINGS, LISTINGS_FILE, Manifest, ReadRow, ReplicationRow,
+    RunData, Snapshot, WriteRow, at_once, read,
 };
 use crate::model::{Columns, Project};
 use crate::output::sync_folder;
 use crate::platform::exchange;
+
+/// The tables whose saved order cannot be restored by sorting.
+const TABLES_WITH_TIES: [&str; 4] = ["arrivals.csv", "reads.csv", "history.csv", "faults.csv"];
 
 impl RunData {
     /// Saves the run to `path`, atomically replacing any previous run. If the previous run is damaged, edited or
@@ -39,7 +43,7 @@ impl RunData {
         Ok(StagedRun { folder, path: path.to_owned() })
     }
 
-    fn write_files(&self, folder: &Path) -> Result<(), DataError> {
+    pub(super) fn write_files(&self, folder: &Path) -> Result<Checksums, DataError> {
         write_manifest(folder, &self.manifest)?;
         write_csv::<WriteRow>(&folder.join("writes.csv"), self.writes.iter())?;
         if self.manifest.capabilities().trace {
@@ -64,16 +68,35 @@ impl RunData {
         }
         write_snapshot(folder, &self.settled)?;
         write_snapshot(&folder.join("at-last-ack"), &self.at_last_ack)?;
-        let logs = folder.join("logs");
-        make_folder(&logs)?;
-        for (node, log) in &self.logs {
-            write_with(&logs.join(format!("{node}.log")), |file| file.write_all(log))?;
-        }
-        write_with(&logs.join(LOG_INDEX), |file| self.logs.keys().try_for_each(|node| writeln!(file, "{node}.log")))?;
+        self.write_logs(folder)?;
         let mut checksums = Checksums::default();
         checksums.add_existing(folder, Path::new("")).map_err(DataError::io(folder, "list"))?;
-        write_checksums(folder, &checksums)?;
-        [logs.as_path(), folder].into_iter().try_for_each(sync)
+        for table in TABLES_WITH_TIES.into_iter().filter(|table| folder.join(table).exists()) {
+            checksums.add_rows(folder, table).map_err(DataError::io(&folder.join(table), "read"))?;
+        }
+        write_with(&folder.join(Checksums::FILE), |file| file.write_all(checksums.text().as_bytes()))?;
+        sync(folder)?;
+        Ok(checksums)
+    }
+
+    fn write_logs(&self, folder: &Path) -> Result<(), DataError> {
+        let logs = folder.join("logs");
+        make_folder(&logs)?;
+        let mut listings = BTreeMap::new();
+        let mut index = String::new();
+        for (name, log) in &self.logs {
+            if LISTINGS.contains(&name.as_str()) {
+                listings.insert(name, String::from_utf8_lossy(log));
+            } else {
+                write_with(&logs.join(format!("{name}.log")), |file| file.write_all(log))?;
+                index += &format!("{name}.log\n");
+            }
+        }
+        if !listings.is_empty() {
+            write_json(&folder.join(LISTINGS_FILE), &listings)?;
+        }
+        write_with(&logs.join(LOG_INDEX), |file| file.write_all(index.as_bytes()))?;
+        sync(&logs)
     }
 }
 
@@ -137,8 +160,7 @@ pub(super) fn archive_reason(path: &Path) -> Result<Option<String>, DataError> {
 fn is_in_saved_form(path: &Path) -> bool {
     let (Ok(run), Ok(copy)) = (RunData::read_files(path), tempfile::tempdir()) else { return false };
     // Most logs are not loaded, so the copy has another index.
-    run.write_files(copy.path()).is_ok()
-        && Checksums::read(copy.path()).edited(path).all(|name| name.starts_with("logs"))
+    run.write_files(copy.path()).is_ok_and(|checksums| checksums.edited(path).all(|name| name.starts_with("logs")))
 }
 
 fn write_manifest(folder: &Path, manifest: &Manifest) -> Result<(), DataError> {
@@ -150,10 +172,6 @@ fn write_manifest(folder: &Path, manifest: &Manifest) -> Result<(), DataError> {
         project: Option<&'a Project>,
     }
     write_json(&folder.join("manifest.json"), &WithProject { manifest, project: manifest.project.as_ref() })
-}
-
-fn write_checksums(folder: &Path, checksums: &Checksums) -> Result<(), DataError> {
-    write_with(&folder.join(Checksums::FILE), |file| file.write_all(checksums.text().as_bytes()))
 }
 
 fn parent(path: &Path) -> &Path {

@@ -42,13 +42,6 @@ impl RowIndex {
         let dense = usize::try_from(number).ok().and_then(|number| self.dense.get(number));
         dense.or_else(|| self.sparse.get(&number))?.map(index)
     }
-
-    /// Iterates over `(number, row)` pairs in ascending order of number.
-    pub fn iter(&self) -> impl Iterator<Item = (u64, usize)> {
-        let mut sparse: Vec<_> = self.sparse.iter().map(|(number, row)| (*number, row)).collect();
-        sparse.sort_unstable();
-        (0..).zip(&self.dense).chain(sparse).filter_map(|(number, row)| Some((number, row.map(index)?)))
-    }
 }
 
 #[inline]
@@ -61,9 +54,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_beyond_the_array_are_found_and_listed_like_the_others() {
+    fn numbers_beyond_the_array_are_found_like_the_others() {
         let mut index = RowIndex::new(3, [u64::MAX, 3, 0, 4, 3].into_iter());
-        assert_eq!(index.iter().collect::<Vec<_>>(), [(0, 2), (3, 4), (4, 3), (u64::MAX, 0)]);
+        assert_eq!([0, u64::MAX].map(|number| index.get(number)), [Some(2), Some(0)]);
         assert_eq!([1, 3, 4, 5].map(|number| index.get(number)), [None, Some(4), Some(3), None]);
         assert_eq!((index.insert(4, 9), index.insert(1, 9)), (Some(3), None));
     }

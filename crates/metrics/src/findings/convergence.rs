@@ -51,7 +51,7 @@ impl MissingEvidence {
             Self::SeparateStores => "the integration tests found that nodes share one store",
             Self::Followers => "no follower's final values could be read",
             Self::EndOfReplication => "replication had not finished at the deadline",
-            Self::SoundFiles => "the files of the run contradict each other",
+            Self::SoundFiles => "the files of the run were changed",
             Self::Values => "no node holds a value to compare",
         }
     }

@@ -92,7 +92,7 @@ pub struct RunAnalysis {
     pub loses_nothing: bool,
     /// The first error, if every write failed unexpectedly.
     pub nothing_written: Option<NothingWritten>,
-    /// Inconsistencies between the run's files. Results that depend on those files are omitted.
+    /// The files that have changed since the run was saved. Results that depend on those files are omitted.
     pub contradictions: Vec<Contradiction>,
     /// The decision on convergence in this round.
     pub convergence: Convergence,

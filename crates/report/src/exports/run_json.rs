@@ -49,7 +49,7 @@ pub(super) struct RunReport<'a> {
     expected: Option<&'a Expected>,
     /// The configuration and environment of the run.
     manifest: &'a Manifest,
-    /// Inconsistencies between the run's files. Results that depend on those files are omitted.
+    /// The files that have changed since the run was saved. Results that depend on those files are omitted.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     contradictions: &'a [Contradiction],
 }

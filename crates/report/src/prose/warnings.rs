@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::{Conditions, FaultEvent, GapKind, Manifest, OutdatedRuns, RunFile, Unreadable};
+use labctl_core::data::{Conditions, FaultEvent, GapKind, Manifest, OutdatedRuns, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{
@@ -17,9 +17,6 @@ use crate::prose::method::is_virtual;
 use crate::prose::node_warnings::node_warnings;
 use crate::prose::several_runs::group_quorums;
 use crate::recipe::RECIPE;
-
-/// Maximum number of contradictions listed per run.
-const MAX_CONTRADICTIONS: usize = 3;
 
 /// Returns warnings about a busy machine, quorum violations, defects of the nodes, incomplete data and mixed conditions.
 /// They cover all rounds, and each kind of warning appears once.
@@ -101,7 +98,7 @@ pub(crate) fn total_failures(
 
 fn run_warnings(run: &RunAnalysis) -> Vec<String> {
     let manifest = &run.manifest;
-    let mut warnings: Vec<String> = contradicted(run).into_iter().collect();
+    let mut warnings = Vec::new();
     if !manifest.settled && !manifest.absent_nodes.contains(&NodeId::Leader) {
         warnings.push(
             "replication messages were still in flight at the deadline, so the followers' final values are unknown."
@@ -148,7 +145,7 @@ fn unresponsive_nodes(run: &RunAnalysis) -> Option<String> {
     for node in &run.consistency.settled.absent {
         // A node that an injected fault removed is expected to be absent.
         let is_expected = run.manifest.absent_nodes.contains(node);
-        let is_withheld = run.contradictions.iter().any(|contradiction| contradiction.file == RunFile::Settled(*node));
+        let is_withheld = run.contradictions.iter().any(|changed| changed.node == Some(*node));
         if !is_expected && !is_withheld {
             names.push(if node.is_leader() { "the leader".to_owned() } else { node.to_string() });
         }
@@ -159,21 +156,6 @@ fn unresponsive_nodes(run: &RunAnalysis) -> Option<String> {
         _ => "were",
     };
     Some(format!("{} did not respond at the end and {verb} not compared.", listed(names)))
-}
-
-/// Warns that the files of a run contradict each other.
-fn contradicted(run: &RunAnalysis) -> Option<String> {
-    if run.contradictions.is_empty() {
-        return None;
-    }
-    let shown: Vec<String> = run.contradictions.iter().take(MAX_CONTRADICTIONS).map(ToString::to_string).collect();
-    let more = run.contradictions.len() - shown.len();
-    let more = if more == 0 { String::new() } else { format!("; and {} more", grouped(more as u64)) };
-    Some(format!(
-        "the files of the run contradict each other, so there is no consistency verdict, and results that depend \
-         on these files are omitted: {}{more}.",
-        shown.join("; ")
-    ))
 }
 
 /// Warns that labctl stalled or the machine was suspended.

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::data::RunFile;
 use labctl_metrics::metric::details::DIVERGING_RUNS;
 use labctl_metrics::metric::{BEHIND, DIVERGENT};
 use labctl_metrics::{
@@ -155,11 +154,10 @@ fn map(run: &RunAnalysis, moment_name: &str, moment: &MomentReport) -> Map {
 }
 
 fn map_row(run: &RunAnalysis, moment: &MomentReport, node: &FollowerConsistency) -> MapRow {
-    // A dump is also absent if labctl cannot request it, or withholds it because it contradicts another file.
-    let dumps = [RunFile::AtLastAck(node.follower), RunFile::Settled(node.follower)];
+    // A dump is also absent if labctl cannot request it, or withholds it because it was changed.
     let has_responded = !moment.absent.contains(&node.follower)
         || run.manifest.unreadable.contains_key(&node.follower)
-        || run.contradictions.iter().any(|contradiction| dumps.contains(&contradiction.file));
+        || run.contradictions.iter().any(|changed| changed.node == Some(node.follower));
     let mut cells = Vec::new();
     if node.counts.is_some() {
         cells.extend(moment.shown_keys.iter().map(|key| map_cell(moment.difference(node.follower, key))));

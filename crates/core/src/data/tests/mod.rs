@@ -7,6 +7,7 @@ use super::*;
 use crate::config::Experiment;
 use crate::model::{Capabilities, Micros, NodeId, Quorum, Role, SystemFacts, SystemName, TimeSpan, Version, WriteId};
 
+mod changes;
 mod folders;
 mod grade;
 mod untraced;
@@ -149,6 +150,13 @@ fn saved() -> (tempfile::TempDir, PathBuf) {
     (folder, path)
 }
 
+/// A run whose files a test may turn into those of another release.
+fn saved_without_checksums() -> (tempfile::TempDir, PathBuf) {
+    let (folder, path) = saved();
+    fs::remove_file(path.join(Checksums::FILE)).unwrap();
+    (folder, path)
+}
+
 fn edit(path: &Path, change: impl FnOnce(String) -> String) {
     let text = fs::read_to_string(path).unwrap();
     fs::write(path, change(text)).unwrap();
@@ -202,7 +210,7 @@ fn a_run_without_reads_has_no_reads_file() {
 
 #[test]
 fn loads_older_files_without_optional_columns() {
-    let (_folder, path) = saved();
+    let (_folder, path) = saved_without_checksums();
     edit(&path.join("replication.csv"), |text| text.replace("ack_delay_us,", "").replace(",7,2,", ",7,"));
     edit(&path.join("arrivals.csv"), |text| text.replace(",catch_up", "").replace(",true,12,true", ",true,12"));
     let read = RunData::load(&path).unwrap();
@@ -270,7 +278,7 @@ fn reports_corruption_with_file_and_line() {
 
 #[test]
 fn loads_a_run_of_an_unknown_system() {
-    let (_folder, path) = saved();
+    let (_folder, path) = saved_without_checksums();
     edit(&path.join("manifest.json"), |text| {
         let mut manifest: serde_json::Value = serde_json::from_str(&text).unwrap();
         manifest["system"]["name"] = "hydra".into();
@@ -287,7 +295,7 @@ fn loads_a_run_of_an_unknown_system() {
 #[test]
 fn the_system_field_is_required_from_schema_2() {
     let without_system = |schema: u32| {
-        let (folder, path) = saved();
+        let (folder, path) = saved_without_checksums();
         edit(&path.join("manifest.json"), |text| {
             let mut manifest: serde_json::Value = serde_json::from_str(&text).unwrap();
             manifest["schema"] = schema.into();

@@ -1,7 +1,6 @@
 //! Tests for runs on several machines with bounded clock error.
 
 use super::*;
-use crate::fixture::right_leader;
 use labctl_core::model::ClockFacts;
 
 /// Shifts each node's timestamps by `off_us` (leader first) and records `error_us` as the error bound.
@@ -30,15 +29,6 @@ fn counted_acknowledgements_prove_arrival_despite_clock_error() {
 fn early_responses_beyond_the_clock_error_are_detected() {
     let run = RunBuilder::new(2).write_with_delays(0, 10_100, &[10_000, 20_000, 30_000, 40_000, 50_000]).build();
     assert!(Durability::of(&with_clock_skew(run, [0; 6], 5_000)).breach.is_some());
-}
-
-#[test]
-fn cross_checks_tolerate_clock_error() {
-    let run = RunBuilder::new(2).load(right_leader).build();
-    let mut run = with_clock_skew(run, [5_000, -5_000, 5_000, 0, -5_000, 0], 5_000);
-    assert_eq!(run.cross_check(), []);
-    run.manifest.clocks.clear();
-    assert_ne!(run.cross_check(), []);
 }
 
 proptest! {

@@ -50,9 +50,7 @@ fn experiment(name: &str, seed: u64) -> Experiment {
 
 fn simulated(name: &str, seed: u64, quorum: Quorum) -> RunData {
     let experiment = experiment(name, seed);
-    let run = simulate(&name.parse().unwrap(), &experiment, quorum, &CancellationToken::new()).unwrap();
-    assert_eq!(run.cross_check(), [], "{name}, seed {seed}, W = {quorum}");
-    run
+    simulate(&name.parse().unwrap(), &experiment, quorum, &CancellationToken::new()).unwrap()
 }
 
 /// Simulates an experiment and compares the polling results with the trace.
@@ -276,7 +274,6 @@ fn polling_matches_the_trace_with_uncertain_clocks() {
     println!("{HEADING}");
     for mut run in runs {
         let quorum = run.manifest.quorum;
-        assert_eq!(run.cross_check(), [], "{}, W = {quorum}", run.manifest.experiment);
         let label = format!("{}, seed {}, W = {quorum}", run.manifest.experiment, run.manifest.seed);
         assert_eq!(EarlyFollower::all(&run), [], "{label}");
         run.manifest.config.reads = experiment(&run.manifest.experiment.to_string(), run.manifest.seed).reads;
