@@ -146,6 +146,12 @@ pub(crate) struct ReportArgs {
     /// Remove the comparison that `--before` added
     #[arg(long, conflicts_with = "before")]
     pub no_before: bool,
+    /// Change nothing, and check that the data are as saved, the sources as measured, and the report as they give it
+    #[arg(long, conflicts_with_all = ["before", "no_before", "zip", "format"])]
+    pub check: bool,
+    /// Also pack the report with its data, notes and sources into this file, without private settings
+    #[arg(long, value_name = "FILE")]
+    pub zip: Option<PathBuf>,
     #[command(flatten)]
     pub presentation: ReportOptions,
     /// Output format

@@ -5,12 +5,14 @@ mod aside;
 mod before;
 mod check_consistency;
 mod check_history;
+mod check_report;
 mod compare;
 mod completions;
 mod conformance;
 mod doctor;
 mod expectations;
 mod explore;
+mod hand_in;
 mod init;
 mod measure;
 mod nodes;
@@ -37,7 +39,7 @@ use labctl_run::execute::remote;
 use labctl_run::sources::Edited;
 use labctl_run::systems::{program, run_filters};
 
-use crate::cli::{Cli, Command, Paths};
+use crate::cli::{Cli, Command, Paths, ReportArgs};
 use crate::terminal::output::note;
 
 pub use crate::cli::{Exit, definition};
@@ -85,7 +87,7 @@ fn dispatch(mut cli: Cli) -> anyhow::Result<ExitCode> {
     if let Command::Measure(args) = &mut cli.command {
         process_list::hide_password(&mut args.url.0)?;
     }
-    prepare(&cli.paths, !matches!(cli.command, Command::Completions { .. }))?;
+    prepare(&cli.paths, &cli.command)?;
     let exit = match cli.command {
         Command::Init(args) => block_on(init::init(&cli.paths, &args))?,
         Command::Probe(args) => block_on(probe::probe(&cli.paths, &args))?,
@@ -96,6 +98,7 @@ fn dispatch(mut cli: Cli) -> anyhow::Result<ExitCode> {
         Command::CheckConsistency(args) => lab::with(&cli.paths, |lab| check_consistency::run(lab, &args)),
         Command::CheckHistory(args) => check_history::run(&args),
         Command::Staleness(args) => lab::with(&cli.paths, |lab| staleness::staleness(lab, &args)),
+        Command::Report(args) if args.check => lab::with(&cli.paths, |lab| check_report::run(lab, &args)),
         Command::Report(args) => lab::with(&cli.paths, |lab| report::report(lab, &args)),
         Command::Aside(args) => aside::aside(&cli.paths, &args),
         Command::Up(args) => block_on(up::up(&cli.paths, &args))?,
@@ -115,9 +118,9 @@ fn dispatch(mut cli: Cli) -> anyhow::Result<ExitCode> {
     Ok(if output::has_failed() { Exit::Machine.into() } else { exit.into() })
 }
 
-fn prepare(paths: &Paths, uses_files: bool) -> anyhow::Result<()> {
+fn prepare(paths: &Paths, command: &Command) -> anyhow::Result<()> {
     container::become_folder_owner();
-    if uses_files {
+    if !matches!(command, Command::Completions { .. } | Command::Report(ReportArgs { check: true, .. })) {
         for folder in [Path::new("."), &paths.data, &paths.report] {
             container::check_mounted(folder)?;
         }

@@ -5,17 +5,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use labctl_core::config::ExperimentName;
-use labctl_core::data::{DataError, DataFolder, LeftOut, Lock, SavedExperiment};
+use labctl_core::data::{Checksums, DataError, DataFolder, LeftOut, Lock, SavedExperiment};
 use labctl_core::programs::shell_word;
 use labctl_metrics::{ExperimentAnalysis, QuorumChoice};
 use labctl_report::{Answer, Presentation, Rendered, ReportError, Templates};
 
+use super::hand_in::HandIn;
 use super::saved;
 use crate::analysis::analyze;
 use crate::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
-use crate::lab::cover::ChosenCover;
+use crate::lab::cover::{self, ChosenCover};
 use crate::lab::{self, Lab, own_text};
-use crate::terminal::output::{note, say, say_json};
+use crate::terminal::output::{check_output, note, say, say_json};
 use crate::terminal::wrapping::columns;
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
@@ -31,24 +32,39 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     let paths = &lab.paths;
     let presentation = presentation(lab, &args.presentation)?;
     let mut all = saved::select(lab, args.experiment.as_ref())?;
+    let mut hand_in = None;
+    if let Some(archive) = &args.zip {
+        check_output(archive, [&paths.data]).context("--zip")?;
+        hand_in = Some((HandIn::select(lab, &all, &presentation).context("--zip")?, archive));
+    }
     let _lock = lock(paths)?;
     super::before::apply(paths, args, &all)?;
     let mut reports = Vec::new();
     for saved in &mut all {
-        let is_default = saved.folder.path() == paths.data;
-        let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
+        let folder = folder(paths, saved);
         reports.push(write(analysis(saved, lab)?, saved, lab, &folder, presentation.clone(), false)?);
     }
     let files = reports.iter().flat_map(|report| &report.files);
     match args.format {
-        Format::Json => say_json(&files.map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
+        Format::Json => say_json(&files.clone().map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
         Format::Text => say!("{}", reports.iter().map(|report| &*report.summary).collect::<Vec<_>>().join("\n\n")),
     }
     all.iter().try_for_each(SavedExperiment::check_sound)?;
+    if let Some((hand_in, archive)) = hand_in {
+        let records = all.iter().map(|saved| folder(paths, saved).join(Checksums::FILE));
+        let files = files.cloned().chain(records).chain([paths.report.join(cover::FILE)]).collect();
+        hand_in.write(lab, files, archive).context("--zip")?;
+        note!("packed {}", archive.display());
+    }
     if lab::compare(lab, &all).iter().any(|state| state.gaps.lacks_planned_run) {
         return Ok(Exit::Incomplete);
     }
     Ok(reports.iter().filter_map(|report| report.limits).min().unwrap_or(Exit::Success))
+}
+
+/// The directory of an experiment's report.
+pub(super) fn folder(paths: &Paths, saved: &SavedExperiment<'_>) -> PathBuf {
+    if saved.folder.path() == paths.data { paths.report.clone() } else { paths.report.join(saved.name.as_str()) }
 }
 
 /// A report that has been written.
@@ -140,28 +156,41 @@ pub(super) fn analysis(saved: &mut SavedExperiment<'_>, lab: &Lab) -> anyhow::Re
     Ok(analysis)
 }
 
+/// Renders the report that belongs in `folder`, with the author's notes and cover, and writes nothing.
+pub(super) fn render(
+    analysis: ExperimentAnalysis,
+    saved: &SavedExperiment<'_>,
+    lab: &Lab,
+    folder: &Path,
+    mut presentation: Presentation,
+) -> anyhow::Result<(Rendered, ChosenCover)> {
+    let cover = ChosenCover::new(lab, &saved.name, &presentation)?;
+    (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
+    presentation.locate(folder, saved.folder.path());
+    if saved.folder.path() == lab.paths.data {
+        presentation.notes = own_text::read(&lab.paths, &presentation)?;
+    }
+    let rendered = Rendered::new(analysis, &presentation)?;
+    rendered.notes_warnings.iter().for_each(|warning| lab.remark(format!("warning: {warning}")));
+    Ok((rendered, cover))
+}
+
 /// If the command `has_archived` the earlier runs, the notice about them also covers their report.
 pub(super) fn write(
     analysis: ExperimentAnalysis,
     saved: &SavedExperiment<'_>,
     lab: &Lab,
     folder: &Path,
-    mut presentation: Presentation,
+    presentation: Presentation,
     has_archived: bool,
 ) -> anyhow::Result<Written> {
     let paths = &lab.paths;
-    let mut cover = ChosenCover::new(lab, &saved.name, &presentation)?;
-    (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
-    presentation.locate(folder, saved.folder.path());
+    let templates_dir = presentation.templates_dir.clone();
+    let (rendered, mut cover) = render(analysis, saved, lab, folder, presentation)?;
     let is_default = saved.folder.path() == paths.data;
-    if is_default {
-        presentation.notes = own_text::read(paths, &presentation)?;
-    }
-    let rendered = Rendered::new(analysis, &presentation)?;
-    rendered.notes_warnings.iter().for_each(|warning| lab.remark(format!("warning: {warning}")));
     let edited_page = if is_default && !own_text::is_recipe(paths) { own_text::edited_page(folder) } else { None };
     let files = rendered.write(folder)?;
-    if let Some(previous) = cover.replace_templates(&saved.name, presentation.templates_dir.as_deref()) {
+    if let Some(previous) = cover.replace_templates(&saved.name, templates_dir.as_deref()) {
         lab.remark(format!(
             "this report no longer uses `--templates {}`; pass the flag each time",
             shell_word(&previous)
@@ -176,7 +205,7 @@ pub(super) fn write(
         _ => {}
     }
     Ok(Written {
-        summary: summary(&rendered, lab, saved.folder.path(), folder, presentation.author.is_some()),
+        summary: summary(&rendered, lab, saved.folder.path(), folder, cover.author.is_some()),
         files: files.paths().map(Path::to_owned).collect(),
         limits: limits_exit(&rendered.answer),
     })

@@ -16,7 +16,7 @@ use crate::lab::Lab;
 use crate::terminal::output::write_file;
 
 /// The file in the report directory that contains the [`Flags`].
-const FILE: &str = ".cover.json";
+pub(crate) const FILE: &str = ".cover.json";
 
 /// The last `--author`, and the last `--title` and `--templates` of each experiment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

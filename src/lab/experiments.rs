@@ -203,7 +203,7 @@ fn describe_all(config: &Config) {
         let measured = config.measured.iter().filter(|(setting, _)| setting.starts_with(&own));
         // Several links may use the same file.
         measured
-            .map(|(_, description)| description)
+            .map(|(_, (file, description))| format!("{}: {description}", file.display()))
             .collect_btree::<BTreeSet<_>>()
             .iter()
             .for_each(|description| say!("    {description}"));

@@ -68,6 +68,13 @@ impl Lab {
         }
     }
 
+    /// The present files of the user's node that `saved` measured. `None` for any other system, or if they cannot be located.
+    pub(crate) fn sources(&self, saved: &SavedExperiment<'_>) -> Option<Sources> {
+        let run = &saved.runs().next()?.manifest.config;
+        let defined = self.definition(&saved.name, run, &saved.folder);
+        Sources::of_saved(defined.as_ref().map_or(run, |defined| &defined.experiment))
+    }
+
     /// The experiment that `labctl run` would save in `folder`, where it has saved a `run` of that name.
     pub(crate) fn definition(
         &self,

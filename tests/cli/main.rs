@@ -19,6 +19,7 @@ mod exploring;
 #[cfg(target_os = "linux")]
 mod fallback;
 mod faults;
+mod hand_in;
 mod histories;
 #[cfg(target_os = "linux")]
 mod image;

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use labctl::commands::definition;
 use labctl_core::config::{Config, Marking};
-use labctl_core::data::config_sha256;
+use labctl_core::data::{DataFolder, config_sha256};
 use labctl_core::model::sha256;
 use labctl_run::systems::KINDS;
 use serde_json::Value;
@@ -103,6 +103,28 @@ fn data_of_every_release_is_checked_reported_and_compared() {
         }
         assert_eq!(files(&lab.path("data")), before, "{schema}");
     }
+}
+
+#[test]
+fn data_of_every_release_is_unchanged_even_in_another_format() {
+    let lab = Lab::new("");
+    let mut checked = 0;
+    for release in fs::read_dir(released("")).unwrap().map(|entry| entry.unwrap().path()) {
+        for data in
+            ["lab/data", "subs/anna/lab4/data"].map(|name| release.join(name)).iter().filter(|data| data.exists())
+        {
+            let folder = DataFolder::at(lab.path(&checked.to_string()));
+            copy(data, folder.path());
+            assert_eq!(folder.changed_files(), Vec::<PathBuf>::new(), "{data:?}");
+            for (name, bytes) in files(data).iter().filter(|(name, _)| !name.ends_with(".checksums")) {
+                let json = serde_json::from_slice::<Value>(bytes).map(|value| value.to_string().into_bytes());
+                fs::write(folder.path().join(name), json.unwrap_or(["\u{feff}".as_bytes(), bytes].concat())).unwrap();
+            }
+            assert_eq!(folder.changed_files(), Vec::<PathBuf>::new(), "{data:?}");
+            checked += 1;
+        }
+    }
+    assert!(checked >= 20);
 }
 
 #[test]

@@ -218,13 +218,8 @@ impl Rendered {
         self.terminal_summary.text(columns)
     }
 
-    /// Draws the figures and writes all files to `folder`, creating it if necessary.
-    ///
-    /// # Errors
-    /// After an error, the files are those of one report.
-    pub fn write(&self, folder: &Path) -> Result<ReportFiles, ReportError> {
-        let pictures = self.figures.draw()?;
-        let texts = [
+    fn texts(&self) -> [(&'static str, &String); 8] {
+        [
             ("answer.csv", &self.answer.csv),
             ("metrics.csv", &self.metrics),
             ("summary.csv", &self.csv),
@@ -233,7 +228,27 @@ impl Rendered {
             ("details.html", &self.details_html),
             ("report.md", &self.markdown),
             ("report.html", &self.html),
-        ];
+        ]
+    }
+
+    /// Draws the figures, and compares all files with those in `folder`.
+    ///
+    /// # Errors
+    /// If a figure is broken.
+    pub fn compare(&self, folder: &Path) -> Result<files::ReportComparison, ReportError> {
+        let texts = self.texts().into_iter().rev().chain(self.recipe.as_ref().map(|text| (RECIPE, text)));
+        let mut all: Vec<_> = texts.map(|(name, text)| (name, text.clone().into_bytes())).collect();
+        all.extend(self.figures.draw()?);
+        Ok(files::compare(folder, &all))
+    }
+
+    /// Draws the figures and writes all files to `folder`, creating it if necessary.
+    ///
+    /// # Errors
+    /// After an error, the files are those of one report.
+    pub fn write(&self, folder: &Path) -> Result<ReportFiles, ReportError> {
+        let pictures = self.figures.draw()?;
+        let texts = self.texts();
         let recipe = self.recipe.as_ref().map(|text| (RECIPE, text));
         let mut all: Vec<_> = pictures.iter().map(|(name, png)| (*name, png.as_slice())).collect();
         all.extend(recipe.into_iter().chain(texts).map(|(name, text)| (name, text.as_bytes())));

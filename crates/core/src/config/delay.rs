@@ -101,7 +101,7 @@ fn read_quantiles(
             delays_file::read(&content).map_err(|(line, message)| format!("{}:{line}: {message}", name.display()))
         });
     let measured = reported(measured, file.span.clone(), &path, problems)?;
-    problems.measured.insert(path.clone(), format!("{}: {measured}", name.display()));
+    problems.measured.insert(path.clone(), (name.clone(), measured.to_string()));
     let too_few = |_| format!("{}: must have at least two delays", name.display());
     let distribution = measured_distribution(measured.delays, usize::MAX).map_err(too_few);
     reported(distribution, file.span, &path, problems)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::de::{DeserializeOwned, IntoDeserializer};
 use toml::Spanned;
@@ -28,8 +28,8 @@ pub struct Problems<'i> {
     pub(super) read_file: ReadFile<'i>,
     pub(super) found: Vec<Problem>,
     pub(super) warnings: Vec<Warning>,
-    /// A description of each file of measured delays, keyed by the path of the setting that names the file.
-    pub(super) measured: BTreeMap<String, String>,
+    /// The name and a description of each file of measured delays, keyed by the path of the setting that names the file.
+    pub(super) measured: BTreeMap<String, (PathBuf, String)>,
     /// The zones of the experiment that is being read.
     pub(super) zones: Zones,
     /// Paths of settings whose invalid value was replaced by the default.

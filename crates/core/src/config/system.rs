@@ -246,6 +246,13 @@ impl SystemSettings {
         Ok(resolved)
     }
 
+    /// The settings with a stand-in for each variable that is not set. They locate the nodes' files, but cannot start nodes.
+    pub fn with_stand_ins(&self) -> Self {
+        let mut settings = self.clone();
+        let _ = secrets::expand(&mut settings.settings, |name| Ok(self.variable(name).unwrap_or_else(|_| "1".into())));
+        settings
+    }
+
     /// The environment variables that the settings refer to.
     pub fn variables(&self) -> BTreeSet<String> {
         secrets::references(&self.settings)

@@ -35,6 +35,28 @@ pub(crate) fn credentials(label: &str, text: &str) -> Vec<Credential> {
     found
 }
 
+/// The name and value of each credential in one line of a settings file.
+pub fn credentials_in_line(line: &str) -> Vec<(String, &str)> {
+    let mut found = credentials("", line);
+    // Some formats have no separator, as in `requirepass abc`.
+    if let [name, value] = line.split_whitespace().collect::<Vec<_>>()[..]
+        && name.chars().all(char::is_alphabetic)
+        && let Some(start) = line.rfind(value)
+        && is_secret_name(name)
+    {
+        found.push(Credential { name: name.to_owned(), range: start..start + value.len() });
+    }
+    let mut written = Vec::new();
+    for credential in found.into_iter().filter(|credential| !is_ordinary(credential, line)) {
+        let value = line[credential.range].trim_end_matches([',', '}', ']']);
+        // A table, a list and a reference to a variable are no values.
+        if !["", "["].contains(&value) && !value.starts_with(['{', '$']) && !is_switch(value) {
+            written.push((credential.name, value));
+        }
+    }
+    written
+}
+
 /// Masks the credentials in a URL, and everything after `password=` or a similar key.
 ///
 /// The input may be malformed, so the end of a password is uncertain. The mask covers too much rather than too little.

@@ -22,7 +22,7 @@ mod tests;
 
 pub(crate) use command::hidden_arguments;
 pub(crate) use credentials::{Credential, MASK, credentials, is_switch};
-pub use credentials::{is_secret_name, without_passwords};
+pub use credentials::{credentials_in_line, is_secret_name, without_passwords};
 pub(crate) use decoder::Decoder;
 pub use decoder::{NotText, decode, decode_lossy, read_text, text_of, with_line_feeds};
 pub use dockerfile::{Dockerfile, ImageSettings};

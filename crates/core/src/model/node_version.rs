@@ -92,6 +92,14 @@ impl NodeVersion {
         None
     }
 
+    /// The settings files of the `earlier` version, if this version's record cannot tell whether they have changed.
+    pub fn incomparable_files(&self, earlier: &Self) -> Vec<String> {
+        if self.comparable_revisions(earlier).is_some() {
+            return Vec::new();
+        }
+        earlier.revisions.iter().flat_map(|revisions| revisions.files.keys().cloned()).collect()
+    }
+
     fn comparable_revisions<'a>(&'a self, other: &'a Self) -> Option<(&'a Revisions, &'a Revisions)> {
         self.revisions.as_ref().zip(other.revisions.as_ref()).filter(|(ours, theirs)| ours.record == theirs.record)
     }

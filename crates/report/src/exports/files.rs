@@ -9,12 +9,40 @@ use serde_json::Value;
 
 use crate::ReportError;
 use labctl_core::config::ExperimentName;
-use labctl_core::data::{ArchiveRequest, Checksums, Conditions, Manifest};
+use labctl_core::data::{ArchiveRequest, Checksums, Conditions, Manifest, sha256_of_text};
 use labctl_core::input::{MIB, read_file};
+use labctl_core::model::sha256;
 use labctl_core::output::{self, OutputError};
 
 /// labctl writes no larger file.
 const MAX_FILE_BYTES: u64 = 256 * MIB;
+
+const RELEASE: &str = env!("CARGO_PKG_VERSION");
+
+/// How the report in a directory differs from a new one.
+#[derive(Debug, PartialEq, Eq)]
+pub enum ReportComparison {
+    /// The missing files, and those that differ in more than their line endings. Empty if the report is reproduced.
+    Files(Vec<PathBuf>),
+    /// The files differ, but they are as another release may have written them.
+    OtherRelease,
+}
+
+pub(crate) fn compare(folder: &Path, files: &[(&str, Vec<u8>)]) -> ReportComparison {
+    let mut differing = Vec::new();
+    for (name, content) in files {
+        let text: Vec<u8> = content.iter().copied().filter(|byte| *byte != b'\r').collect();
+        if sha256_of_text(&folder.join(name)) != Some(sha256(&text)) {
+            differing.push(folder.join(name));
+        }
+    }
+    let recorded = Checksums::read(folder);
+    if recorded.release.as_deref() == Some(RELEASE) || !differing.iter().any(|file| file.exists()) {
+        return ReportComparison::Files(differing);
+    }
+    let edited: Vec<PathBuf> = recorded.edited(folder).map(|name| folder.join(name)).collect();
+    if edited.is_empty() { ReportComparison::OtherRelease } else { ReportComparison::Files(edited) }
+}
 
 /// Writes files to `folder`, creating it if necessary. No file is replaced until all new files have been written.
 ///
@@ -62,6 +90,7 @@ fn replace(
         archive = Some(request.copy_aside(&previous.edited)?);
     }
     let mut checksums = Checksums::default();
+    checksums.release = Some(RELEASE.to_owned());
     for (name, content) in files {
         checksums.add(name, content);
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::read_text;
@@ -61,6 +61,11 @@ impl Templates {
         templates.layout(HTML)?;
         templates.layout(MARKDOWN)?;
         Ok(templates)
+    }
+
+    /// The files in `dir` from which these templates were loaded.
+    pub fn files(&self, dir: &Path) -> Vec<PathBuf> {
+        self.0.keys().map(|name| dir.join(name)).filter(|file| file.is_file()).collect()
     }
 
     /// The files in `dir` that look like templates but have no effect, probably because they are misnamed.

@@ -134,6 +134,13 @@ impl Notes {
         })
     }
 
+    /// The notes' own file and their images. A path that is not that of an image is omitted.
+    pub fn files(&self) -> Vec<PathBuf> {
+        let mut project = self.project.with_figures(BTreeMap::new());
+        let images = self.project.images.iter().filter(|path| project.image(path).is_ok());
+        images.map(|path| self.path.with_file_name("").join(path)).chain([self.path.clone()]).collect()
+    }
+
     /// Adds the author's sections to `document`, and reserves a place for each text.
     pub(crate) fn place(&self, document: &mut Document) -> PlacedNotes {
         PlacedNotes::new(&self.passages, &self.marker, document)

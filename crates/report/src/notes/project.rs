@@ -116,7 +116,7 @@ impl Project {
     /// [`ErrorKind::InvalidData`] means that a size limit is exceeded.
     pub(super) fn image(&mut self, path: &Path) -> io::Result<ImageFile> {
         self.images.insert(path.to_owned());
-        let (path, bytes, url) = match self.figures.get(path) {
+        let (path, mut bytes, url) = match self.figures.get(path) {
             Some(Some(png)) => {
                 (path.to_owned(), png.clone(), escape::url(Path::new(path.file_name().unwrap_or_default())))
             }
@@ -133,6 +133,10 @@ impl Project {
             return Err(io::Error::new(ErrorKind::InvalidData, message));
         }
         let format = format(&path, &bytes).ok_or_else(|| io::Error::other("it is not a PNG, JPEG, GIF or SVG file"))?;
+        if format == "svg+xml" && str::from_utf8(&bytes).is_ok() {
+            // Git may convert the line endings, which must not change the report.
+            bytes.retain(|byte| *byte != b'\r');
+        }
         let data_url = format!("data:image/{format};base64,{}", BASE64_STANDARD.encode(bytes));
         Ok(ImageFile { data_url, url })
     }

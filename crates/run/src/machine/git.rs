@@ -23,7 +23,19 @@ pub fn commit_of(folder: &Path) -> Option<String> {
     within_limit(folder, query_commit)
 }
 
-fn within_limit<T: Send + 'static>(folder: &Path, query: fn(&Path) -> Option<T>) -> Option<T> {
+/// Whether Git ignores a file, which need not exist. The rules of a repository that ignores all of `folder` do not count.
+pub(crate) fn is_ignored(folder: &Path, file: &str) -> bool {
+    let [file, all] = [file, "."].map(|name| {
+        let name = name.to_owned();
+        within_limit(folder, move |folder| run_git(folder, &["check-ignore", "--no-index", "--", &name])).is_some()
+    });
+    file && !all
+}
+
+fn within_limit<T: Send + 'static>(
+    folder: &Path,
+    query: impl FnOnce(&Path) -> Option<T> + Send + 'static,
+) -> Option<T> {
     let folder = folder.canonicalize().ok()?;
     let (sender, found) = mpsc::channel();
     // If git hangs, the thread is abandoned.

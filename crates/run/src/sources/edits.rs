@@ -34,7 +34,7 @@ pub(crate) enum Phase {
 /// A project's files, and what a command has observed of them since it began.
 #[derive(Debug, Default)]
 pub(super) struct WatchedFiles {
-    search: Search,
+    pub(super) search: Search,
     /// The files as they were before any node started.
     pub(super) first: Selection,
     latest: Selection,

@@ -67,9 +67,12 @@ pub(super) fn name_of(path: &Path) -> &str {
 }
 
 pub(super) fn is_source(name: &str) -> bool {
-    let is_compose = name.to_lowercase().contains("compose") && matches!(extension(name).as_str(), "yml" | "yaml");
     let is_code = is_build_file(name) || EXTENSIONS.contains(&extension(name).as_str());
-    !name.starts_with('.') && (is_compose || is_code)
+    !name.starts_with('.') && (is_compose_file(name) || is_code)
+}
+
+pub(super) fn is_compose_file(name: &str) -> bool {
+    name.to_lowercase().contains("compose") && matches!(extension(name).as_str(), "yml" | "yaml")
 }
 
 pub(super) fn is_dockerfile(name: &str) -> bool {

@@ -3,9 +3,12 @@
 //! A command reads the project's files once, before any node starts, and all of its results carry that version. `search`
 //! selects the files. `edits` keeps the version true, by stopping the command before an edit can reach new nodes. `record`
 //! keeps the hashes that must not be published; [`NodeVersion`] explains how saved data do without them.
+//! `hand_in` compares and lists the files for a report, and `private` finds those that must not be handed in.
 
 mod edits;
+mod hand_in;
 mod kinds;
+mod private;
 mod record;
 mod search;
 #[cfg(test)]
@@ -24,9 +27,11 @@ use labctl_systems::System;
 pub use self::edits::Edited;
 pub(crate) use self::edits::Phase;
 use self::edits::WatchedFiles;
+pub use self::hand_in::SourceComparison;
+pub use self::private::Privacy;
 use self::record::Record;
-pub use self::search::find_source;
 use self::search::{Search, inputs_of};
+pub use self::search::{find_source, project_directory};
 
 /// Numbers the rules that select a submission's files. Increase it whenever they change.
 pub const SELECTION: u32 = 2;

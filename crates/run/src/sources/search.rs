@@ -28,7 +28,7 @@ pub(super) struct Search {
     /// The Compose files and Dockerfiles.
     recipes: BTreeSet<PathBuf>,
     /// The files that are settings whatever their names, because Compose or labctl reads them.
-    variables: BTreeSet<PathBuf>,
+    pub(super) variables: BTreeSet<PathBuf>,
     mounts: BTreeSet<PathBuf>,
     /// The files and directories in which files are selected by kind.
     roots: BTreeSet<PathBuf>,
@@ -84,7 +84,7 @@ pub fn find_source(folder: &Path) -> Option<PathBuf> {
 }
 
 /// The Git repository that contains `folder`, or else `folder`. A home directory is no project, even if it is a repository.
-fn project_directory(folder: &Path) -> &Path {
+pub fn project_directory(folder: &Path) -> &Path {
     let home = env::home_dir().and_then(|home| resolve(&home));
     let mut parents = folder.ancestors().take_while(|parent| Some(*parent) != home.as_deref());
     parents.find(|parent| parent.join(".git").exists()).unwrap_or(folder)

@@ -203,3 +203,33 @@ fn a_run_covers_the_build_contexts_and_the_projects_own_mounts() {
     let files = read(&deploy, inputs).files();
     assert_eq!(files, ["../app/node.py", "../lib/store.py", "compose.yml"]);
 }
+
+#[test]
+#[ignore = "needs git"]
+fn a_copy_may_lack_only_settings_and_the_sources_that_git_ignores() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = resolve(folder.path()).unwrap();
+    for name in ["app/node.py", "deploy/.env", "deploy/compose.yml", "deploy/scratch.py"] {
+        write(&root, name, "a\n");
+    }
+    let deploy = root.join("deploy");
+    let contexts = [root.join("app"), deploy.clone()].into();
+    let measured = read(&deploy, ProjectInputs { contexts, ..ProjectInputs::default() }).version();
+    let compare = || {
+        let mut comparison = SourceComparison::default();
+        local(&deploy).compare(&measured, &mut comparison);
+        [comparison.changed, comparison.skipped].map(|names| file_list(&names))
+    };
+    write(&root, "app/node.py", "a\r\n");
+    fs::remove_file(deploy.join(".env")).unwrap();
+    assert_eq!(compare(), ["", "`.env`"]);
+    fs::remove_file(deploy.join("scratch.py")).unwrap();
+    write(&root, "app/node.py", "b\n");
+    assert_eq!(compare(), ["`../app/node.py`, `scratch.py`", "`.env`"]);
+
+    assert!(std::process::Command::new("git").args(["init", "-q"]).current_dir(&root).status().unwrap().success());
+    write(&root, ".gitignore", "scratch.py\nnode.py\n");
+    assert_eq!(compare(), ["`../app/node.py`", "`.env`, `scratch.py`"]);
+    write(&root, ".gitignore", "deploy/\n");
+    assert_eq!(compare(), ["`../app/node.py`, `scratch.py`", "`.env`"]);
+}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::mem;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::de::IgnoredAny;
 use toml::Spanned;
@@ -45,8 +45,8 @@ pub struct Config {
     pub cover: Cover,
     /// Settings that are valid but probably unintended, in file order.
     pub warnings: Vec<Warning>,
-    /// A description of each file of measured delays, keyed by the path of the setting that names the file.
-    pub measured: BTreeMap<String, String>,
+    /// The name and a description of each file of measured delays, keyed by the path of the setting that names the file.
+    pub measured: BTreeMap<String, (PathBuf, String)>,
 }
 
 impl Config {

@@ -1,0 +1,73 @@
+//! Compares a project with the version that was measured, and lists its files. The project may be a copy, on a machine
+//! without Compose, the private record or the user's variables.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use labctl_core::config::Experiment;
+use labctl_core::data::sha256_of_text;
+use labctl_core::model::NodeVersion;
+use labctl_core::paths::normalize;
+use labctl_systems::system_of;
+
+use super::Sources;
+use super::edits::WatchedFiles;
+use super::kinds::{is_source, name_of};
+use super::private::{Privacy, classify};
+use super::search::Selection;
+use crate::machine::is_ignored;
+
+/// How a project differs from the versions that were measured.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct SourceComparison {
+    /// The edited and the missing files, and the changed values.
+    pub changed: BTreeSet<String>,
+    /// The files that cannot be compared in a copy: the settings, and the missing sources that Git ignores.
+    pub skipped: BTreeSet<String>,
+}
+
+impl Sources {
+    /// Reads the node of an experiment that will not run. Returns `None` unless labctl would start a user's own HTTP node.
+    pub fn of_saved(experiment: &Experiment) -> Option<Self> {
+        let mut located = experiment.clone();
+        located.system.settings = experiment.system.settings.with_stand_ins();
+        let sources = Self::of_experiment(system_of(&located).ok()?.as_ref(), experiment, true);
+        sources.0.files.is_some().then_some(sources)
+    }
+
+    /// Adds the differences from the `measured` version to `comparison`.
+    pub fn compare(&self, measured: &NodeVersion, comparison: &mut SourceComparison) {
+        let mut present = self.version();
+        let Some(files) = self.watched() else { return };
+        present.fingerprint = Some(with_measured_sources(&files, measured).fingerprint(&files.outputs));
+        let edits = present.edits_since(measured);
+        for name in present.changes_since(measured) {
+            let is_skipped = !edits.contains(&name) && is_ignored(&files.search.base, &name);
+            if is_skipped { &mut comparison.skipped } else { &mut comparison.changed }.insert(name);
+        }
+        comparison.skipped.extend(present.incomparable_files(measured));
+    }
+
+    /// The absolute path of each source and settings file, and the reason if it is private.
+    pub fn inventory(&self, measured: &NodeVersion) -> BTreeMap<PathBuf, Option<Privacy>> {
+        let Some(files) = self.watched() else { return BTreeMap::new() };
+        let Selection { sources, settings, .. } = with_measured_sources(&files, measured);
+        let [sources, settings] = [sources, settings]
+            .map(|names| names.keys().filter_map(|name| normalize(&files.search.base.join(name))).collect());
+        classify(&sources, &settings, &files.search.variables)
+    }
+}
+
+/// Without Compose or an `env_file`, the search misses the build contexts outside the Compose file's directory.
+fn with_measured_sources(files: &WatchedFiles, measured: &NodeVersion) -> Selection {
+    let mut selection = files.first.clone();
+    for name in measured.fingerprint.iter().flat_map(|fingerprint| fingerprint.files()) {
+        if !selection.sources.contains_key(&name)
+            && (is_source(name_of(Path::new(&name))) || measured.revisions.is_some())
+            && let Some(sum) = sha256_of_text(&files.search.base.join(&name))
+        {
+            selection.sources.insert(name, sum);
+        }
+    }
+    selection
+}
