@@ -3,14 +3,15 @@
 //! The archive has only files that labctl can name a reason for, so an unknown file is never published.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::env;
 use std::fs::File;
 use std::io::{self, Cursor};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
-use labctl_core::data::{DataFolder, SavedExperiment};
-use labctl_core::input::{credentials_in_line, text_of};
+use labctl_core::data::{DataFolder, Manifest, SavedExperiment};
+use labctl_core::input::{credentials_in_line, is_secret_name, text_of};
 use labctl_core::paths::{normalize, relative_path, resolve};
 use labctl_report::Presentation;
 use labctl_run::sources::{Privacy, SourceComparison, project_directory};
@@ -78,11 +79,14 @@ impl HandIn {
             "the node has changed since it was measured ({}); undo the change, or measure it again",
             list(&comparison.changed)
         );
-        for (file, privacy) in sources.inventory(first.node_version()) {
+        let names = lab.file.iter().flat_map(|config| config.systems.values()).flat_map(|own| own.settings.variables());
+        let credentials = Vec::from_iter(names.filter(|name| is_secret_name(name)).flat_map(env::var));
+        for (file, privacy) in sources.inventory(first.node_version(), &credentials) {
             match privacy {
                 None => self.add([file]),
                 Some(Privacy::Variables) => self.omit("files of variables or secrets", file),
                 Some(Privacy::Credential) => self.omit("settings with a credential", file),
+                Some(Privacy::Output) => self.omit("files that the nodes write", file),
             }
         }
         Ok(())
@@ -168,10 +172,20 @@ fn refuse_credentials(lab: &Lab) -> anyhow::Result<()> {
     }
     for (_, folder) in DataFolder::experiments(&lab.paths.data)? {
         ensure!(
-            folder.manifests().iter().all(|run| run.config.system.settings.written_variables().is_empty()),
-            "an earlier release of labctl saved a credential in {}; repeat the measurement",
+            !folder.manifests().iter().any(may_hold_credential),
+            "an earlier release of labctl may have saved a credential in {}; repeat the measurement",
             folder.path().display()
         );
     }
+    if lab.file.iter().flat_map(|config| config.systems.values()).any(|system| system.settings.masked().has_masks()) {
+        lab.remark(format!("{file} is packed with the values that the report masks; write `{{env:NAME}}` to hide one"));
+    }
     Ok(())
+}
+
+/// Before 0.6, the output of a user's own node was saved without masks.
+fn may_hold_credential(run: &Manifest) -> bool {
+    let system = &run.config.system;
+    let release: Vec<u32> = run.labctl_version.split('.').map_while(|part| part.parse().ok()).collect();
+    !system.settings.written_variables().is_empty() || system.is_users_own() && release < vec![0, 6]
 }

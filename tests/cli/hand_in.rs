@@ -29,7 +29,7 @@ fn measured_project() -> Lab {
         program::labctl_in_toml()
     ));
     for (name, text) in [
-        ("node.sh", "#!/bin/sh\nexec \"$1\" node\n"),
+        ("node.sh", "#!/bin/sh\n# Pack it as lab.zip\necho \"T = '$API_TOKEN'\" >generated.py\nexec \"$1\" node\n"),
         (".env", "DB_PASSWORD=hunter2\n"),
         ("config.json", "{\"token\": \"hunter2\"}\n"),
         ("uv.lock", "version = 1\n"),
@@ -52,7 +52,8 @@ fn an_archive_has_no_secrets_and_its_copy_passes_until_a_file_changes() {
     fs::write(lab.path("data/W1/mine.txt"), "hunter2").unwrap();
     let ended = lab.run(&["report", "--zip", "lab.zip", "--author", "Ana"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    for omitted in ["secrets: .env\n", "credential: config.json\n", "project: outside.toml\n"] {
+    for omitted in ["secrets: .env\n", "credential: config.json\n", "project: outside.toml\n", "write: generated.py\n"]
+    {
         assert!(ended.stderr.contains(omitted), "{ended:?}");
     }
     let copy = Lab::new("");
@@ -62,6 +63,7 @@ fn an_archive_has_no_secrets_and_its_copy_passes_until_a_file_changes() {
     for (name, bytes) in files(&copy.path("")) {
         assert!(!String::from_utf8_lossy(&bytes).contains("hunter2"), "{name:?}");
     }
+    lab.ok(&["report", "--zip", "lab.zip"]);
     copy.ok(&["report", "--zip", "again.zip"]);
     assert!(fs::read(copy.path("again.zip")).unwrap() == fs::read(lab.path("lab.zip")).unwrap());
 

@@ -48,13 +48,20 @@ impl Sources {
         comparison.skipped.extend(present.incomparable_files(measured));
     }
 
-    /// The absolute path of each source and settings file, and the reason if it is private.
-    pub fn inventory(&self, measured: &NodeVersion) -> BTreeMap<PathBuf, Option<Privacy>> {
+    /// The absolute path of each source and settings file, and the reason if it is private. `credentials` are the values
+    /// that the nodes get from the user's environment.
+    pub fn inventory(&self, measured: &NodeVersion, credentials: &[String]) -> BTreeMap<PathBuf, Option<Privacy>> {
         let Some(files) = self.watched() else { return BTreeMap::new() };
         let Selection { sources, settings, .. } = with_measured_sources(&files, measured);
-        let [sources, settings] = [sources, settings]
-            .map(|names| names.keys().filter_map(|name| normalize(&files.search.base.join(name))).collect());
-        classify(&sources, &settings, &files.search.variables)
+        let path = |name: &String| normalize(&files.search.base.join(name));
+        let is_output = |name: &&String| {
+            files.outputs.contains(*name) || measured.fingerprint.as_ref().is_some_and(|saved| saved.is_output(name))
+        };
+        let outputs: Vec<_> = sources.keys().chain(settings.keys()).filter(is_output).filter_map(path).collect();
+        let [sources, settings] = [sources, settings].map(|names| names.keys().filter_map(path).collect());
+        let mut inventory = classify(&sources, &settings, &files.search.variables, credentials);
+        inventory.extend(outputs.into_iter().map(|file| (file, Some(Privacy::Output))));
+        inventory
     }
 }
 

@@ -29,7 +29,7 @@ const BUILD_FILES: &[&str] = &[
 /// The extensions of notes, images, logs and backups. Such a file may be named after a Dockerfile.
 const DOCUMENTS: &[&str] = &["bak", "gif", "jpeg", "jpg", "log", "md", "orig", "pdf", "png", "svg", "txt", "webp"];
 /// The extensions of other files that programs write.
-const OUTPUTS: &[&str] = &["csv", "db", "html", "jsonl", "pid", "sqlite"];
+const OUTPUTS: &[&str] = &["csv", "db", "html", "jsonl", "pid", "sqlite", "zip"];
 /// Directories of build output if they are beside a build file. Elsewhere, they may be packages of the project.
 const BUILT: &[&str] = &["build", "dist", "obj"];
 

@@ -20,13 +20,17 @@ pub enum Privacy {
     Variables,
     /// A settings file that contains a credential, or that is too large to search.
     Credential,
+    /// A file that the nodes write, possibly with the values of their variables.
+    Output,
 }
 
 /// Classifies a project's `sources` and `settings`. `variables` are those that Compose has resolved. All paths are absolute.
+/// `credentials` are the values that the nodes get from the user's environment.
 pub(super) fn classify(
     sources: &BTreeSet<PathBuf>,
     settings: &BTreeSet<PathBuf>,
     variables: &BTreeSet<PathBuf>,
+    credentials: &[String],
 ) -> BTreeMap<PathBuf, Option<Privacy>> {
     let mut variables = variables.clone();
     // A project that runs as local processes may have Compose files too.
@@ -36,7 +40,9 @@ pub(super) fn classify(
     variables.extend(settings.iter().filter(|file| is_env_file(file)).cloned());
     // A link must not publish a file under another name.
     let variables = BTreeSet::from_iter(variables.iter().filter_map(|file| resolve(file)));
-    let known: Vec<String> = variables.iter().flat_map(|file| distinct_credentials(file)).collect();
+    let mut known = credentials.to_vec();
+    known.extend(variables.iter().flat_map(|file| credentials_in(file)));
+    known.retain(|value| value.len() >= MIN_DISTINCT_CHARS && !value.chars().all(char::is_lowercase));
     let mut files = BTreeMap::new();
     for file in sources | settings {
         let privacy = if resolve(&file).is_none_or(|target| variables.contains(&target) || is_env_file(&target)) {
@@ -56,11 +62,12 @@ fn is_env_file(file: &Path) -> bool {
     name.ends_with(".env") || name.starts_with(".env.") && !name.ends_with(".example")
 }
 
-fn distinct_credentials(file: &Path) -> Vec<String> {
+fn credentials_in(file: &Path) -> Vec<String> {
     let text = text_of(file);
-    let values = text.lines().flat_map(credentials_in_line).map(|(_, value)| value);
-    let values = values.filter(|value| value.len() >= MIN_DISTINCT_CHARS && !value.chars().all(char::is_lowercase));
-    values.map(str::to_owned).collect()
+    let named = text.lines().flat_map(credentials_in_line).map(|(_, value)| value);
+    // A file of `secrets` usually holds only the value, in which `=` can be the padding of Base64.
+    let bare = Some(text.trim()).filter(|text| !text.trim_end_matches('=').contains(['=', '\n']));
+    named.chain(bare).map(str::to_owned).collect()
 }
 
 fn has_credential(file: &Path, known: &[String]) -> bool {
@@ -96,7 +103,7 @@ mod tests {
             (".env.local", "A=1", variables.clone()),
             ("prod.env", "A=1", variables.clone()),
             ("a.vars", "A=1", variables.clone()),
-            ("db.txt", "abc", variables.clone()),
+            ("db.txt", "Xy-123456\n", variables.clone()),
             ("link.ini", "", variables),
             (".env.example", "DB_PASSWORD=\nW=3", None),
             ("a.json", r#"{"auth": false, "key": "k", "credentials": {"password": "${PW}"}, "db": "postgres"}"#, None),
@@ -108,6 +115,8 @@ mod tests {
             ("e.conf", "requirepass abc", credential.clone()),
             ("f.toml", "dsn = 'me/hunter-2'", credential.clone()),
             ("g.pem", "-----BEGIN RSA PRIVATE KEY-----", credential.clone()),
+            ("init.sql", "CREATE USER app IDENTIFIED BY 'Xy-123456'", credential.clone()),
+            ("settings.xml", "<a>from-the-environment</a>", credential.clone()),
             ("token.txt", "abc", credential),
         ];
         let folder = tempfile::tempdir().unwrap();
@@ -118,7 +127,7 @@ mod tests {
         std::os::unix::fs::symlink(".env", folder.path().join("link.ini")).unwrap();
         let paths = cases.clone().map(|(name, ..)| folder.path().join(name));
         let [sources, settings] = [&paths[..2], &paths[2..]].map(|paths| paths.iter().cloned().collect());
-        let files = classify(&sources, &settings, &BTreeSet::new());
+        let files = classify(&sources, &settings, &BTreeSet::new(), &["from-the-environment".to_owned()]);
         for (name, _, expected) in cases {
             assert_eq!(files[&folder.path().join(name)], expected, "{name}");
         }
