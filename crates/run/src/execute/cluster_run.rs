@@ -22,7 +22,9 @@ use crate::sources::Edited;
 use crate::start::{self, StartAttempts};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
-use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
+use labctl_core::data::{
+    BackendFacts, FaultRow, Manifest, RunData, SCHEMA, Snapshot, WriteOutcome, command_line, config_sha256,
+};
 use labctl_core::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use labctl_systems::{System, limits};
 use labctl_text::without_controls;
@@ -143,9 +145,8 @@ impl ClusterRun<'_> {
 
     /// Nodes can share a store that labctl cannot see, such as a database server, and the next cluster may empty it.
     fn check_isolation(&self, recorded: &RunRecord) -> Result<(), DataReplaced> {
-        let [before, after] = [&recorded.at_last_ack, &recorded.settled]
-            .map(|dumps| dumps.values().map(|dump| dump.store.len()).sum::<usize>());
-        if recorded.has_met_another_run || after < before && self.experiment.faults.is_empty() {
+        let has_shrunk = has_shrunk(&recorded.at_last_ack, &recorded.settled);
+        if recorded.has_met_another_run || has_shrunk && self.experiment.faults.is_empty() {
             self.prior.formation.record_sharing();
             return Err(DataReplaced);
         }
@@ -229,6 +230,11 @@ impl Scheduled for ClusterRun<'_> {
     fn must_yield(&self) -> bool {
         self.turn.must_yield()
     }
+}
+
+/// Whether a node has fewer entries than before. A total would hide that behind the late writes that other nodes receive.
+fn has_shrunk(before: &Snapshot, after: &Snapshot) -> bool {
+    before.iter().any(|(node, dump)| after.get(node).map_or(0, |later| later.store.len()) < dump.store.len())
 }
 
 /// Actions that undo the run's permanent faults.
@@ -326,7 +332,24 @@ fn add_notes(logs: &mut BTreeMap<String, Vec<u8>>, notes: BTreeMap<String, Strin
 
 #[cfg(test)]
 mod tests {
+    use labctl_core::model::{NodeId, Role, StoreDump};
+
     use super::*;
+
+    #[test]
+    fn late_writes_on_a_follower_do_not_hide_an_emptied_leader() {
+        let snapshot = |sizes: [usize; 2]| -> Snapshot {
+            let dumps = sizes.map(|size| StoreDump {
+                node: String::new(),
+                role: Role::Follower,
+                store: (0..size).map(|key| (key.to_string().into(), "v".into())).collect(),
+                versions: BTreeMap::new(),
+            });
+            [NodeId::Leader, NodeId::Follower(0)].into_iter().zip(dumps).collect()
+        };
+        assert!(has_shrunk(&snapshot([3, 0]), &snapshot([0, 3])));
+        assert!(!has_shrunk(&snapshot([3, 0]), &snapshot([3, 3])));
+    }
 
     #[test]
     fn diagnostics_never_replace_a_log() {
