@@ -71,7 +71,7 @@ fn a_lab_in_a_subdirectory_is_used_unless_there_are_several() {
 #[test]
 fn a_project_that_is_not_recognized_is_named_instead_of_graded() {
     let lab = repository("");
-    for services in ["master: {build: .}, secondary1: {build: .}", "web: {build: .}"] {
+    for services in ["master: {image: a}, secondary1: {image: a}", "web: {build: .}"] {
         fs::write(lab.path("compose.yaml"), format!("services: {{{services}}}")).unwrap();
         let refused = lab.run(&["conformance", "--only", "read-after-write", "--backend", "process"]);
         let is_named = ["not recognized as a lab", "compose.yaml"].iter().all(|text| refused.stderr.contains(text));
@@ -241,4 +241,41 @@ fn probe_rejects_mappings_that_would_cost_a_node_points() {
             assert!(problems.iter().any(|problem| problem.as_str().unwrap().starts_with(start)), "{problems:?}");
         }
     }
+}
+
+/// A log with two followers, whose modes are those of `log_node.py`.
+fn log(mode: &str) -> Lab {
+    let lab = repository("");
+    fs::write(lab.path("node.py"), include_str!("log_node.py")).unwrap();
+    fs::write(lab.path("lab.py"), include_str!("../../examples/shapes/lab.py").replace("127.0.0.1", "0.0.0.0"))
+        .unwrap();
+    let compose = format!(
+        "x-node: &node {{image: {BASE}, init: true, command: [python3, node.py, '80', '{mode}'], expose: [80],
+  working_dir: /app, volumes: ['.:/app']}}
+services:
+  master: {{<<: *node, image: log-master, build: ., environment: ['FOLLOWERS=http://secondary1:80,http://secondary2:80']}}
+  secondary1: {{<<: *node, environment: [ROLE=follower]}}
+  secondary2: {{<<: *node, environment: [ROLE=follower]}}"
+    );
+    fs::write(lab.path("compose.yaml"), compose).unwrap();
+    fs::write(lab.path("Dockerfile"), format!("FROM {BASE}\n")).unwrap();
+    lab
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn a_log_is_graded_only_if_its_w_is_seen_to_take_effect() {
+    build_base_image();
+    std::thread::scope(|scope| {
+        for (mode, code, expected) in [
+            ("counts-itself,verbose", 0, "W in each write, counting the leader;"),
+            ("sound", 0, "W in each write;"),
+            ("ignores-w", 2, "cannot find a field of the write that sets how many followers"),
+        ] {
+            scope.spawn(move || {
+                let ended = log(mode).run(&["conformance", "--only", "read-after-write"]);
+                assert!(ended.code == Some(code) && ended.stderr.contains(expected), "{mode}: {ended:?}");
+            });
+        }
+    });
 }

@@ -14,6 +14,9 @@ gap-status    A follower responds with status 503 while it has a gap.
 keeps-file    A node starts with the messages that the leader of an earlier cluster wrote to a file.
 resends       The leader sends all messages with each one.
 lazy          The leader replicates nothing at W = 0.
+counts-itself The leader is one of the W nodes.
+ignores-w     The leader waits for no follower.
+verbose       The leader lists objects instead of texts.
 """
 
 import itertools
@@ -94,6 +97,7 @@ def visible():
 
 
 def write(message, quorum):
+    quorum = 0 if "ignores-w" in MODES else quorum - ("counts-itself" in MODES)
     if "waking" in MODES and time.monotonic() < STARTED + 2:
         return 503
     has_quorum = append(message, min(quorum, len(FOLLOWERS)) if "capped" in MODES else quorum)
@@ -107,7 +111,8 @@ def answer(request):
     if request.method == "GET":
         with changed:
             has_gap = len(visible()) < len(messages)
-            return (503 if has_gap and "gap-status" in MODES else 200), visible()
+            shown = [{"text": text} for text in visible()] if lab.LEADER and "verbose" in MODES else visible()
+            return (503 if has_gap and "gap-status" in MODES else 200), shown
     if lab.LEADER:
         return write(request.body["message"], int(request.body["w"])), {}
     if "queues" in MODES:

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::{Context, ensure};
-use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Marking, Network, SystemConfig};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Marking, SystemConfig};
 use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, uniform_ms};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{Leftover, find_lab};
@@ -14,7 +14,7 @@ use labctl_run::systems::system_of;
 
 use crate::finding::{Finding, START_REQUEST};
 use crate::mapping::{Mapping, counts_leader, setting};
-use crate::rules::delay::uniform_range_ms;
+use crate::rules::delay::{has_free_delay, uniform_range_ms};
 
 /// Replaces the upper bound of a uniform delay. It is long enough to reorder writes, and keeps the checks quick.
 const SHORT_DELAY_MS: u32 = 200;
@@ -153,7 +153,7 @@ impl Assignment<'_> {
         Ok(Candidate {
             label: self.label.to_owned(),
             command: self.command(folder, mapping).to_string(),
-            long_delay: shorten_delay(&mut experiment.network)?,
+            long_delay: shorten_delay(&mut experiment)?,
             marking: self.config.marking.clone(),
             ..Candidate::new(self.name.clone(), experiment)
         })
@@ -240,7 +240,11 @@ impl Assignment<'_> {
 }
 
 /// Shortens a uniform delay range. Returns the range for the checks that need long delays, if it is longer.
-pub(crate) fn shorten_delay(network: &mut Network) -> anyhow::Result<Option<Distribution>> {
+pub(crate) fn shorten_delay(experiment: &mut Experiment) -> anyhow::Result<Option<Distribution>> {
+    if has_free_delay(experiment) {
+        return Ok(None);
+    }
+    let network = &mut experiment.network;
     let Some((_, max_ms)) = uniform_range_ms(network) else { return Ok(None) };
     network.delay = uniform_ms(0, SHORT_DELAY_MS).map_err(anyhow::Error::msg)?;
     // A correct node must cope with this delay, so it stays within the assignment's range and well below the timeout.
@@ -307,9 +311,10 @@ mod tests {
     #[test]
     fn long_delays_stay_within_the_assignment() {
         for (max_ms, expected) in [(5, None), (200, None), (1_000, Some((0, 1_000))), (60_000, Some((0, 1_000)))] {
-            let mut network = Network { delay: uniform_ms(1, max_ms).unwrap(), ..Network::default() };
-            assert_eq!(shorten_delay(&mut network).unwrap().as_ref().and_then(as_uniform_ms), expected);
-            assert_eq!(as_uniform_ms(&network.delay), Some((0, 200)));
+            let mut experiment = Experiment::default();
+            experiment.network.delay = uniform_ms(1, max_ms).unwrap();
+            assert_eq!(shorten_delay(&mut experiment).unwrap().as_ref().and_then(as_uniform_ms), expected);
+            assert_eq!(as_uniform_ms(&experiment.network.delay), Some((0, 200)));
         }
     }
 

@@ -8,6 +8,7 @@ use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
 use labctl_run::discovery::{DiscoveryError, GuessedPort, Hints, Purpose, SAVE_ADVICE, Scope, discover, find_lab};
+use labctl_run::mapping::Delays;
 use labctl_run::start::StartTimeout;
 use tokio_util::sync::CancellationToken;
 
@@ -56,7 +57,8 @@ impl Assignment<'_> {
         Ok(())
     }
 
-    /// Discovers the mapping. The delays, timeouts and checks remain those of the assignment.
+    /// Discovers the mapping. The checks remain those of the assignment, and so do the delays and timeouts, unless a log has
+    /// delays of its own.
     pub(crate) async fn discover(
         &self,
         lab: Lab<'_>,
@@ -85,11 +87,15 @@ impl Assignment<'_> {
             notify(SAVE_ADVICE);
         }
         let Experiment { system, followers, quorums, backend, .. } = found.experiment().clone();
-        if followers != self.experiment.followers {
+        let is_log = found.description.is_log();
+        if followers != self.experiment.followers && !is_log {
             let expected = self.experiment.followers;
             candidate.notes.push(format!("the number of followers is {followers} instead of {expected}"));
         }
         candidate.experiment = Experiment { system, followers, quorums, backend, ..candidate.experiment };
+        if is_log && found.description.delays == Delays::Fixed {
+            (candidate.experiment.network, candidate.long_delay) = (found.experiment().network.clone(), None);
+        }
         candidate.formation = found.formation();
         Ok(Candidate { discovered: found.summary, leftover: Mutex::new(Some(leftover)), ..candidate })
     }

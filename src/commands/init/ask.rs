@@ -64,6 +64,8 @@ pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Res
         paths,
         quorum,
         counts_leader,
+        accepts_zero: false,
+        variables: Vec::new(),
         delays,
         bounds_ms: (shortest, longest),
         concurrency: concurrency_for(longest),

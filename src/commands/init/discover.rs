@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
 use labctl_clusters::default_compose_file;
-use labctl_run::discovery::{Hints, locate};
+use labctl_run::discovery::{Hints, STORE_ENTRIES, locate};
 use labctl_run::mapping::{Description, Dump, RequestText, Start, concurrency_for};
 
 use super::ask::{delay_unit, delay_variables};
@@ -87,7 +87,7 @@ fn hints(args: &Init) -> anyhow::Result<Hints> {
                 given.is_some() || args.entries.is_none(),
                 "--entries needs the request that it applies to; add --dump"
             );
-            let entries = args.entries.clone().unwrap_or_else(|| "to_entries[]".to_owned());
+            let entries = args.entries.clone().unwrap_or_else(|| STORE_ENTRIES.to_owned());
             request("--dump", given)?.map(|request| Dump::Request(request, entries))
         }
     };
@@ -101,6 +101,7 @@ fn hints(args: &Init) -> anyhow::Result<Hints> {
         counts_leader: args.counts_leader,
         delay_variables: delay_variables.map_err(|why| anyhow!("--delay-variables: {why}"))?,
         delay_unit: args.delay_unit.map(delay_unit),
+        declares_delays: args.max_delay_ms.is_some(),
         write: request("--write", args.write.as_deref())?,
         status: args.status.clone(),
         ok: args.ok.clone(),

@@ -156,7 +156,7 @@ impl Check {
 
     /// An assignment's experiment, with the delays at which the grader runs this check.
     pub fn experiment_at(&self, quorum: Quorum, mut experiment: Experiment) -> anyhow::Result<Experiment> {
-        let long = shorten_delay(&mut experiment.network)?;
+        let long = shorten_delay(&mut experiment)?;
         self.delays_at(quorum, &experiment).apply(&mut experiment, long);
         Ok(experiment)
     }

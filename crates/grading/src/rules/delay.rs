@@ -10,6 +10,7 @@ use labctl_run::systems::{PlannedWrite, system_of};
 
 use super::arrivals::{Arrival, Bounds, EarlyCause, MAX_WRITES, Sample, Verdict, judge};
 use crate::finding::{Checked, Finding};
+use crate::mapping::is_append_log;
 use crate::test_cluster::{DECISIVE_LEAD, TestCluster};
 
 pub(crate) const DELAY_RULE: &str =
@@ -48,6 +49,11 @@ pub(crate) fn can_set_maximum(experiment: &Experiment) -> bool {
     has_effect(experiment, (0, 3))
 }
 
+/// Whether the nodes are a log whose delay labctl cannot set. Its assignment prescribes none, so the declared one applies.
+pub(crate) fn has_free_delay(experiment: &Experiment) -> bool {
+    is_append_log(&experiment.system) && !can_set_maximum(experiment)
+}
+
 /// The delay at which the leader is measured, or `None` if labctl cannot set it.
 pub(crate) fn measured_delay(experiment: &Experiment) -> Option<Distribution> {
     if !can_set_maximum(experiment) {
@@ -66,7 +72,7 @@ fn bounds(experiment: &Experiment) -> Option<Bounds> {
     let min_ms = if can_set_minimum(experiment) { min_ms } else { 0 };
     let bounds = Bounds { min_ms: min_ms.into(), max_ms: max_ms.into(), is_max_set: can_set_maximum(experiment) };
     let has_own_delays = system_of(experiment).ok()?.capabilities().own_delays;
-    (has_own_delays && bounds.width_ms() >= MIN_WIDTH_MS).then_some(bounds)
+    (has_own_delays && !has_free_delay(experiment) && bounds.width_ms() >= MIN_WIDTH_MS).then_some(bounds)
 }
 
 /// Each follower stores a write after a delay of its own, which is within the configured range.

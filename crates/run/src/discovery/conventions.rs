@@ -76,6 +76,55 @@ pub(super) const DUMP_PATHS: &[&str] = &[
     "/status",
 ];
 
+/// The paths to which a log's messages are posted, and from which they are listed.
+pub(super) const APPEND_PATHS: &[&str] = &[
+    "/messages",
+    "/message",
+    "/append",
+    "/log",
+    "/logs",
+    "/msg",
+    "/add",
+    "/add_message",
+    "/add-message",
+    "/append_message",
+    "/append-message",
+    "/append_msg",
+    "/append-msg",
+    "/send",
+    "/send_message",
+    "/post",
+    "/messages/new",
+    "/messages/append",
+    "/log/append",
+    "/",
+];
+pub(super) const LIST_PATHS: &[&str] = &[
+    "/messages",
+    "/message",
+    "/list",
+    "/log",
+    "/logs",
+    "/msg",
+    "/get",
+    "/list_messages",
+    "/list-messages",
+    "/get_messages",
+    "/get-messages",
+    "/list_msg",
+    "/list-msg",
+    "/messages/list",
+    "/log/list",
+    "/",
+];
+/// The JSON fields and query parameters that carry a log's message, and its W.
+pub(super) const TEXT_FIELDS: &[&str] = &["message", "msg", "text", "content", "value", "data", "body"];
+pub(super) const CONCERN_FIELDS: &[&str] = &["w", "write_concern", "writeConcern", "concern", "W", "wc"];
+/// A variable with which a log's follower simulates trouble has one of `SLEEP`, or one each of `ERROR` and `RATE`.
+pub(super) const SLEEP: &[&str] = &["delay", "lag", "latency", "sleep"];
+pub(super) const ERROR: &[&str] = &["error", "fail", "failure", "fault"];
+pub(super) const RATE: &[&str] = &["rate", "probability", "prob", "chance"];
+
 /// Words in the name of a response field that reports whether a write reached its quorum.
 pub(super) const OUTCOME_FIELDS: &[&str] =
     &["success", "ok", "status", "result", "quorum", "committed", "error", "replicated", "acknowledged", "message"];

@@ -44,6 +44,8 @@ pub(super) struct Draft {
     /// The line of the summary that names the nodes.
     pub(super) nodes: String,
     pub(super) formation: Formation,
+    /// The leader's variable that lists the followers in the format of labctl's proxies.
+    pub(super) follower_list: Option<String>,
 }
 
 impl Discovery<'_> {
@@ -75,17 +77,26 @@ impl Discovery<'_> {
             .map_err(|why| Incomplete::new(format!("too many followers: {why}"), "remove some of the services"))?;
         let all = [&[nodes.leader], &nodes.followers[..]].concat();
         let variables = Variables::new(&all, self.file);
-        let write = self.hints.write.as_ref().map(describe_request).unwrap_or_default();
-        let quorum = if write.contains("{quorum") {
-            QuorumSetting::PerWrite
-        } else {
-            variables.quorum(self.hints).map_err(|error| error.after(&found))?
+        let quorum = match variables.quorum(self.hints) {
+            _ if self.hints.write.as_ref().is_some_and(RequestText::carries_quorum) => QuorumSetting::PerWrite,
+            // The nodes may be a log.
+            Err(_) if !variables.has_quorum() && !self.hints.has_keys() => QuorumSetting::PerWrite,
+            quorum => quorum.map_err(|error| error.after(&found))?,
         };
-        let (delays, other_unit) = variables.delays(self.hints).map_err(|error| error.after(&found))?;
-        let mut description = self.description(nodes.compose(&self.file_name()), followers, quorum, delays)?;
+        let mut description = self.description(nodes.compose(&self.file_name()), followers, quorum, Delays::Fixed)?;
+        let is_log = description.is_log();
+        let other_unit;
+        (description.delays, other_unit) = match variables.delays(self.hints) {
+            Err(_) if is_log => (Delays::Fixed, None),
+            delays => delays.map_err(|error| error.after(&found))?,
+        };
+        if is_log && description.delays == Delays::Fixed && !self.hints.declares_delays {
+            description.variables.extend(variables.simulated_trouble().into_iter().map(|name| (name, "0".to_owned())));
+        }
         description.timeouts = variables.timeouts();
+        let follower_list = variables.with_value(&nodes.follower_urls());
         let [nodes] = found;
-        Ok(Draft { description, other_unit, variables, nodes, formation: Formation::default() })
+        Ok(Draft { description, other_unit, variables, nodes, formation: Formation::default(), follower_list })
     }
 
     /// A description with a provisional write request, which is sufficient to start the nodes.
@@ -96,8 +107,10 @@ impl Discovery<'_> {
         quorum: QuorumSetting,
         delays: Delays,
     ) -> Result<Description, Incomplete> {
-        let write = RequestText { line: LAB_WRITE.to_owned(), json: Some(json!({ "value": "{value}" })) };
-        let write = self.hints.write.clone().unwrap_or(write);
+        let is_per_write = quorum == QuorumSetting::PerWrite;
+        let line = if is_per_write { "POST /?w={quorum}" } else { LAB_WRITE };
+        let write = RequestText { line: line.to_owned(), json: Some(json!({ "value": "{value}" })) };
+        let write = self.hints.write.clone().filter(|given| !is_per_write || given.carries_quorum()).unwrap_or(write);
         Ok(Description {
             name: NAME.parse::<ExperimentName>().map_err(|why| Incomplete::needs(why, "--name NAME"))?,
             followers,
@@ -106,6 +119,8 @@ impl Discovery<'_> {
             paths: Some(Api { write, status: vec![200], ok: None, read: None, dump: Dump::Nothing }),
             quorum,
             counts_leader: self.hints.counts_leader,
+            accepts_zero: false,
+            variables: Vec::new(),
             delays,
             bounds_ms: (
                 Millis::ZERO,
@@ -123,6 +138,9 @@ impl Discovery<'_> {
         variables: &Variables,
         warnings: &mut Vec<String>,
     ) -> Result<Description, Incomplete> {
+        if description.is_log() && description.delays == Delays::Fixed {
+            return Ok(description);
+        }
         let values = ComposeValues::new(&self.configure(&description)?.2, variables);
         let network = values.network();
         let replaced = values.overridden(&network, &network).join(", ");
@@ -169,8 +187,4 @@ impl Discovery<'_> {
 
 fn invalid(why: String) -> Incomplete {
     Incomplete::new(why, "correct the flags, or write the mapping by hand")
-}
-
-pub(super) fn describe_request(request: &RequestText) -> String {
-    request.json.as_ref().map_or_else(|| request.line.clone(), |json| format!("{} {json}", request.line))
 }

@@ -125,6 +125,54 @@ fn list_entries(key: &[Step<'_>], value: &[Step<'_>]) -> Option<String> {
     Some(format!("{}[] | {{key: {}, value: {}}}", jq(&key[..index]), jq(&key[index + 1..]), jq(&value[index + 1..])))
 }
 
+/// The filter that extracts the messages of a log, oldest first. Both `lists` contain the two successive `messages`, but the
+/// leader's and the follower's may have different shapes.
+pub(super) fn log_entries(lists: [&Value; 2], messages: [&str; 2]) -> Option<String> {
+    let [leader, follower] = lists.map(|list| message_filters(list, messages));
+    if let Some(common) = leader.iter().find(|filter| follower.contains(filter)) {
+        return Some(common.clone());
+    }
+    let (leader, follower) = (leader.first()?, follower.first()?);
+    Some(format!("[({leader})? | strings] as $own | if $own == [] then ({follower})? | strings else $own[] end"))
+}
+
+/// The paths to two messages differ in one step, which is their position in a list or in a map with numbers as keys.
+fn message_filters(list: &Value, messages: [&str; 2]) -> Vec<String> {
+    let [earlier, later] = messages.map(|message| encoded_paths_to(list, message));
+    let mut filters = Vec::new();
+    for ((earlier, decoder), (later, _)) in earlier.iter().zip(&later) {
+        let Some(index) = earlier.iter().zip(later).position(|(a, b)| a != b) else { continue };
+        let (outer, inner) = (jq(&earlier[..index]), &earlier[index + 1..]);
+        let items = match (earlier[index], later[index]) {
+            _ if inner != &later[index + 1..] => continue,
+            (Step::Index(a), Step::Index(b)) if a < b => format!("{outer}[]"),
+            (Step::Index(_), Step::Index(_)) => format!("{outer} | reverse[]"),
+            (Step::Field(key), _) if key.parse::<u64>().is_ok() => {
+                format!("{outer} | to_entries | sort_by(.key | tonumber)[].value")
+            }
+            _ => continue,
+        };
+        let text = if inner.is_empty() { String::new() } else { format!(" | {}", jq(inner)) };
+        filters.push(format!("{}{text}{decoder}", items.trim_start_matches(". | ")));
+    }
+    filters
+}
+
+/// The paths to `text`, or to a string that encodes it as JSON. Each comes with the filter that continues from there.
+fn encoded_paths_to<'a>(document: &'a Value, text: &str) -> Vec<(Vec<Step<'a>>, String)> {
+    let mut found = Vec::new();
+    for (path, leaf) in leaves(document) {
+        if leaf == text {
+            found.push((path, String::new()));
+        } else if let Some(Ok(inner)) = leaf.as_str().map(serde_json::from_str::<Value>)
+            && let Some(rest) = paths_to(&inner, text).first()
+        {
+            found.push((path, format!(" | fromjson | {}", jq(rest))));
+        }
+    }
+    found
+}
+
 /// A rule that is true for successful writes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct OkRule {

@@ -6,6 +6,7 @@ use tokio::time::{Instant, sleep};
 
 use super::error::Incomplete;
 use super::http::Http;
+use super::log::sendable;
 use super::outcome::{Learner, Outcomes};
 use super::requests::{Requests, Search};
 use crate::probe::Trial;
@@ -34,7 +35,8 @@ pub(super) async fn find_requests(
         warm_up = start.elapsed();
     };
     formation.record_warm_up(warm_up);
-    form(trial, search.http, &first, formation).await;
+    let write = if search.is_log { sendable(&first.write) } else { first.write.clone() };
+    form(trial, search.http, &Requests { write, ..first.clone() }, formation).await;
     // The first responses may have reported a missed quorum, and the followers may have had nothing to return.
     Ok(search.run(Some(&first.write)).await.unwrap_or(first))
 }

@@ -2,6 +2,9 @@
 
 use crate::mapping::{DelayUnit, Dump, RequestText};
 
+/// The filter for a dump whose `--entries` are not given.
+pub const STORE_ENTRIES: &str = "to_entries[]";
+
 /// The known parts of a mapping. The default is to discover everything.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Hints {
@@ -16,6 +19,8 @@ pub struct Hints {
     pub counts_leader: bool,
     pub delay_variables: Option<(String, String)>,
     pub delay_unit: Option<DelayUnit>,
+    /// Whether the user has stated the delays, which a log's followers then keep.
+    pub declares_delays: bool,
     pub write: Option<RequestText>,
     pub status: Vec<u16>,
     pub ok: Option<String>,
@@ -23,4 +28,11 @@ pub struct Hints {
     pub read: Option<Option<RequestText>>,
     pub value: Option<String>,
     pub dump: Option<Dump>,
+}
+
+impl Hints {
+    /// Whether a request shows that the nodes are a key-value store.
+    pub(super) fn has_keys(&self) -> bool {
+        self.write.iter().chain(self.read.iter().flatten()).any(|request| request.to_string().contains("{key}"))
+    }
 }

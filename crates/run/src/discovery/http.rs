@@ -52,7 +52,17 @@ impl Http {
     }
 
     pub(super) async fn write(&self, request: &RequestText, write: &PlannedWrite) -> Result<Response, NoResponse> {
-        self.try_request(NodeId::Leader, request, write, WRITE).await
+        self.write_at(request, write, self.quorum).await
+    }
+
+    /// Sends `quorum` in place of the experiment's W.
+    pub(super) async fn write_at(
+        &self,
+        request: &RequestText,
+        write: &PlannedWrite,
+        quorum: u32,
+    ) -> Result<Response, NoResponse> {
+        self.try_request(NodeId::Leader, request, RequestValues::of(write, quorum), WRITE).await
     }
 
     pub(super) async fn read(
@@ -61,18 +71,18 @@ impl Http {
         request: &RequestText,
         write: &PlannedWrite,
     ) -> Result<Response, NoResponse> {
-        self.try_request(node, request, write, SMALL).await
+        self.try_request(node, request, RequestValues::of(write, self.quorum), SMALL).await
     }
 
     async fn try_request(
         &self,
         node: NodeId,
         request: &RequestText,
-        write: &PlannedWrite,
+        values: RequestValues<'_>,
         limits: Limits,
     ) -> Result<Response, NoResponse> {
         let exchange = Exchange::new(&request.line, request.json.clone()).map_err(NoResponse::NotSent)?;
-        let request = exchange.fill(&RequestValues::of(write, self.quorum));
+        let request = exchange.fill(&values);
         let response = self.client.send(node, &request, limits).await.response?;
         Ok(Response { status: response.status, body: response.parsed() })
     }

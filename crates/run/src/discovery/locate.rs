@@ -35,6 +35,8 @@ enum Kind {
     Lab,
     /// Compose is missing or rejects the file, but the text names a leader and followers. Discovery reports the error.
     UnreadableLab,
+    /// A leader and followers with other names and no quorum variable. They count only if there is no lab.
+    PossibleLog,
     Other,
 }
 
@@ -111,9 +113,11 @@ fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located 
     // Most directories have no Compose file, and then Docker is not needed.
     let reader = LazyCell::new(ProjectReader::offline);
     let mut located = Located::default();
+    let mut logs = Vec::new();
     let mut files_left = MAX_FILES;
     let mut level = vec![folder.to_owned()];
     for remaining in (0..=depth).rev() {
+        let has_closer_logs = !logs.is_empty();
         for folder in &level {
             let (default, named) = compose_files(folder);
             let mut found = Vec::new();
@@ -131,7 +135,12 @@ fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located 
                 let file = file.strip_prefix(".").unwrap_or(file).to_owned();
                 if kind == best {
                     located.labs.push(file);
-                } else if kind == Kind::Other {
+                } else if kind == Kind::PossibleLog
+                    && !has_closer_logs
+                    && default.as_ref().is_none_or(|own| own.ends_with(&file))
+                {
+                    logs.push(file);
+                } else if kind != Kind::UnreadableLab {
                     located.others.push(file);
                 }
             }
@@ -141,6 +150,9 @@ fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located 
         }
         let below = level.iter().flat_map(|folder| subfolders(folder));
         level = below.filter(|folder| may_enter(folder)).take(MAX_FOLDERS).collect();
+    }
+    if located.labs.is_empty() {
+        located.labs = logs;
     }
     located
 }
@@ -177,6 +189,7 @@ fn is_ignored(folder_name: &str) -> bool {
 fn classify(reader: Option<&ProjectReader>, file: &Path) -> Kind {
     match reader.and_then(|reader| reader.services(file, has_nodes).ok()) {
         Some(services) if is_lab(&services, file) => Kind::Lab,
+        Some(services) if has_own_nodes(&services) => Kind::PossibleLog,
         None if uses_lab_terms(&text_of(file)) => Kind::UnreadableLab,
         _ => Kind::Other,
     }
@@ -201,8 +214,14 @@ fn is_lab(services: &[Service], file: &Path) -> bool {
     }
     let leaders = with_role(services, Role::Leader);
     let is_built = leaders.iter().any(|leader| leader.is_built);
+    has_terms && has_own_nodes(services) || (has_terms || is_built) && Variables::new(&leaders, file).has_quorum()
+}
+
+/// Whether there are followers, and a leader that is built from source and is no database server.
+fn has_own_nodes(services: &[Service]) -> bool {
+    let leaders = with_role(services, Role::Leader);
     let is_database = leaders.iter().all(|leader| has_word(&leader.name, DATABASES));
-    has_terms && is_built && !is_database || (has_terms || is_built) && Variables::new(&leaders, file).has_quorum()
+    has_nodes(services) && leaders.iter().any(|leader| leader.is_built) && !is_database
 }
 
 #[cfg(test)]
@@ -251,6 +270,10 @@ mod tests {
         add("labs/lab1/compose.yaml", "web: {build: .}");
         let error = find_lab(root).unwrap_err().to_string();
         assert!(error.starts_with("cannot find a Compose file") && error.contains("lab1/compose.yaml"), "{error}");
+        if ProjectReader::offline().is_some() {
+            add("log/compose.yml", "master: {build: .}, secondary1: {build: .}");
+            assert_eq!(find_lab(root).unwrap(), root.join("log/compose.yml"));
+        }
         for file in ["labs/lab4/docker-compose.cluster.yml", "labs/lab4/test/compose.yml", ".git/compose.yml"] {
             add(file, lab);
         }

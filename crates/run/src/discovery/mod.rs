@@ -1,8 +1,9 @@
 //! Finds the HTTP mapping of a student's nodes, given only their Compose file.
 //!
 //! [`locate()`] recognizes the file. [`discover`] reads the services and variables from it (`draft.rs`), starts the nodes,
-//! tries the conventional requests, and tests that the variables have an effect (`search.rs`). `conventions.rs` lists every
-//! name that is tried.
+//! tries the conventional requests, and tests that the variables have an effect (`search.rs`). Nodes without a quorum
+//! variable may be a replicated log, for which `log/` first finds the missing facts. `conventions.rs` lists every name that
+//! is tried.
 
 mod compose_values;
 mod conventions;
@@ -14,6 +15,7 @@ mod found;
 mod hints;
 mod http;
 mod locate;
+mod log;
 mod outcome;
 mod ports;
 mod requests;
@@ -32,7 +34,7 @@ pub use self::conventions::NAME;
 use self::draft::Discovery;
 pub use self::error::{DiscoveryError, Incomplete};
 pub use self::found::{Discovered, Leftover, Purpose, Scope};
-pub use self::hints::Hints;
+pub use self::hints::{Hints, STORE_ENTRIES};
 pub use self::locate::{Located, find_lab, locate, nodes_in, packed_submission};
 pub use self::ports::GuessedPort;
 use self::services::Nodes;

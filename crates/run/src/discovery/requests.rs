@@ -55,6 +55,10 @@ fn paths(form: &str, names: &[&str], prefix: &str) -> Vec<String> {
     paths
 }
 
+pub(super) fn prefixed(paths: &[&str]) -> Vec<String> {
+    PREFIXES.iter().flat_map(|prefix| paths.iter().map(move |path| format!("{prefix}{path}"))).collect()
+}
+
 fn write_candidates() -> Vec<RequestText> {
     let mut candidates = Vec::new();
     for prefix in PREFIXES {
@@ -70,7 +74,7 @@ fn write_candidates() -> Vec<RequestText> {
     candidates
 }
 
-fn get(forms: &[&str], names: &[&str]) -> Vec<RequestText> {
+pub(super) fn get(forms: &[&str], names: &[&str]) -> Vec<RequestText> {
     let paths = PREFIXES.iter().flat_map(|prefix| forms.iter().flat_map(|form| paths(form, names, prefix)));
     paths.map(|path| RequestText { line: format!("GET {path}"), json: None }).collect()
 }
@@ -99,14 +103,20 @@ pub(super) struct Search<'a> {
     pub(super) http: &'a Http,
     pub(super) hints: &'a Hints,
     pub(super) writes: &'a Writes,
+    pub(super) is_log: bool,
     pub(super) is_grading: bool,
 }
 
 impl Search<'_> {
     /// With `known_write`, no other write request is tried.
     pub(super) async fn run(&self, known_write: Option<&RequestText>) -> Result<Requests, Incomplete> {
-        let mut notes = Notes::default();
         let given = known_write.or(self.hints.write.as_ref());
+        if self.is_log {
+            let found = tokio::time::timeout(SEARCH_LIMIT, self.find_log(given)).await;
+            return found
+                .unwrap_or_else(|_| Err(Incomplete::new("the leader does not respond in time", "fix the leader")));
+        }
+        let mut notes = Notes::default();
         let candidates = given.map_or_else(write_candidates, |given| vec![given.clone()]);
         let found =
             tokio::time::timeout_at(Instant::now() + SEARCH_LIMIT, self.find_write(candidates, &mut notes)).await;
@@ -140,14 +150,7 @@ impl Search<'_> {
         for request in candidates {
             let write = self.writes.next();
             let response = self.http.write(&request, &write).await;
-            let is_server_failure = self.http.client.failing_node().is_some();
-            // A leader that misses its quorum has usually stored the value, so a server error is still a candidate.
-            let may_be_stored = match &response {
-                Ok(response) => response.is_success() || is_server_failure,
-                Err(error) => matches!(error, NoResponse::Timeout(_) | NoResponse::Incomplete(_)),
-            };
-            notes.add_write(&request, &response, is_server_failure);
-            if !may_be_stored {
+            if !notes.add_write(&request, &response, self.http.client.failing_node().is_some()) {
                 continue;
             }
             let retrieved = self.retrieve(NodeId::Leader, &write).await;
@@ -247,7 +250,7 @@ fn choose(leader: Retrieved, follower: Retrieved) -> (Option<Read>, Dump) {
 
 /// The observations that explain an unsuccessful search.
 #[derive(Debug, Default)]
-struct Notes {
+pub(super) struct Notes {
     tried: usize,
     /// The first write that was accepted, and the first that reached an endpoint but was rejected.
     accepted: Option<String>,
@@ -259,10 +262,16 @@ struct Notes {
 }
 
 impl Notes {
-    fn add_write(&mut self, request: &RequestText, response: &Result<Response, NoResponse>, is_server_failure: bool) {
+    /// Returns whether the leader may have stored the value.
+    pub(super) fn add_write(
+        &mut self,
+        request: &RequestText,
+        response: &Result<Response, NoResponse>,
+        is_server_failure: bool,
+    ) -> bool {
         self.tried += 1;
         let text = match response {
-            Ok(Response { status: 404 | 405 | 501, .. }) => return,
+            Ok(Response { status: 404 | 405 | 501, .. }) => return false,
             Ok(response) => format!("{} -> {response}", request.line),
             Err(error) => format!("{} -> {error}", request.line),
         };
@@ -273,26 +282,35 @@ impl Notes {
         } else {
             self.rejected.get_or_insert(text);
         }
+        // A leader that misses its quorum has usually stored the value, so a server error is still a candidate.
+        match response {
+            Ok(response) => response.is_success() || is_server_failure,
+            Err(error) => matches!(error, NoResponse::Timeout(_) | NoResponse::Incomplete(_)),
+        }
+    }
+
+    /// The line that describes the most promising write, if any reached an endpoint.
+    pub(super) fn closest_write(&self) -> Vec<String> {
+        let seen = self.accepted.as_ref().or(self.failed.as_ref().map(|(_, text)| text)).or(self.rejected.as_ref());
+        Vec::from_iter(seen.map(|seen| format!("tried     {seen}")))
     }
 
     fn into_error(self) -> Incomplete {
-        if let Some((write, read)) = self.unparsed {
+        if let Some((write, read)) = &self.unparsed {
             let missing = "cannot extract the value from the response to a read";
             let flags = r#"--value FILTER`, where FILTER is a jq filter such as `.[rindex(" ") + 1:]"#;
             return Incomplete::needs(missing, flags)
                 .after(&[format!("write     {write}"), format!("read      {read}")]);
         }
         let no_write = format!("cannot find the write request; the leader accepted none of {}", self.tried);
-        let (error, seen) = match (self.accepted, self.failed) {
-            (Some(accepted), _) => {
-                (Incomplete::needs("cannot find a request that returns a written value", FLAGS), Some(accepted))
-            }
-            (None, Some((_, failed))) => {
+        let error = match (&self.accepted, &self.failed) {
+            (Some(_), _) => Incomplete::needs("cannot find a request that returns a written value", FLAGS),
+            (None, Some(_)) => {
                 let remedy = format!("fix the leader's error, or name the requests with `labctl init {FLAGS}`");
-                (Incomplete::new(no_write, remedy), Some(failed))
+                Incomplete::new(no_write, remedy)
             }
-            (None, None) => (Incomplete::needs(no_write, FLAGS), self.rejected),
+            (None, None) => Incomplete::needs(no_write, FLAGS),
         };
-        error.after(&Vec::from_iter(seen.map(|seen| format!("tried     {seen}"))))
+        error.after(&self.closest_write())
     }
 }

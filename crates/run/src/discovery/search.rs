@@ -4,11 +4,12 @@ use std::sync::{Arc, Mutex};
 
 use futures_util::FutureExt as _;
 
-use super::draft::{Discovery, Draft, describe_request};
+use super::draft::{Discovery, Draft};
 use super::error::Incomplete;
 use super::forming::{find_requests, form};
 use super::found::{Discovered, Leftover, Scope};
 use super::http::Http;
+use super::log::Log;
 use super::outcome::{Learner, Outcomes};
 use super::requests::{Requests, Search};
 use crate::control::Control;
@@ -45,10 +46,36 @@ impl Discovery<'_> {
         let nodes = system.nodes(experiment, Quorum::constant(1));
         let backend: Arc<dyn Backend> =
             choose_backend(system.as_ref(), experiment, &nodes, None, self.notify, self.cancel).await?;
-        match self.search_scope(scope, backend.as_ref(), draft, experiment).await {
+        let found = match draft.description.is_log() {
+            true => self.search_log(scope, backend.as_ref(), draft, experiment).await,
+            false => self.search_scope(scope, backend.as_ref(), draft, experiment).await,
+        };
+        match found {
             Ok(((found, trial), is_intact)) => Ok((found, Leftover { backend, cluster: trial.cluster, is_intact })),
             Err(error) => Control::default().check(experiment, &backend, self.cancel).await.and(Err(error)),
         }
+    }
+
+    /// Uses the proxies only if they are seen to delay replication.
+    async fn search_log(
+        &self,
+        scope: Scope,
+        backend: &dyn Backend,
+        draft: Draft,
+        experiment: &Experiment,
+    ) -> anyhow::Result<(Found, bool)> {
+        let Log { hints, draft, proxied } = self.observe_log(backend, draft, experiment).await?;
+        let discovery = Discovery { hints: &hints, ..*self };
+        if let Some(proxied) = proxied
+            && let Ok((found, trial)) = discovery.search(backend, &proxied, true).await
+        {
+            if uses_delays(&found) {
+                return Ok(((found, trial), false));
+            }
+            trial.cluster.stop().await?;
+        }
+        let experiment = self.configure(&draft.description)?.2;
+        discovery.search_scope(scope, backend, draft, &experiment).await
     }
 
     /// Also returns whether all nodes of the last cluster are still running.
@@ -82,7 +109,8 @@ impl Discovery<'_> {
         let trial =
             Trial::launch(&PriorStarts::new(false), backend, &draft.description.name, &experiment, self.cancel).await?;
         let http = Http::new(&trial).await?;
-        let requests = trial.run(self.requests(&trial, &http, &Writes::default(), draft)).await?;
+        let requests =
+            trial.run(self.requests(&trial, &self.searcher(&http, &Writes::default(), draft), draft)).await?;
         if !requests.are_confirmed {
             trial.cluster.stop().await?;
             return Ok(None);
@@ -131,7 +159,7 @@ impl Discovery<'_> {
 
         let trial = Trial::launch(&PriorStarts::new(has_started), backend, name, &first, self.cancel).await?;
         let http = Http::new(&trial).await?;
-        let requests = trial.run(self.requests(&trial, &http, writes, draft)).await?;
+        let requests = trial.run(self.requests(&trial, &self.searcher(&http, writes, draft), draft)).await?;
         let outcomes = Mutex::new(Outcomes::new(&requests.responses));
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
         let small = trial.run(at_small_quorum(&trial, &learner, writes)).await?;
@@ -151,22 +179,25 @@ impl Discovery<'_> {
         Ok((Discovered { completes_writes: small.completes_writes(), ..found }, trial))
     }
 
-    async fn requests(
+    pub(super) fn searcher<'a>(&'a self, http: &'a Http, writes: &'a Writes, draft: &Draft) -> Search<'a> {
+        Search { http, hints: self.hints, writes, is_log: draft.description.is_log(), is_grading: self.is_grading }
+    }
+
+    pub(super) async fn requests(
         &self,
         trial: &Trial,
-        http: &Http,
-        writes: &Writes,
+        search: &Search<'_>,
         draft: &Draft,
     ) -> Result<Requests, Incomplete> {
-        let search = Search { http, hints: self.hints, writes, is_grading: self.is_grading };
-        let mut error = match find_requests(&search, trial, &draft.formation).await {
+        let mut error = match find_requests(search, trial, &draft.formation).await {
             Ok(requests) => return Ok(requests),
             Err(error) => error,
         };
-        if let Some(node) = http.client.failing_node() {
+        if let Some(node) = search.http.client.failing_node() {
             error.found.extend(trial.cluster.end_of_log(node).await);
         }
-        Err(error.after(&describe_draft(draft)))
+        // The settings of a log are still a guess.
+        Err(error.after(&describe_draft(draft)[..if search.is_log { 1 } else { 2 }]))
     }
 
     fn discovered(
@@ -227,17 +258,20 @@ pub(super) fn describe_draft(Draft { description, nodes, .. }: &Draft) -> [Strin
     let quorum = match &description.quorum {
         QuorumSetting::PerStart(variable) => variable.clone(),
         QuorumSetting::ByRequest(request) => request.line.clone(),
+        QuorumSetting::PerWrite if description.counts_leader => "W in each write, counting the leader".to_owned(),
         QuorumSetting::PerWrite => "W in each write".to_owned(),
     };
     let delay = match &description.delays {
         Delays::Own { variables: (min, max), unit: DelayUnit::Ms } => format!("{min} and {max} in milliseconds"),
         Delays::Own { variables: (min, max), unit: DelayUnit::S } => format!("{min} and {max} in seconds"),
-        Delays::Fixed | Delays::Proxies => "no delay variables".to_owned(),
+        Delays::Fixed => "no delay variables".to_owned(),
+        Delays::Proxies => "delays from labctl's proxies".to_owned(),
     };
     let Timeouts { replication_variable, request_variable, .. } = &description.timeouts;
     let timeouts: String =
         replication_variable.iter().chain(request_variable).map(|name| format!("; {name}")).collect();
-    [nodes.clone(), format!("settings  {quorum}; {delay}{timeouts}")]
+    let others: String = description.variables.iter().map(|(name, value)| format!("; {name}={value}")).collect();
+    [nodes.clone(), format!("settings  {quorum}; {delay}{timeouts}{others}")]
 }
 
 fn describe_api(api: &Api) -> [String; 3] {
@@ -251,7 +285,7 @@ fn describe_api(api: &Api) -> [String; 3] {
         Dump::Nothing => "none".to_owned(),
     };
     [
-        format!("write     {} -> status {}{ok}", describe_request(&api.write), statuses.join(" or ")),
+        format!("write     {} -> status {}{ok}", api.write, statuses.join(" or ")),
         format!("read      {}", read.as_deref().unwrap_or("none")),
         format!("dump      {dump}"),
     ]

@@ -160,6 +160,12 @@ impl<'a> Nodes<'a> {
         if self.ports.guessed.is_empty() { None } else { Some(GuessedPort(self.ports.guessed.clone())) }
     }
 
+    /// The followers' addresses, in the default format of `{followers}`.
+    pub(super) fn follower_urls(&self) -> String {
+        let followers = self.followers.iter().zip(&self.ports.followers);
+        Vec::from_iter(followers.map(|(service, port)| format!("http://{}:{port}", service.name))).join(",")
+    }
+
     /// Each node as `SERVICE:PORT`.
     pub(super) fn describe(&self) -> String {
         let followers = self.followers.iter().zip(&self.ports.followers);

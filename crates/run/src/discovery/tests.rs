@@ -2,11 +2,12 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::filters::{dump_entries, read_value};
+use super::filters::{dump_entries, log_entries, read_value};
 use super::http::Response;
 use super::outcome::Outcomes;
 use super::search::describe_draft;
 use super::*;
+use crate::mapping::RequestText;
 use labctl_clusters::Service;
 use serde_json::json;
 
@@ -67,19 +68,17 @@ fn an_error_names_the_findings_the_missing_fact_and_its_flag() {
     ");
     let hints = Hints { leader: Some("leader1".to_owned()), ..Hints::default() };
     assert!(found_with(two_leaders, "", &hints).starts_with("nodes     leader1:80; follower1:80\n"));
-    insta::assert_snapshot!(found("services: {leader: {ports: [80], environment: [TOKEN=secret]}, follower1: {}}"), @r#"
+    let write = Some(RequestText { line: "PUT /{key}/{value}".to_owned(), json: None });
+    let store = "services: {leader: {ports: [80], environment: [TOKEN=secret]}, follower1: {}}";
+    insta::assert_snapshot!(found_with(store, "", &Hints { write, ..Hints::default() }), @"
     cannot find a variable that sets the write quorum
       nodes     leader:80; follower1:80
       leader    has TOKEN
     supply it with `labctl init --quorum-variable VARIABLE`
-    a node that receives W with each write instead needs a mapping with `quorum = "per_write"` in experiments.toml; see "Append-only logs" in labctl's manual, docs/http.md
-    "#);
-    assert!(
-        !found("services: {leader: {ports: [80], environment: [A_QUORUM=1, B_QUORUM=1]}, follower1: {}}")
-            .contains("per_write")
-    );
+    ");
     for (services, expected) in [
         ("leader: {environment: [W=1]}, follower1: {}", "--container-port"),
+        ("leader: {ports: [80], environment: [A_QUORUM=1, B_QUORUM=1]}, follower1: {}", "--quorum-variable"),
         ("leader: {ports: [80], environment: [W=1, MAX_DELAY=9]}, follower1: {}", "--delay-variables"),
         ("leader: {ports: [80], environment: ['F=followers:1,followers:2']}, followers: {}", "its own service"),
         ("leader: {ports: [80]}, follower: {deploy: {replicas: 5}}", "its own service"),
@@ -112,6 +111,32 @@ fn filters_follow_the_path_to_the_written_value() {
         (json!({ "last_key": "k", "last_value": "v" }), None),
     ] {
         assert_eq!(dump_entries(&dump, "k", "v").as_deref(), expected, "{dump}");
+    }
+}
+
+#[test]
+fn the_followers_of_a_log_keep_their_simulated_trouble_only_if_the_user_declares_the_delays() {
+    let log = "services:
+  master: {ports: [80], environment: [HEARTBEAT_DELAY=3]}
+  secondary1: {environment: [MAX_SLEEP=5, RETRY_DELAY=1, ERROR_RATE=0.3, FAILURE_THRESHOLD=3]}";
+    assert!(found(log).ends_with("W in each write; no delay variables; ERROR_RATE=0; MAX_SLEEP=0"), "{}", found(log));
+    assert!(found_with(log, "", &Hints { declares_delays: true, ..Hints::default() }).ends_with("no delay variables"));
+}
+
+#[test]
+fn the_filter_of_a_log_follows_the_step_in_which_two_messages_differ() {
+    for (list, expected) in [
+        (json!(["x", "a", "b"]), Some(".[]")),
+        (json!({ "log": [{ "id": 1, "text": "a" }, { "id": 2, "text": "b" }] }), Some(".log[] | .text")),
+        (json!([["a", "b"], 200]), Some(".[0][]")),
+        (json!(["b", "a"]), Some("reverse[]")),
+        (json!({ "9": "a", "10": "b" }), Some("to_entries | sort_by(.key | tonumber)[].value")),
+        (json!([r#"{"text": "a"}"#, r#"{"text": "b"}"#]), Some(".[] | fromjson | .text")),
+        (json!({ "previous": "a", "last": "b" }), None),
+        (json!({ "last": "b" }), None),
+        (json!("a, b"), None),
+    ] {
+        assert_eq!(log_entries([&list, &list], ["a", "b"]).as_deref(), expected, "{list}");
     }
 }
 

@@ -1,20 +1,17 @@
 //! Finds the variables that set the quorum, the delay and the timeouts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::conventions::{
-    DELAY, MAX_SECONDS, MAX_TIMEOUT_SECONDS, MAXIMUM, MILLISECONDS, MINIMUM, NOT_DELAY, NOT_QUORUM, QUORUM,
-    REPLICATION, SECONDS, TIMEOUT, WHOLE_WRITE, has_word,
+    DELAY, ERROR, MAX_SECONDS, MAX_TIMEOUT_SECONDS, MAXIMUM, MILLISECONDS, MINIMUM, NOT_DELAY, NOT_QUORUM, QUORUM,
+    RATE, REPLICATION, SECONDS, SLEEP, TIMEOUT, WHOLE_WRITE, has_word,
 };
 use super::error::Incomplete;
 use super::hints::Hints;
 use crate::mapping::{DelayUnit, Delays, QuorumSetting, Timeouts};
 use labctl_clusters::{ProjectReader, Service};
 use labctl_core::input::{dotenv, text_of};
-
-const PER_WRITE_ADVICE: &str = "a node that receives W with each write instead needs a mapping with \
-    `quorum = \"per_write\"` in experiments.toml; see \"Append-only logs\" in labctl's manual, docs/http.md";
 
 type Scope = BTreeMap<String, String>;
 
@@ -153,11 +150,26 @@ impl Variables {
             [] => "cannot find a variable that sets the write quorum".to_owned(),
             _ => format!("cannot tell which variable sets the write quorum: {}", names.join(", ")),
         };
-        let mut incomplete = self.incomplete(missing, "--quorum-variable VARIABLE");
-        if names.is_empty() {
-            incomplete.remedy = format!("{}\n{PER_WRITE_ADVICE}", incomplete.remedy);
+        Err(self.incomplete(missing, "--quorum-variable VARIABLE"))
+    }
+
+    /// The followers' variables that make them sleep or fail on purpose, as the assignment of a log asks for a demonstration.
+    pub(super) fn simulated_trouble(&self) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
+        for follower in &self.scopes[1..self.node_count] {
+            for name in follower.keys().filter(|name| number_in(follower, name).is_some_and(|value| value > 0.0)) {
+                if has_word(name, SLEEP) && !has_word(name, NOT_DELAY) || has_word(name, ERROR) && has_word(name, RATE)
+                {
+                    names.insert(name.clone());
+                }
+            }
         }
-        Err(incomplete)
+        names
+    }
+
+    /// The leader's variable that has this value.
+    pub(super) fn with_value(&self, value: &str) -> Option<String> {
+        self.scopes[0].iter().find(|(_, own)| *own == value).map(|(name, _)| name.clone())
     }
 
     /// The most likely delay setting, and an alternative if the unit is a guess.

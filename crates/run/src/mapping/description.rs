@@ -1,5 +1,7 @@
 //! The facts about a system that its mapping records.
 
+use std::fmt;
+
 use serde_json::Value;
 
 use labctl_core::config::{Concurrency, ExperimentName, Network, Timeout, Workload};
@@ -18,12 +20,24 @@ pub struct Description {
     pub paths: Option<Api>,
     pub quorum: QuorumSetting,
     pub counts_leader: bool,
+    /// Whether the experiment includes W = 0.
+    pub accepts_zero: bool,
+    /// Further variables of every node, with their values.
+    pub variables: Vec<(String, String)>,
     pub delays: Delays,
     /// The minimum and maximum replication delay.
     pub bounds_ms: (Millis, Millis),
     /// The number of writes in flight.
     pub concurrency: Concurrency,
     pub timeouts: Timeouts,
+}
+
+impl Description {
+    /// Whether the nodes keep a list of messages, which have no keys and carry their own W.
+    pub fn is_log(&self) -> bool {
+        self.quorum == QuorumSetting::PerWrite
+            && self.paths.as_ref().is_some_and(|api| !api.write.to_string().contains("{key}"))
+    }
 }
 
 /// With a maximum delay of at least this much, ten concurrent writes put little load on the CPU.
@@ -93,6 +107,19 @@ pub struct RequestText {
     /// The method and the path.
     pub line: String,
     pub json: Option<Value>,
+}
+
+impl RequestText {
+    pub(crate) fn carries_quorum(&self) -> bool {
+        self.to_string().contains("{quorum")
+    }
+}
+
+impl fmt::Display for RequestText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.line)?;
+        self.json.iter().try_for_each(|json| write!(f, " {json}"))
+    }
 }
 
 /// A read request and the interpretation of its response.

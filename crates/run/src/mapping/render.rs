@@ -43,8 +43,7 @@ max_delay_ms = {longest}
 [experiment.{name}.workload]
 writes = 100                         # at each W
 {concurrency}
-keys = 10
-
+{keys}
 # The system.
 [system.{name}]
 kind = "http"
@@ -55,6 +54,7 @@ kind = "http"
         shortest = system.bounds_ms.0,
         longest = system.bounds_ms.1,
         timeouts = timeouts(&system.timeouts),
+        keys = if system.is_log() { "" } else { "keys = 10\n" },
         concurrency = concurrency(system.concurrency),
     );
     head(&mut text, system);
@@ -99,24 +99,26 @@ fn concurrency(concurrency: Concurrency) -> String {
     commented(&format!("concurrency = {concurrency}"), &format!("writes in flight{advice}"))
 }
 
-/// A line for each timeout that reaches the nodes.
+/// A line for each timeout that reaches the nodes, or that differs from the default.
 fn timeouts(timeouts: &Timeouts) -> String {
     let mut text = String::new();
-    if timeouts.replication_variable.is_some() {
+    let defaults = Timeouts::default();
+    if timeouts.replication_variable.is_some() || timeouts.replication != defaults.replication {
         push(&mut text, &format!("replication_timeout_s = {}", timeouts.replication), "for one replication message");
     }
-    if timeouts.request_variable.is_some() {
+    if timeouts.request_variable.is_some() || timeouts.request != defaults.request {
         push(&mut text, &format!("global_request_timeout_s = {}", timeouts.request), "for one write");
     }
     text
 }
 
-/// The quorums to run: 1 to the follower count, provided that labctl can set W.
+/// The quorums to run: 0 or 1 to the follower count, provided that labctl can set W.
 fn quorums(system: &Description) -> String {
     if matches!((&system.start, &system.quorum), (Start::Running(_), QuorumSetting::PerStart(_))) {
         return "[1]".to_owned();
     }
-    let all: Vec<String> = (1..=system.followers.get()).map(|quorum| quorum.to_string()).collect();
+    let lowest = if system.accepts_zero { 0 } else { 1 };
+    let all: Vec<String> = (lowest..=system.followers.get()).map(|quorum| quorum.to_string()).collect();
     format!("[{}]", all.join(", "))
 }
 
@@ -132,6 +134,9 @@ fn quorums_comment(system: &Description) -> &'static str {
 fn head(text: &mut String, system: &Description) {
     if system.paths.is_none() {
         push(text, "preset = \"lab\"", "PUT and GET /kv/{key}, GET /debug/store, and the lab's variables");
+    }
+    if system.is_log() {
+        push(text, "state = \"log\"", "the nodes keep a list of messages");
     }
     let (quorum, how) = match system.quorum {
         QuorumSetting::PerStart(_) => ("quorum = \"per_start\"", "W is set when nodes start"),
@@ -222,6 +227,7 @@ fn environment(text: &mut String, name: &str, system: &Description) {
     }
     variables.extend(system.timeouts.replication_variable.as_deref().map(|name| (name, "{replication_timeout_s}")));
     variables.extend(system.timeouts.request_variable.as_deref().map(|name| (name, "{request_timeout_s}")));
+    variables.extend(system.variables.iter().map(|(name, value)| (name.as_str(), value.as_str())));
     if variables.is_empty() {
         return;
     }

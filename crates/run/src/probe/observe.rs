@@ -13,7 +13,7 @@ use crate::test_client::{ClusterState, Reply, TestClient};
 use crate::visibility::{Goal, Patience, Shown, Sought, until_shown};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, Network};
-use labctl_core::model::{Followers, NodeId, Quorum, uniform_ms};
+use labctl_core::model::{Followers, NodeAction, NodeId, Quorum, uniform_ms};
 use labctl_systems::PlannedWrite;
 
 pub(super) const LONG_DELAY_MS: u32 = 500;
@@ -117,7 +117,7 @@ pub(crate) async fn at_small_quorum(
     let (small, all) = (small_quorum(trial.followers), trial.followers.get());
     let mut degraded = None;
     if small < all {
-        trial.kill(small..all).await?;
+        trial.inject(small..all, NodeAction::Kill).await?;
         let mut reply = client.send(&writes.next(), ClusterState::Degraded).await;
         if !reply.is_success {
             reply = client.send(&writes.next(), ClusterState::Degraded).await;
@@ -144,7 +144,7 @@ pub(crate) async fn at_full_quorum(
         if remaining >= running {
             continue;
         }
-        trial.kill(remaining..running).await?;
+        trial.inject(remaining..running, NodeAction::Kill).await?;
         running = remaining;
         let (_, reply) = degraded.insert((running, client.send(&writes.next(), ClusterState::Degraded).await));
         if !reply.is_success {

@@ -195,9 +195,9 @@ impl Trial {
         Err(error)
     }
 
-    /// Kills the followers with these zero-based indices.
-    pub(super) async fn kill(&self, followers: std::ops::Range<u32>) -> Result<(), ClusterError> {
-        self.cluster.inject_all(followers.map(NodeId::Follower).collect(), NodeAction::Kill, &self.cancel).await
+    /// Applies `action` to the followers with these zero-based indices.
+    pub(crate) async fn inject(&self, followers: std::ops::Range<u32>, action: NodeAction) -> Result<(), ClusterError> {
+        self.cluster.inject_all(followers.map(NodeId::Follower).collect(), action, &self.cancel).await
     }
 }
 
