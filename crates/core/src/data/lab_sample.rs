@@ -92,11 +92,11 @@ impl LabSample {
     }
 
     pub fn save_as_earlier(&self, folder: &DataFolder) -> Result<(), DataError> {
-        replace_json(&path(folder), self)
+        replace_json(&replaceable_path(folder)?, self)
     }
 
     pub fn remove_earlier(folder: &DataFolder) -> Result<(), DataError> {
-        match fs::remove_file(path(folder)) {
+        match fs::remove_file(replaceable_path(folder)?) {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(DataError::io(&path(folder), "remove")(error)),
             _ => Ok(()),
         }
@@ -112,4 +112,13 @@ impl RunSample {
 
 fn path(folder: &DataFolder) -> PathBuf {
     folder.path().join(BEFORE_FILE)
+}
+
+/// Fails if the file is the user's. A file of labctl is recognized by a field, so that a damaged one can be replaced.
+fn replaceable_path(folder: &DataFolder) -> Result<PathBuf, DataError> {
+    let path = path(folder);
+    if fs::read(&path).is_ok_and(|bytes| !String::from_utf8_lossy(&bytes).contains("\"labctl_version\"")) {
+        return Err(invalid(&path, 1, "labctl did not write this file; move it elsewhere"));
+    }
+    Ok(path)
 }

@@ -109,3 +109,18 @@ fn listings_need_no_logs_unless_an_earlier_release_saved_them() {
     edit(&path.join(LISTINGS_FILE), |text| text.replace("PUT", "POST"));
     assert_eq!(changed(&path), [path.join(LISTINGS_FILE)]);
 }
+
+#[test]
+fn only_an_earlier_lab_that_labctl_saved_is_replaced_or_removed() {
+    let folder = tempfile::tempdir().unwrap();
+    let (data, file) = (DataFolder::at(folder.path()), folder.path().join("before.json"));
+    let lab = LabSample::new(&run().manifest, Vec::new(), Vec::new(), Marks::default());
+    lab.save_as_earlier(&data).unwrap();
+    fs::write(&file, format!("<<<<<<< HEAD\n{}", fs::read_to_string(&file).unwrap())).unwrap();
+    LabSample::remove_earlier(&data).unwrap();
+    assert!(!file.exists());
+
+    fs::write(&file, "[1]").unwrap();
+    assert!(LabSample::remove_earlier(&data).is_err() && lab.save_as_earlier(&data).is_err());
+    assert_eq!(fs::read_to_string(&file).unwrap(), "[1]");
+}
