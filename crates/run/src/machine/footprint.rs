@@ -83,11 +83,20 @@ fn record_bytes(experiment: &Experiment, record: RecordBytes, entry: EntryCost) 
         + values as u64 * u64::from(experiment.workload.value_bytes.get())
 }
 
-/// Messages outlive the write that sent them. At W = 0, all writes may be sent before the first message arrives.
+/// Messages outlive the write that sent them, and accumulate for a follower that is slower than the quorum. At W = 0, all
+/// writes may be sent before the first message arrives.
 fn in_flight_bytes(experiment: &Experiment, quorum: Quorum) -> u64 {
     let workload = &experiment.workload;
-    let limit = if quorum.get() == 0 { u32::MAX } else { 2 * workload.concurrency.get() };
-    u64::from(workload.writes.get().min(limit)) * u64::from(experiment.followers.get()) * BYTES_PER_MESSAGE_IN_FLIGHT
+    let mut round_trips_ms = experiment.network.typical_round_trips_ms(experiment.followers.get());
+    round_trips_ms.sort_by(f64::total_cmp);
+    let write_ms = quorum.get().checked_sub(1).and_then(|index| round_trips_ms.get(index as usize));
+    let mut messages = 0;
+    for round_trip_ms in &round_trips_ms {
+        let slowness = write_ms.map_or(f64::INFINITY, |write_ms| (round_trip_ms / write_ms).max(1.0));
+        let limit = 2.0 * f64::from(workload.concurrency.get()) * slowness;
+        messages += limit.min(workload.writes.get().into()) as u64;
+    }
+    messages * BYTES_PER_MESSAGE_IN_FLIGHT
 }
 
 fn written_keys(experiment: &Experiment) -> u64 {
@@ -104,6 +113,9 @@ fn written_keys(experiment: &Experiment) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use labctl_core::config::FollowerNetwork;
+    use labctl_core::model::NodeId;
+
     use super::*;
 
     #[test]
@@ -131,5 +143,19 @@ mod tests {
                 assert!((peak_mib..=2 * peak_mib).contains(&estimate_mib), "{task:?}: {estimate_mib} for {peak_mib}");
             }
         }
+    }
+
+    #[test]
+    fn the_estimate_includes_the_backlog_of_slow_followers() {
+        let mut experiment = Experiment { backend: BackendChoice::Sim, ..Experiment::default() };
+        experiment.workload.writes = 30_000.try_into().unwrap();
+        experiment.network.delay = "uniform(0,1)".parse().unwrap();
+        for index in 2..5 {
+            let slow = FollowerNetwork { delay: "constant(50000)".parse().ok(), ..FollowerNetwork::default() };
+            experiment.network.follower.insert(NodeId::Follower(index), slow);
+        }
+        let run = Task::Run { quorums: &[Quorum::constant(1)], jobs: 1, has_report: false };
+        let (estimate_mib, peak_mib) = (run.peak_bytes(&experiment) / MIB, 144);
+        assert!((peak_mib..=2 * peak_mib).contains(&estimate_mib), "{estimate_mib}");
     }
 }

@@ -114,6 +114,11 @@ impl Network {
         Duration::from_secs_f64(longest_ms / 1_000.0)
     }
 
+    /// The sum of the median delays in both directions, by follower index.
+    pub fn typical_round_trips_ms(&self, followers: u32) -> Vec<f64> {
+        self.links(followers).iter().map(|link| round_trip_quantile_ms(link, 0.5)).collect()
+    }
+
     /// The delays between the leader and each follower, by follower index.
     pub fn links(&self, followers: u32) -> Vec<LinkDelays> {
         (0..followers).map(|index| self.link(NodeId::Follower(index))).collect()
