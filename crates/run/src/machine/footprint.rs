@@ -99,20 +99,28 @@ fn in_flight_bytes(experiment: &Experiment, quorum: Quorum) -> u64 {
     messages * BYTES_PER_MESSAGE_IN_FLIGHT
 }
 
+/// Estimates the number of distinct keys from above. Drawing the keys would take seconds for a large workload.
 fn written_keys(experiment: &Experiment) -> u64 {
     let workload = &experiment.workload;
-    if workload.key_order == KeyOrder::Rotation {
-        return workload.keys.get().min(workload.writes.get()).into();
+    let (keys, writes) = (workload.keys.get(), workload.writes.get());
+    if workload.key_order != KeyOrder::Zipf {
+        return keys.min(writes).into();
     }
-    let mut is_written = vec![false; workload.keys.get() as usize];
-    for key in workload.key_numbers(experiment.seed) {
-        is_written[key as usize] = true;
+    // The ranks from 2^i to 2^(i+1) have similar probabilities. Such a group has at most one distinct key per write.
+    let exponent = f64::from(workload.zipf_exponent.unwrap_or_default());
+    let mut groups = Vec::new();
+    for first in (0..=keys.ilog2()).map(|power| 1 << power) {
+        let size = f64::from((keys - first + 1).min(first));
+        groups.push((size, size * f64::from(first).powf(-exponent)));
     }
-    is_written.into_iter().map(u64::from).sum()
+    let total_weight: f64 = groups.iter().map(|(_, weight)| weight).sum();
+    groups.iter().map(|(size, weight)| size.min(f64::from(writes) * weight / total_weight)).sum::<f64>().ceil() as u64
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use labctl_core::config::FollowerNetwork;
     use labctl_core::model::NodeId;
 
@@ -157,5 +165,21 @@ mod tests {
         let run = Task::Run { quorums: &[Quorum::constant(1)], jobs: 1, has_report: false };
         let (estimate_mib, peak_mib) = (run.peak_bytes(&experiment) / MIB, 144);
         assert!((peak_mib..=2 * peak_mib).contains(&estimate_mib), "{estimate_mib}");
+    }
+
+    #[test]
+    fn the_estimate_of_distinct_keys_is_between_their_number_and_twice_that_number() {
+        for (writes, keys, exponent) in
+            [(5_000, 10, 1.0), (5_000, 5_000, 0.2), (5_000, 5_000, 1.0), (5_000, 1_000_000, 1.5)]
+        {
+            let mut experiment = Experiment::default();
+            experiment.workload.writes = writes.try_into().unwrap();
+            experiment.workload.keys = keys.try_into().unwrap();
+            experiment.workload.key_order = KeyOrder::Zipf;
+            experiment.workload.zipf_exponent = Some(exponent.try_into().unwrap());
+            let drawn = BTreeSet::from_iter(experiment.workload.key_numbers(1)).len() as u64;
+            let estimate = written_keys(&experiment);
+            assert!((drawn..=2 * drawn).contains(&estimate), "exponent {exponent}: {estimate} for {drawn}");
+        }
     }
 }
