@@ -106,6 +106,7 @@ fn faults_of_the_submission_fail_instead_of_going_unjudged() {
     }
     fs::create_dir(lab.path("class/empty")).unwrap();
     let ended = conformance(&lab, "--class class --only replication,one-leader --write gradebook=grades.csv");
+    assert!(ended.stderr.contains("the totals cover only 2 of"), "{}", ended.stderr);
     assert_eq!(ended.code, Some(1), "{}", ended.stderr);
     assert_grades(
         &lab,
