@@ -137,8 +137,8 @@ pub(crate) fn verified(checked: u64, unchecked: u64, is_polled: bool) -> String 
             "It is not possible to determine from {evidence} whether acknowledged writes had reached W followers."
         ),
         (_, 1..) if is_polled => format!(
-            "No write is known to have been acknowledged before it reached W followers. Polling is too coarse to \
-             verify every write, but it confirmed {} of {all}.",
+            "No write is known to have been acknowledged before it reached W followers. Polling often sees an \
+             arrival only after the response, even for a correct node, so it could verify only {} of {all}.",
             grouped(checked)
         ),
         (1, 0) => format!(
