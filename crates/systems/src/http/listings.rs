@@ -75,10 +75,14 @@ fn excerpt(text: &str, services: &[String]) -> Option<String> {
             // A line that continues a value has no name by which a credential could be recognized.
             shown.extend(entries(&setting[1..]).iter().map(|entry| entry[0]));
         }
+        let is_cut = shown.len() > MAX_LINES_PER_SERVICE;
         shown.truncate(MAX_LINES_PER_SERVICE);
         // The cut must not leave a key without its value.
         shown.pop_if(|line| line.ends_with(':') && QUOTED_SETTINGS.contains(&key(line)));
         quoted.extend(shown);
+        if is_cut {
+            quoted.push("    ...");
+        }
     }
     Some(masked_listing(&quoted.join("\n")))
 }
@@ -124,10 +128,10 @@ mod tests {
     }
 
     #[test]
-    fn a_long_service_does_not_end_with_an_empty_key() {
+    fn a_long_service_ends_with_a_mark_and_no_empty_key() {
         let variables = "      A: 1\n".repeat(MAX_LINES_PER_SERVICE - 3);
         let file = format!("services:\n  leader:\n    environment:\n{variables}    ports:\n      - 80\n");
-        assert!(excerpt(&file, &["leader".to_owned()]).unwrap().ends_with("A: 1\n"));
+        assert!(excerpt(&file, &["leader".to_owned()]).unwrap().ends_with("A: 1\n    ...\n"));
     }
 
     #[test]
