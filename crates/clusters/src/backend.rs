@@ -112,7 +112,8 @@ pub trait Backend: Debug + Send + Sync {
 /// Services and external resources that `docker compose up` provides and labctl does not. If the nodes do not work at
 /// all, one of them may be the cause.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the nodes ran without {} (if they need a service, add it to their `depends_on`)", .0.join(", "))]
+#[error("the nodes ran without {} (if they need a service, add it to their `depends_on`; if they need a volume or \
+    network, list it in keep_volumes or keep_networks)", .0.join(", "))]
 pub struct Omissions(pub(crate) Vec<String>);
 
 /// How far a run is separated from the user's own Compose project. It always has its own names, ports, volumes and
