@@ -46,7 +46,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         prepare: vec![
             Leader.step("On the primary, check that each name is listed once, as streaming:", &[LIST_STANDBYS]),
             Leader.step(
-                "Check that synchronous_commit is on or remote_apply, also for each role and database:",
+                "Check that synchronous_commit is on, also for each role and database (remote_apply is safe, but slower than estimated):",
                 &["SHOW synchronous_commit;", LIST_OVERRIDES],
             ),
             Leader.step("As a superuser, run this query, and keep any statement that it prints:", &[PRINT_UNDO]),
