@@ -46,6 +46,15 @@ fn hosts_that_are_not_distinct_followers_are_dropped_with_a_note() {
 }
 
 #[test]
+fn a_standby_whose_replay_has_stopped_gets_a_note() {
+    for (replayed, has_note) in [("0/1", true), ("0/2", false)] {
+        let header = "application_name,flush_lsn,replay_lsn,flush_lag";
+        let advice = read(format!("{header}\na,0/1,0/1,0:0:0.002\na,0/3,{replayed},0:0:0.003")).unwrap();
+        assert_eq!(advice.notes.concat().contains("a replayed no WAL"), has_note, "{:?}", advice.notes);
+    }
+}
+
+#[test]
 fn failed_probes_count_as_lost() {
     let start = ping("a", "192.0.2.2");
     for text in [

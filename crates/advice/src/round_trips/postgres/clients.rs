@@ -38,6 +38,7 @@ pub(super) struct Sample {
     /// The execution of the query that returned this row, counted from 0.
     pub(super) snapshot: usize,
     pub(super) primary: Option<Primary>,
+    replayed: Option<u64>,
 }
 
 /// The primary's flush position at a time.
@@ -56,6 +57,15 @@ impl Client {
         // Without pg_read_all_stats, every position and lag is NULL, even for a standby.
         let has_lag = self.samples.iter().any(|sample| sample.lag_ms.is_some());
         (has_lag && !self.may_replay).then_some("it does not replay WAL, so it cannot be promoted")
+    }
+
+    /// Whether the client flushed WAL during the capture, but replayed none.
+    pub(super) fn has_stopped_replay(&self) -> bool {
+        let [first, .., last] = self.samples.as_slice() else { return false };
+        last.has_position
+            && last.progress > first.progress
+            && last.replayed.is_some()
+            && last.replayed == first.replayed
     }
 
     /// Whether the name is PostgreSQL's default, or a default of Debian's packages such as `15/main`.
@@ -133,6 +143,7 @@ impl Clients {
             has_position,
             snapshot: self.snapshot,
             primary: primary(record),
+            replayed: record.get("replay_lsn").and_then(wal_position),
         });
         Ok(())
     }

@@ -59,6 +59,12 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         if client.reconnected {
             hosts.note(format!("{} is read as one standby that reconnected with a new process ID", excerpt(&label)));
         }
+        if client.has_stopped_replay() {
+            hosts.note(format!(
+                "{} replayed no WAL during the capture, which would delay its promotion",
+                excerpt(&label)
+            ));
+        }
         add_probes(&mut hosts, &label, client, &timeline, layout.results)?;
     }
     let cause =
