@@ -116,6 +116,9 @@ fn check_writable(directory: &Path) -> anyhow::Result<()> {
 fn sample(sampler: Sampler, schedule: Schedule, args: &Measure) -> (Measurement, Result<(), Error>) {
     let seconds = args.duration.as_secs_f64();
     note!("measuring {} for {seconds} s; Ctrl-C stops early", sampler.measurement().cluster.address);
+    for effect in &sampler.measurement().cluster.side_effects {
+        note!("warning: {effect}");
+    }
     if args.p99.is_some() && (schedule.due_times().len() as u64) < LEAST_SAMPLES_FOR_P99 {
         note!(
             "warning: confirming the --p99 limit takes at least {LEAST_SAMPLES_FOR_P99} writes; \

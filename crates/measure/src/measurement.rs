@@ -52,6 +52,9 @@ pub struct Cluster {
     pub policy: Policy,
     /// Measurement caveats for this store.
     pub notes: Vec<String>,
+    /// Effects of the probes on other programs, to be shown before the first probe.
+    #[serde(skip)]
+    pub side_effects: Vec<String>,
     /// The settings from which `policy` follows. Files from earlier versions lack them.
     #[serde(default)]
     pub configuration: Option<Configuration>,

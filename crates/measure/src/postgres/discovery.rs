@@ -83,6 +83,14 @@ pub(super) fn cluster(address: String, catalog: &Catalog, description: Descripti
             None => standbys.push(standby),
         }
     }
+    let mut side_effects = Vec::new();
+    for row in catalog.logical_slots.iter().filter(|row| cell(row, "gets_probes") == "t") {
+        side_effects.push(format!(
+            "the consumer of the logical slot {} can receive each probe as a message; to avoid that, give another \
+             database in the URL",
+            excerpt(cell(row, "slot_name"))
+        ));
+    }
     Cluster {
         store: "postgres".to_owned(),
         version: cell(&catalog.server, "version").split(' ').next().unwrap_or_default().to_owned(),
@@ -91,6 +99,7 @@ pub(super) fn cluster(address: String, catalog: &Catalog, description: Descripti
         excluded,
         policy: policy(&description),
         notes: Vec::new(),
+        side_effects,
         configuration: Some(Configuration(Store::Postgres(Box::new(description)))),
     }
 }

@@ -27,8 +27,8 @@ pub(super) const IDENTITY: &str =
     "SELECT system_identifier, pg_current_wal_lsn() - '0/0' AS position FROM pg_control_system()";
 
 /// A slot outlives its subscriber's connection.
-pub(super) const LOGICAL_SLOTS: &str =
-    "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' ORDER BY 1";
+pub(super) const LOGICAL_SLOTS: &str = "SELECT slot_name, database = current_database() AS gets_probes FROM pg_replication_slots \
+     WHERE slot_type = 'logical' ORDER BY 1";
 
 /// The catalog lists only the tables of the current database.
 pub(super) const UNLOGGED: &str = "SELECT oid::regclass::text AS name FROM pg_class \

@@ -134,6 +134,7 @@ pub(super) fn cluster(
         excluded,
         policy: Policy { setting, quorum: wait, candidates, warnings: vec![warning.to_owned()], ..Policy::default() },
         notes: vec!["Lock waits in the application and the disk flush of WAITAOF are not included.".to_owned()],
+        side_effects: Vec::new(),
         configuration: Some(Configuration(Store::Redis(description))),
     })
 }

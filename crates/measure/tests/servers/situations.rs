@@ -27,7 +27,9 @@ fn has_session(primary: &Postgres<'_>, condition: &str) -> bool {
 
 fn the_catalog_reveals_slots_and_unlogged_tables(primary: &Postgres<'_>) {
     primary.script(["CREATE UNLOGGED TABLE jobs ()", "SELECT pg_create_logical_replication_slot('feed', 'pgoutput')"]);
-    assert_reports(&measure(&primary.url()), &["Keep it.", "empty after a failover: jobs."]);
+    let measurement = measure(&primary.url());
+    assert_reports(&measurement, &["Keep it.", "empty after a failover: jobs."]);
+    assert!(measurement.cluster.side_effects.concat().contains("slot feed can receive each probe"));
     primary.set(NAMES, "ANY 1 (*)");
     assert_reports(&measure(&primary.url()), &["does not meet", "logical slot feed", "'ANY 1 (a, b)'"]);
     primary.script(["DROP TABLE jobs", "SELECT pg_drop_replication_slot('feed')"]);
