@@ -1,4 +1,4 @@
-//! Reads that must hide a slow or failed follower. `scripts/acceptance/read-levels` covers every level.
+//! Reads that must hide a slow or failed follower.
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;

@@ -104,7 +104,7 @@ fn try_networks(seeds: impl Iterator<Item = u64>, max_followers: u32) -> Tally {
     tally
 }
 
-/// `scripts/acceptance/advise` sets `ADVISE_NETWORKS` to try more and larger networks.
+/// Set `ADVISE_NETWORKS` to try more and larger networks.
 #[test]
 fn advice_holds_in_virtual_time() {
     let (networks, max_followers) =

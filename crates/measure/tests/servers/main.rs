@@ -1,4 +1,4 @@
-//! Measurements of real servers on loopback. `scripts/acceptance/measure` checks the accuracy of the estimates.
+//! Measurements of real servers on loopback.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod configurations;

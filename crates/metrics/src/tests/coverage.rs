@@ -1,5 +1,4 @@
-//! Measures the coverage of the report's confidence intervals over many seeds. Run it with
-//! `scripts/acceptance/coverage`.
+//! Measures the coverage of the report's confidence intervals over many seeds. `COVERAGE_SEEDS` sets their number.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +11,7 @@ use labctl_core::data::RunData;
 use labctl_core::model::{Micros, Millis, named_stream};
 use labctl_run::sim::simulate;
 
-/// The number of seeds that `scripts/acceptance/coverage` uses.
+/// The number of seeds from which the narrow tolerance applies.
 const FULL_SEEDS: u64 = 500;
 
 fn seed_count() -> u64 {

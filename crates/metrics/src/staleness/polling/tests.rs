@@ -258,7 +258,7 @@ fn with_uncertain_clocks(mut run: RunData) -> RunData {
     run
 }
 
-/// `scripts/acceptance/outside` passes runs of real processes in `OUTSIDE_RUNS`. The default is simulated runs.
+/// `OUTSIDE_RUNS` can name runs of real processes. The default is simulated runs.
 #[test]
 #[ignore = "slow: checks a run at each quorum"]
 fn polling_matches_the_trace_with_uncertain_clocks() {
