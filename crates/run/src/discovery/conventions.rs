@@ -25,7 +25,7 @@ pub(super) const QUORUM: &[&str] = &["quorum", "w", "acks", "confirmations", "co
 pub(super) const NOT_QUORUM: &[&str] = &["read", "timeout", "ms", "url", "test", "values"];
 /// A delay variable has one of `DELAY`, none of `NOT_DELAY`, and one of `MINIMUM` or `MAXIMUM`.
 pub(super) const DELAY: &[&str] = &["delay", "lag", "latency"];
-pub(super) const NOT_DELAY: &[&str] = &["retry", "backoff", "startup"];
+pub(super) const NOT_DELAY: &[&str] = &["retry", "backoff", "startup", "us", "micros", "microseconds"];
 /// A timeout variable has one of `TIMEOUT`, and one of `REPLICATION` or `WHOLE_WRITE`. A plain `REQUEST_TIMEOUT` can be either.
 pub(super) const TIMEOUT: &[&str] = &["timeout"];
 pub(super) const REPLICATION: &[&str] = &["replication", "replicate", "repl"];

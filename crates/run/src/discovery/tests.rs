@@ -59,6 +59,12 @@ fn services_ports_and_variables_follow_the_conventions() {
 }
 
 #[test]
+fn a_delay_in_microseconds_is_not_taken_for_another_unit() {
+    let services = "services: {leader: {ports: [80], environment: [W=1, MIN_DELAY_US=0, MAX_DELAY_US=900]}, f1: {}}";
+    assert!(found(services).ends_with("W; no delay variables"));
+}
+
+#[test]
 fn an_error_names_the_findings_the_missing_fact_and_its_flag() {
     let two_leaders = "services: {leader1: {ports: [80], environment: [QUORUM=1]}, leader2: {}, follower1: {}}";
     insta::assert_snapshot!(found(two_leaders), @"
