@@ -164,7 +164,12 @@ fn print(saved: &SavedExperiment<'_>, quorums: &[CheckedQuorum]) {
         let mut keys = at.rounds[0].keys.clone();
         at.rounds[1..].iter().for_each(|run| keys.extend(&run.keys));
         if !keys.is_empty() {
-            say!("\nDivergent keys at W={}:\n{}", at.expectations.finding.quorum, keys.lines(width).join("\n"));
+            say!(
+                "\nDivergent {}s at W={}:\n{}",
+                keys.term(),
+                at.expectations.finding.quorum,
+                keys.lines(width).join("\n")
+            );
         }
     }
 }

@@ -70,7 +70,17 @@ fn render(runs: &[RunData]) -> Rendered {
 fn the_workload_and_versions_do_not_explain_the_match_of_a_log() {
     for setting in ["", "workload.keys = 100", "workload.pacing = 'batch'", "network.order = 'version'"] {
         let text = edge::markdown(&render(&log_runs(setting, 0)));
-        assert_states(&text, &["nothing in these runs shows that they had to", "a key means a position"], &ABOUT_KEYS);
+        assert_states(&text, &["nothing in these runs shows that they had to", "appends one message"], &ABOUT_KEYS);
+    }
+}
+
+#[test]
+fn the_report_of_a_log_mentions_keys_only_as_a_setting_and_a_column_of_the_data() {
+    for shift in [0, 1] {
+        let text = edge::markdown(&render(&log_runs("", shift)));
+        let mut lines = Vec::from_iter(text.lines().filter(|line| line.to_lowercase().contains("key")));
+        lines.retain(|line| !line.starts_with("key") && !line.starts_with("| `writes.csv`"));
+        assert_eq!(lines, [""; 0]);
     }
 }
 
@@ -98,5 +108,5 @@ fn a_lost_message_adds_no_key_to_the_final_values() {
 fn a_key_value_store_keeps_the_results_that_assume_keys() {
     let text = edge::markdown(&render(&key_value_runs("")));
     let present = ["Predicted from reordering", "in batches (", "| older |", " to 10 keys", "stale, R=1"];
-    assert_states(&text, &present, &["a key means a position"]);
+    assert_states(&text, &present, &["appends one message"]);
 }

@@ -7,7 +7,7 @@ use labctl_core::model::{NodeId, WriteId};
 use labctl_metrics::{Cell, RunConsistency, Verdict};
 use labctl_text::{count, truncated, wrap};
 
-use crate::prose::labels::value_label;
+use crate::prose::labels::{place, value_label};
 
 const MAX_KEYS: usize = 10;
 /// The length to which a key, or a value that no client wrote, is shortened.
@@ -21,6 +21,7 @@ pub struct DivergentKeys {
     listed: Vec<Key>,
     total: usize,
     has_rounds: bool,
+    is_log: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -61,7 +62,7 @@ impl DivergentKeys {
                 followers: followers.collect(),
             });
         }
-        Self { listed, total: by_key.len(), has_rounds: false }
+        Self { listed, total: by_key.len(), has_rounds: false, is_log: run.manifest.capabilities().append_log }
     }
 
     /// Adds the keys of a later round.
@@ -69,6 +70,12 @@ impl DivergentKeys {
         self.listed.extend(later.listed.iter().take(MAX_KEYS - self.listed.len()).cloned());
         self.total += later.total;
         self.has_rounds = true;
+        self.is_log |= later.is_log;
+    }
+
+    /// `key`, or `position` for a log.
+    pub fn term(&self) -> &'static str {
+        place(self.is_log)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -92,7 +99,10 @@ impl DivergentKeys {
             }
         }
         if self.total > self.listed.len() {
-            lines.push(format!("  and {}", count((self.total - self.listed.len()) as u64, "more key")));
+            lines.push(format!(
+                "  and {}",
+                count((self.total - self.listed.len()) as u64, &format!("more {}", self.term()))
+            ));
         }
         lines
     }
@@ -144,7 +154,7 @@ mod tests {
                 (NodeId::Follower(1), Value::Missing),
             ],
         };
-        let lines = DivergentKeys { listed: vec![key], total: 2, has_rounds: false }.lines(60);
+        let lines = DivergentKeys { listed: vec![key], total: 2, ..DivergentKeys::default() }.lines(60);
         let expected = [
             r#"  k\n\u{1b}[2J  leader v94  f1 "v 8\"v 8\"v 8\"v 8\"...","#,
             "                            f2 missing",
@@ -158,7 +168,7 @@ mod tests {
         let leader = Value::Written(WriteId::new(94));
         let key =
             Key { round: 1, name: "k4".to_owned(), leader, followers: vec![(NodeId::Follower(0), Value::Missing)] };
-        let mut keys = DivergentKeys { listed: vec![key], total: 1, has_rounds: false };
+        let mut keys = DivergentKeys { listed: vec![key], total: 1, ..DivergentKeys::default() };
         keys.extend(&DivergentKeys::default());
         assert_eq!(keys.lines(100), ["  round 1: k4  leader v94  f1 missing"]);
     }

@@ -66,6 +66,8 @@ pub enum Block {
 #[derive(Debug, Clone, Serialize)]
 pub struct ValueTable {
     pub caption: String,
+    /// The heading of the first column.
+    pub place: &'static str,
     /// The node names, each linked to the node's dump.
     pub nodes: Vec<Link>,
     pub rows: Vec<ValueRow>,

@@ -173,9 +173,14 @@ pub(crate) fn value_label(version: Option<Version>, write: Option<WriteId>) -> S
     }
 }
 
+/// The term for the place of a value on a node.
+pub(crate) const fn place(is_log: bool) -> &'static str {
+    if is_log { "position" } else { "key" }
+}
+
 /// Describes a mismatch and its cause.
-pub(crate) fn describe(cell: &Cell) -> String {
-    format!("{}, key {}: {}: {}", cell.follower, cell.key, describe_values(cell), explain(cell))
+pub(crate) fn describe(cell: &Cell, place: &str) -> String {
+    format!("{}, {place} {}: {}: {}", cell.follower, cell.key, describe_values(cell), explain(cell))
 }
 
 #[cfg(test)]
@@ -215,7 +220,10 @@ mod tests {
         };
         let cell = cell(CellState::Stale, Some(cause));
         assert_eq!(letter(&cell), "O");
-        assert_eq!(describe(&cell), "f2, key k3: v72 (leader: v82): v72 arrived 412.3 ms after v82 and overwrote it");
+        assert_eq!(
+            describe(&cell, "key"),
+            "f2, key k3: v72 (leader: v82): v72 arrived 412.3 ms after v82 and overwrote it"
+        );
     }
 
     #[test]
@@ -244,11 +252,11 @@ mod tests {
     fn values_are_named_without_versions() {
         let cell =
             Cell { follower_version: None, leader_version: None, ..cell(CellState::Stale, Some(Cause::Unknown)) };
-        assert_eq!(describe(&cell), "f2, key k3: v72 (leader: v82): labctl did not determine the cause");
+        assert_eq!(describe(&cell, "key"), "f2, key k3: v72 (leader: v82): labctl did not determine the cause");
         let lagging = Cause::Lagging { version: None, arrived_us: None };
         let missing = Cell { state: CellState::Missing, follower_write: None, cause: Some(lagging), ..cell };
         let expected = "f2, key k3: nothing (leader: v82): v82 was still in transit";
-        assert_eq!(describe(&missing), expected);
+        assert_eq!(describe(&missing, "key"), expected);
     }
 
     #[test]

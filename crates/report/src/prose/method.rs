@@ -116,7 +116,7 @@ pub(crate) fn system(runs: &[RunAnalysis]) -> Option<String> {
         (capabilities.ordered_log, "The system replicates one ordered log, so writes cannot arrive out of order."),
         (
             capabilities.append_log,
-            "The system's state is a list of messages, so nodes are compared by list position instead of by key. One \
+            "The system's state is a list of messages, so nodes are compared by list position. One \
              lost message shifts all later messages.",
         ),
         (

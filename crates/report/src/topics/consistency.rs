@@ -38,8 +38,9 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let letters = used_letters(runs);
     let erased = if letters.iter().any(|(letter, _)| *letter == "E") { "E erased, " } else { "" };
     let stale = labels::stale(runs.iter().any(RunAnalysis::is_append_log));
+    let place = place(runs);
     let subtitle = format!(
-        "A cell is a follower's value for a key. Filled: {stale}. Hollow: missing. \
+        "A cell is a follower's value for a {place}. Filled: {stale}. Hollow: missing. \
          L lagging, O out of order, X lost, {erased}F foreign, ? unexplained."
     );
     let quorums: Vec<QuorumMaps> = evenly(runs, MAX_QUORUMS).into_iter().map(quorum_maps).collect();
@@ -109,14 +110,19 @@ fn totals(runs: &[RunAnalysis]) -> Table {
     metric_table(&caption, runs, &[DIVERGENT.without_parts(), BEHIND, DIVERGING_RUNS], Intervals::Shown)
 }
 
+fn place(runs: &[RunAnalysis]) -> &'static str {
+    labels::place(runs.iter().any(RunAnalysis::is_append_log))
+}
+
 fn reading(runs: &[RunAnalysis], stale: &str) -> String {
+    let place = place(runs);
     let text = format!(
-        "Each cell is one follower's value for one key. Blank cells match the leader, filled cells are {stale}, and \
+        "Each cell is one follower's value for one {place}. Blank cells match the leader, filled cells are {stale}, and \
          outlined cells are missing. The letter gives the cause."
     );
     let partial =
         runs.iter().any(|run| run.consistency.settled.is_partial() || run.consistency.at_last_ack.is_partial());
-    if partial { format!("{text} The maps show only some of the keys on which a follower differs.") } else { text }
+    if partial { format!("{text} The maps show only some of the {place}s on which a follower differs.") } else { text }
 }
 
 fn used_letters(runs: &[RunAnalysis]) -> Vec<(&'static str, &'static str)> {
@@ -160,17 +166,24 @@ fn map_row(run: &RunAnalysis, moment: &MomentReport, node: &FollowerConsistency)
         || run.contradictions.iter().any(|changed| changed.node == Some(node.follower));
     let mut cells = Vec::new();
     if node.counts.is_some() {
-        cells.extend(moment.shown_keys.iter().map(|key| map_cell(moment.difference(node.follower, key))));
+        cells.extend(
+            moment
+                .shown_keys
+                .iter()
+                .map(|key| map_cell(moment.difference(node.follower, key), labels::place(run.is_append_log()))),
+        );
     }
     MapRow { follower: node.follower.to_string(), has_responded, cells }
 }
 
-fn map_cell(difference: Option<&Cell>) -> MapCell {
+fn map_cell(difference: Option<&Cell>, place: &str) -> MapCell {
     match difference {
         None => MapCell { state: "match", letter: "", title: String::new() },
-        Some(cell) => {
-            MapCell { state: labels::state(cell.state), letter: labels::letter(cell), title: labels::describe(cell) }
-        }
+        Some(cell) => MapCell {
+            state: labels::state(cell.state),
+            letter: labels::letter(cell),
+            title: labels::describe(cell, place),
+        },
     }
 }
 
@@ -186,7 +199,7 @@ fn causes(runs: &[RunAnalysis]) -> Table {
     let rows = runs.iter().flat_map(|run| run.consistency.settled.differing.iter().map(|cell| cause_row(run, cell)));
     Table::new(caption)
         .numbers(&["W"])
-        .text(&["follower", "key", "state", "stored value", "cause", "explanation"])
+        .text(&["follower", place(runs), "state", "stored value", "cause", "explanation"])
         .rows(rows.take(MAX_CAUSES))
 }
 

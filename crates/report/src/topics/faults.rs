@@ -40,8 +40,8 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     page.set_caption("Writes before, during and after the faults");
     let figure = page.figure(reading, subtitle, periods(&all), |title| scatter.scene(title))?;
     let mut blocks = vec![effects, figure, Block::Table(missed(&all))];
-    let stale = labels::stale(analysis.runs.iter().any(RunAnalysis::is_append_log));
-    blocks.extend(returned(&faults, stale).map(Block::Table));
+    let is_log = analysis.runs.iter().any(RunAnalysis::is_append_log);
+    blocks.extend(returned(&faults, is_log).map(Block::Table));
     blocks.extend(losses(&faults));
     blocks.extend(unknown_loss(&analysis.runs));
     Ok(blocks)
@@ -249,17 +249,18 @@ fn spread(spread: Spread) -> String {
 }
 
 /// Tabulates the final state of the recovered followers.
-fn returned(faults: &[&FaultReport], stale: &str) -> Option<Table> {
+fn returned(faults: &[&FaultReport], is_log: bool) -> Option<Table> {
+    let places = format!("{}s", labels::place(is_log));
     let rows = faults.iter().flat_map(|fault| {
         fault.figures.returned.iter().map(|recovered| recovered_row(fault.figures.quorum, recovered))
     });
-    let table = Table::new(
-        "Final state of the keys on recovered followers. Missed: the newest write was lost or erased and never \
-         resent. Out of order: an older write arrived last.",
-    )
+    let table = Table::new(format!(
+        "Final state of the {places} on recovered followers. Missed: the newest write was lost or erased and never \
+         resent. Out of order: an older write arrived last."
+    ))
     .numbers(&["W"])
     .text(&["follower"])
-    .numbers(&["keys", stale, "missing", "foreign", "missed", "out of order"])
+    .numbers(&[&places, labels::stale(is_log), "missing", "foreign", "missed", "out of order"])
     .text(&["nothing missed"])
     .rows(rows);
     if table.rows.is_empty() {

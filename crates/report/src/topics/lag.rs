@@ -212,12 +212,16 @@ fn polling_table(runs: &[(&RunAnalysis, &PollingResults)]) -> Table {
     } else {
         String::new()
     };
+    let (newer, polled) = match runs.iter().any(|(run, _)| run.is_append_log()) {
+        true => ("a later message", "log"),
+        false => ("a newer write to the key", "key"),
+    };
     Table::new(format!(
         "Polling statistics. One arrival is expected per acknowledged write and follower. Observed: arrivals for \
          which polling gave both an earliest and a latest time; the resolution is the median difference between those \
-         times. Hidden: writes that were never seen on a follower, although a newer write to the key was. A hidden \
+         times. Hidden: writes that were never seen on a follower, although {newer} was. A hidden \
          write may have arrived before the newer write, after it, or never. Share of requests: polls as a percentage \
-         of all requests that labctl sent. Interval: the median time between two polls of the same key while \
+         of all requests that labctl sent. Interval: the median time between two polls of the same {polled} while \
          labctl was waiting for a write to appear.{slower}",
     ))
     .numbers(&[

@@ -12,6 +12,7 @@ use crate::charts::against_quorum::NARROW;
 use crate::charts::topology;
 use crate::layout::document::{Block, ColumnGroup, Link, Table, ValueCell, ValueRow, ValueTable};
 use crate::layout::escape;
+use crate::prose::labels;
 use crate::prose::several_runs::evenly;
 use crate::prose::warnings::table_notes;
 use crate::summary::SummaryTable;
@@ -113,6 +114,7 @@ fn value_table(run: &RunAnalysis, values: &FinalValues, data_dir: Option<&Path>)
         ValueRow { key: key.clone(), cells: cells.collect() }
     });
     ValueTable {
+        place: labels::place(run.is_append_log()),
         caption: value_caption(run, values),
         nodes: values.nodes.iter().map(|node| dump_link(*node, run.quorum, data_dir)).collect(),
         rows: rows.collect(),
@@ -133,7 +135,8 @@ fn value_caption(run: &RunAnalysis, values: &FinalValues) -> String {
         (pairs, None) => format!("{} of {} differ, not final.", grouped(settled.total.differing()), grouped(pairs)),
     };
     if values.rows.len() < values.total_keys {
-        caption += &format!(" Excerpt: {} of {} keys.", values.rows.len(), grouped(values.total_keys as u64));
+        let place = labels::place(run.is_append_log());
+        caption += &format!(" Excerpt: {} of {} {place}s.", values.rows.len(), grouped(values.total_keys as u64));
     }
     if values.nodes.len() < values.total_nodes {
         caption += &format!(" The first {} of {} nodes are shown.", values.nodes.len(), values.total_nodes);

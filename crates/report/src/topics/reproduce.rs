@@ -75,14 +75,16 @@ fn masked_values(recipe: &Recipe) -> String {
 
 /// States which results are reproducible and which are not.
 fn reproduces(analysis: &ExperimentAnalysis, manifest: &Manifest) -> Vec<String> {
+    let (in_list, writes) = match manifest.capabilities().append_log {
+        true => ("the messages", "the messages"),
+        false => ("the keys, the values", "the keys and the values"),
+    };
     let delays = if analysis.runs.iter().all(|run| run.withheld(&[Need::Delays]).is_none()) {
-        format!("the seed determines the keys, the values and every injected delay.{}", same_delays(analysis))
+        format!("the seed determines {in_list} and every injected delay.{}", same_delays(analysis))
     } else if manifest.capabilities().own_delays {
-        "the configuration determines the keys and the values. The nodes draw their own delays.".to_owned()
+        format!("the configuration determines {writes}. The nodes draw their own delays.")
     } else {
-        "the seed determines the keys, the values and each link's delays, but not which delay a given write \
-         receives."
-            .to_owned()
+        format!("the seed determines {in_list} and each link's delays, but not which delay a given write receives.")
     };
     let mut items = vec![format!("The workload is reproducible: {delays}")];
     items.push(
