@@ -13,7 +13,7 @@ use labctl_run::start::formation::Formation;
 use labctl_run::systems::system_of;
 
 use crate::finding::{Finding, START_REQUEST};
-use crate::mapping::{Mapping, counts_leader, setting};
+use crate::mapping::{Mapping, counts_leader, is_append_log, setting};
 use crate::rules::delay::{has_free_delay, uniform_range_ms};
 
 /// Replaces the upper bound of a uniform delay. It is long enough to reorder writes, and keeps the checks quick.
@@ -125,7 +125,10 @@ impl Assignment<'_> {
             }
             None => {}
         }
-        if experiment.system.kind.as_str() == "http" && counts_leader(&experiment.system) {
+        if experiment.system.kind.as_str() == "http"
+            && counts_leader(&experiment.system)
+            && !is_append_log(&experiment.system)
+        {
             notes.push("checked with counts_leader = true, although the lab's W counts only followers".to_owned());
         }
         let root = self.root(folder, mapping, &experiment.system);
@@ -239,13 +242,16 @@ impl Assignment<'_> {
     }
 }
 
-/// Shortens a uniform delay range. Returns the range for the checks that need long delays, if it is longer.
+/// Shortens a uniform delay range, unless it is a log's own. Returns the range for the checks that need long delays, if it is longer.
 pub(crate) fn shorten_delay(experiment: &mut Experiment) -> anyhow::Result<Option<Distribution>> {
-    if has_free_delay(experiment) {
+    let is_free = has_free_delay(experiment);
+    let network = &mut experiment.network;
+    let Some((min_ms, max_ms)) = uniform_range_ms(network) else { return Ok(None) };
+    if is_free {
+        // The range may come from a few messages, which underestimate a random delay.
+        network.delay = uniform_ms(min_ms, max_ms + max_ms / 2).map_err(anyhow::Error::msg)?;
         return Ok(None);
     }
-    let network = &mut experiment.network;
-    let Some((_, max_ms)) = uniform_range_ms(network) else { return Ok(None) };
     network.delay = uniform_ms(0, SHORT_DELAY_MS).map_err(anyhow::Error::msg)?;
     // A correct node must cope with this delay, so it stays within the assignment's range and well below the timeout.
     let timeout_ms = u32::try_from(network.replication_timeout_s.duration().as_millis()).unwrap_or(u32::MAX);

@@ -8,11 +8,10 @@ use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
 use labctl_run::discovery::{DiscoveryError, GuessedPort, Hints, Purpose, SAVE_ADVICE, Scope, discover, find_lab};
-use labctl_run::mapping::Delays;
 use labctl_run::start::StartTimeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::candidate::{Assignment, Candidate};
+use crate::candidate::{Assignment, Candidate, shorten_delay};
 use crate::finding::{Finding, OUT_OF_TIME};
 use crate::startup::{diagnose, truncate_lines};
 
@@ -57,8 +56,7 @@ impl Assignment<'_> {
         Ok(())
     }
 
-    /// Discovers the mapping. The checks remain those of the assignment, and so do the delays and timeouts, unless a log has
-    /// delays of its own.
+    /// Discovers the mapping. The checks remain those of the assignment, and so do the delays and timeouts, except for a log.
     pub(crate) async fn discover(
         &self,
         lab: Lab<'_>,
@@ -93,8 +91,9 @@ impl Assignment<'_> {
             candidate.notes.push(format!("the number of followers is {followers} instead of {expected}"));
         }
         candidate.experiment = Experiment { system, followers, quorums, backend, ..candidate.experiment };
-        if is_log && found.description.delays == Delays::Fixed {
-            (candidate.experiment.network, candidate.long_delay) = (found.experiment().network.clone(), None);
+        if is_log {
+            candidate.experiment.network = found.experiment().network.clone();
+            candidate.long_delay = shorten_delay(&mut candidate.experiment)?;
         }
         candidate.formation = found.formation();
         Ok(Candidate { discovered: found.summary, leftover: Mutex::new(Some(leftover)), ..candidate })

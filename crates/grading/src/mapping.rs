@@ -22,7 +22,9 @@ impl Mapping {
         document.retain(|key, _| key == "system");
         let submitted = parse(&document, file)?;
         let mut notes = Vec::new();
-        if counts_leader(&submitted) && !counts_leader(assignment) {
+        // Discovery accepts either way of counting for a log, and so does a class that prescribes no mapping.
+        let may_count_leader = counts_leader(assignment) || is_append_log(&submitted) && !assignment.is_users_own();
+        if counts_leader(&submitted) && !may_count_leader {
             set(&mut document, "counts_leader", &false.into());
             notes.push("the mapping's counts_leader = true is ignored, because W counts only followers".to_owned());
         }

@@ -122,6 +122,8 @@ pub(super) const TEXT_FIELDS: &[&str] = &["message", "msg", "text", "content", "
 pub(super) const CONCERN_FIELDS: &[&str] = &["w", "write_concern", "writeConcern", "concern", "W", "wc"];
 /// A variable with which a log's follower simulates trouble has one of `SLEEP`, or one each of `ERROR` and `RATE`.
 pub(super) const SLEEP: &[&str] = &["delay", "lag", "latency", "sleep"];
+/// Words of a variable that sets the pace of a background task, and must not be 0.
+pub(super) const PERIODIC: &[&str] = &["heartbeat", "health", "poll", "interval", "sync"];
 pub(super) const ERROR: &[&str] = &["error", "fail", "failure", "fault"];
 pub(super) const RATE: &[&str] = &["rate", "probability", "prob", "chance"];
 

@@ -11,6 +11,7 @@ use super::compose_values::ComposeValues;
 use super::conventions::NAME;
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
+use super::log_delays::{DelayOption, delay_options, without_trouble};
 use super::requests::LAB_WRITE;
 use super::services::Nodes;
 use super::variables::Variables;
@@ -44,8 +45,8 @@ pub(super) struct Draft {
     /// The line of the summary that names the nodes.
     pub(super) nodes: String,
     pub(super) formation: Formation,
-    /// The leader's variable that lists the followers in the format of labctl's proxies.
-    pub(super) follower_list: Option<String>,
+    /// The ways to delay a log's replication that are worth trying, the likeliest first.
+    pub(super) log_delays: Vec<DelayOption>,
 }
 
 impl Discovery<'_> {
@@ -84,19 +85,18 @@ impl Discovery<'_> {
             quorum => quorum.map_err(|error| error.after(&found))?,
         };
         let mut description = self.description(nodes.compose(&self.file_name()), followers, quorum, Delays::Fixed)?;
-        let is_log = description.is_log();
-        let other_unit;
-        (description.delays, other_unit) = match variables.delays(self.hints) {
-            Err(_) if is_log => (Delays::Fixed, None),
-            delays => delays.map_err(|error| error.after(&found))?,
-        };
-        if is_log && description.delays == Delays::Fixed && !self.hints.declares_delays {
-            description.variables.extend(variables.simulated_trouble().into_iter().map(|name| (name, "0".to_owned())));
+        let (mut other_unit, mut log_delays) = (None, Vec::new());
+        if description.is_log() {
+            log_delays = delay_options(&variables, &nodes, self.hints);
+            if !self.hints.declares_delays {
+                description.variables = without_trouble(&variables, &log_delays);
+            }
+        } else {
+            (description.delays, other_unit) = variables.delays(self.hints).map_err(|error| error.after(&found))?;
+            description.timeouts = variables.timeouts();
         }
-        description.timeouts = variables.timeouts();
-        let follower_list = variables.with_value(&nodes.follower_urls());
         let [nodes] = found;
-        Ok(Draft { description, other_unit, variables, nodes, formation: Formation::default(), follower_list })
+        Ok(Draft { description, other_unit, log_delays, variables, nodes, formation: Formation::default() })
     }
 
     /// A description with a provisional write request, which is sufficient to start the nodes.

@@ -16,6 +16,7 @@ mod hints;
 mod http;
 mod locate;
 mod log;
+mod log_delays;
 mod outcome;
 mod ports;
 mod requests;

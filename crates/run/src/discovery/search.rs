@@ -9,7 +9,7 @@ use super::error::Incomplete;
 use super::forming::{find_requests, form};
 use super::found::{Discovered, Leftover, Scope};
 use super::http::Http;
-use super::log::Log;
+use super::log::{Log, with_changed_variables};
 use super::outcome::{Learner, Outcomes};
 use super::requests::{Requests, Search};
 use crate::control::Control;
@@ -56,7 +56,7 @@ impl Discovery<'_> {
         }
     }
 
-    /// Uses the proxies only if they are seen to delay replication.
+    /// Sets a log's delay only in a way that is seen to work.
     async fn search_log(
         &self,
         scope: Scope,
@@ -64,11 +64,12 @@ impl Discovery<'_> {
         draft: Draft,
         experiment: &Experiment,
     ) -> anyhow::Result<(Found, bool)> {
-        let Log { hints, draft, proxied } = self.observe_log(backend, draft, experiment).await?;
+        let changed = draft.description.variables.clone();
+        let observed = self.observe_log(backend, draft, experiment).await;
+        let Log { hints, draft, delayed } = observed.map_err(|error| with_changed_variables(error, &changed))?;
         let discovery = Discovery { hints: &hints, ..*self };
-        if let Some(proxied) = proxied
-            && let Ok((found, trial)) = discovery.search(backend, &proxied, true).await
-        {
+        for option in delayed {
+            let Ok((found, trial)) = discovery.search(backend, &option, true).await else { continue };
             if uses_delays(&found) {
                 return Ok(((found, trial), false));
             }

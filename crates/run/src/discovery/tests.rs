@@ -123,9 +123,13 @@ fn filters_follow_the_path_to_the_written_value() {
 #[test]
 fn the_followers_of_a_log_keep_their_simulated_trouble_only_if_the_user_declares_the_delays() {
     let log = "services:
-  master: {ports: [80], environment: [HEARTBEAT_DELAY=3]}
-  secondary1: {environment: [MAX_SLEEP=5, RETRY_DELAY=1, ERROR_RATE=0.3, FAILURE_THRESHOLD=3]}";
-    assert!(found(log).ends_with("W in each write; no delay variables; ERROR_RATE=0; MAX_SLEEP=0"), "{}", found(log));
+  master: {ports: [80], environment: [REPLICATION_TIMEOUT=30]}
+  secondary1: {environment: [MIN_DELAY=0, MAX_DELAY=5, HEARTBEAT_DELAY=3, RETRY_DELAY=1, ERROR_RATE=0.3, FAILURE_THRESHOLD=3]}";
+    assert!(
+        found(log).ends_with("W in each write; no delay variables; ERROR_RATE=0; MAX_DELAY=0; MIN_DELAY=0"),
+        "{}",
+        found(log)
+    );
     assert!(found_with(log, "", &Hints { declares_delays: true, ..Hints::default() }).ends_with("no delay variables"));
 }
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::conventions::{
-    DELAY, ERROR, MAX_SECONDS, MAX_TIMEOUT_SECONDS, MAXIMUM, MILLISECONDS, MINIMUM, NOT_DELAY, NOT_QUORUM, QUORUM,
-    RATE, REPLICATION, SECONDS, SLEEP, TIMEOUT, WHOLE_WRITE, has_word,
+    DELAY, ERROR, MAX_SECONDS, MAX_TIMEOUT_SECONDS, MAXIMUM, MILLISECONDS, MINIMUM, NOT_DELAY, NOT_QUORUM, PERIODIC,
+    QUORUM, RATE, REPLICATION, SECONDS, SLEEP, TIMEOUT, WHOLE_WRITE, has_word,
 };
 use super::error::Incomplete;
 use super::hints::Hints;
@@ -158,8 +158,8 @@ impl Variables {
         let mut names = BTreeSet::new();
         for follower in &self.scopes[1..self.node_count] {
             for name in follower.keys().filter(|name| number_in(follower, name).is_some_and(|value| value > 0.0)) {
-                if has_word(name, SLEEP) && !has_word(name, NOT_DELAY) || has_word(name, ERROR) && has_word(name, RATE)
-                {
+                let is_sleep = has_word(name, SLEEP) && !has_word(name, NOT_DELAY) && !has_word(name, PERIODIC);
+                if is_sleep || has_word(name, ERROR) && has_word(name, RATE) {
                     names.insert(name.clone());
                 }
             }

@@ -28,7 +28,11 @@ impl Field {
     /// Adds the field to a request. A text may contain placeholders.
     pub(super) fn add_to(self, request: &mut RequestText, value: Value) {
         match self {
-            Self::Json(name) => request.json.get_or_insert_with(|| Map::new().into())[name] = value,
+            Self::Json(name) => {
+                if let Value::Object(fields) = request.json.get_or_insert_with(|| Map::new().into()) {
+                    fields.insert(name.to_owned(), value);
+                }
+            }
             Self::Query(name) => {
                 let separator = if request.line.contains('?') { '&' } else { '?' };
                 let text = value.as_str().map_or_else(|| value.to_string(), |text| text.replace("_number}", "}"));

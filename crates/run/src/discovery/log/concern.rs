@@ -59,7 +59,11 @@ impl Search<'_> {
             let counts_leader = self.hints.counts_leader
                 || scenario.low > all - scenario.paused.len() as u32
                 || experimenter.while_paused(&without_last(all), std::slice::from_ref(&write), delay).await?.is_some();
-            let accepts_zero = experimenter.succeeds(&write, counts_leader.into(), PATIENCE + 2 * delay).await;
+            let accepts_zero = match counts_leader {
+                true => experimenter.succeeds(&write, 1, PATIENCE + 2 * delay).await,
+                // A leader may take 0 for an omitted field, and wait for its default.
+                false => scenario.low == 0,
+            };
             return Ok(Concern { write, counts_leader, accepts_zero });
         }
         let missing = "cannot find a field of the write that sets how many followers the leader waits for";
@@ -78,7 +82,8 @@ impl Experimenter<'_> {
         let Ok(Ok(response)) = timeout(limit, http.write_at(request, &writes.next(), quorum)).await else {
             return false;
         };
-        Outcomes::new(self.healthy).record(&response, false)
+        self.healthy.iter().any(|healthy| healthy.status == response.status)
+            && Outcomes::new(self.healthy).record(&response, false)
     }
 
     /// The write with the field that has an effect. All other fields stay low during the search, so that no write blocks
@@ -124,7 +129,7 @@ impl Experimenter<'_> {
         }
         self.trial.inject(scenario.paused.clone(), NodeAction::Thaw).await?;
         let deadline = Instant::now() + RECOVERY;
-        while !self.succeeds(&requests[0], 1, PATIENCE + 2 * delay).await && Instant::now() < deadline {
+        while !self.succeeds(&requests[0], all, PATIENCE + 2 * delay).await && Instant::now() < deadline {
             sleep(RETRY_PAUSE).await;
         }
         Ok(result)

@@ -5,30 +5,25 @@ mod append;
 mod concern;
 mod list;
 
-use std::time::Duration;
-
 pub(super) use self::append::sendable;
 use super::draft::{Discovery, Draft};
 use super::error::Incomplete;
 use super::hints::Hints;
 use super::http::Http;
-use crate::mapping::{Delays, Description, Timeouts};
+use super::log_delays;
 use crate::probe::observe::variant;
 use crate::probe::writes::Writes;
 use crate::probe::{PriorStarts, Trial};
+use crate::start::StartTimeout;
 use labctl_clusters::Backend;
-use labctl_core::config::{Experiment, Timeout};
-use labctl_core::model::Millis;
-
-/// Followers that are slower than this have a delay of their own, which the proxies would add to.
-const OWN_DELAY: Duration = Duration::from_millis(250);
+use labctl_core::config::Experiment;
 
 /// What one cluster of a log has shown.
 pub(super) struct Log {
     pub(super) hints: Hints,
     pub(super) draft: Draft,
-    /// The same nodes behind labctl's proxies, if those may work.
-    pub(super) proxied: Option<Draft>,
+    /// The same nodes with each delay that labctl may be able to set.
+    pub(super) delayed: Vec<Draft>,
 }
 
 impl Discovery<'_> {
@@ -57,20 +52,19 @@ impl Discovery<'_> {
         let description = &mut draft.description;
         description.counts_leader = concern.counts_leader;
         description.accepts_zero = concern.accepts_zero;
-        if description.delays != Delays::Fixed {
-            return Ok(Log { hints, draft, proxied: None });
+        let mut delayed = Vec::new();
+        if !self.is_grading {
+            let descriptions =
+                draft.log_delays.iter().filter_map(|option| option.apply(draft.description.clone(), list.slowest));
+            delayed.extend(descriptions.map(|description| Draft { description, ..draft.clone() }));
         }
-        let may_use_proxies = !self.is_grading && !self.hints.declares_delays && list.slowest < OWN_DELAY;
-        let proxied = if may_use_proxies { behind_proxies(&draft) } else { None };
-        // A few messages underestimate a random delay, and the checks must allow for the longest.
-        let slowest = if self.is_grading { list.slowest * 3 / 2 } else { list.slowest };
-        declare_delays(&mut draft.description, list.fastest, slowest).map_err(anyhow::Error::msg)?;
-        Ok(Log { hints, draft, proxied })
+        log_delays::declare(&mut draft.description, list.fastest, list.slowest).map_err(anyhow::Error::msg)?;
+        Ok(Log { hints, draft, delayed })
     }
 
     /// Nodes that have not listed a message may just as well be a store whose variable has an unusual name.
     fn not_a_log(&self, error: anyhow::Error) -> anyhow::Error {
-        if self.cancel.is_cancelled() || self.hints.write.is_some() {
+        if self.cancel.is_cancelled() || self.hints.write.is_some() || error.is::<StartTimeout>() {
             return error;
         }
         let missing = format!("no variable sets the write quorum, so labctl looked for a replicated log: {error:#}");
@@ -80,22 +74,16 @@ impl Discovery<'_> {
     }
 }
 
-fn behind_proxies(draft: &Draft) -> Option<Draft> {
-    let mut draft = draft.clone();
-    draft.description.variables.push((draft.follower_list.clone()?, "{followers}".to_owned()));
-    draft.description.delays = Delays::Proxies;
-    Some(draft)
-}
-
-fn declare_delays(description: &mut Description, fastest: Duration, slowest: Duration) -> Result<(), String> {
-    description.bounds_ms =
-        (Millis::try_from(fastest.as_millis() as f64)?, Millis::try_from(slowest.as_millis() as f64)?);
-    let needed = Timeout::try_from((3 * (slowest.as_secs() + 1)) as f64)?;
-    let Timeouts { replication, request, .. } = &mut description.timeouts;
-    for timeout in [replication, request] {
-        if timeout.duration() < 3 * slowest {
-            *timeout = needed;
-        }
+/// Names the variables that labctl has changed, because a node may fail at 0.
+pub(super) fn with_changed_variables(mut error: anyhow::Error, changed: &[(String, String)]) -> anyhow::Error {
+    if let Some(incomplete) = error.downcast_mut::<Incomplete>()
+        && !changed.is_empty()
+    {
+        let names = labctl_text::list(changed.iter().map(|(name, _)| name));
+        incomplete.remedy += &format!(
+            "\nlabctl set {names} to 0; to prevent that, declare the delays with `labctl init --min-delay-ms MS \
+             --max-delay-ms MS`"
+        );
     }
-    Ok(())
+    error
 }
