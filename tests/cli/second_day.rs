@@ -56,6 +56,18 @@ fn a_chosen_seed_is_named_but_not_reused() {
 }
 
 #[test]
+fn resuming_refuses_to_archive_a_run_at_another_quorum() {
+    let lab = lab();
+    messages(&lab, "labctl run 1 --seed 8");
+    for flag in ["--no-report", "--dry-run"] {
+        let refused = lab.run(&["run", "2", "--resume", flag]);
+        assert!(refused.code == Some(2) && refused.stderr.contains("pass `--seed 8` to keep it"), "{refused:?}");
+    }
+    messages(&lab, "labctl run 2 --resume --seed 8");
+    assert!(!lab.path("data/aside.1").exists());
+}
+
+#[test]
 fn the_last_command_completes_the_lab() {
     for (script, expected) in [
         ("labctl run 1", "labctl run all --resume"),

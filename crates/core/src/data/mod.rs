@@ -221,10 +221,6 @@ pub enum DataError {
     #[error("{} changed after labctl saved {}; restore the saved data, or repeat the measurement",
         crate::paths::list(files), if files.len() == 1 { "it" } else { "them" })]
     Changed { files: Vec<PathBuf> },
-    /// New runs cannot be added to the run at `path`.
-    #[error("{}: this run was made with {difference}; use `labctl run all` without --resume to repeat the experiment",
-        path.display())]
-    NotResumable { path: PathBuf, difference: String },
     /// The output path contains something that labctl did not create.
     #[error("{}: cannot save a run here because {what}; move the existing file or folder elsewhere, or pass another \
          folder to --data", path.display())]

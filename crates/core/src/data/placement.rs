@@ -68,8 +68,7 @@ pub struct Placement {
 
 impl Placement {
     /// Inspects the directory in which the given runs will be saved. With `resume`, existing runs at these quorums are
-    /// kept, and those at other quorums must not differ from the new runs. Fails if a run's path is occupied by something
-    /// else, or if an existing run cannot be moved.
+    /// kept. Fails if a run's path is occupied by something else, or if an existing run cannot be moved.
     pub fn survey(folder: &DataFolder, quorums: &[Quorum], new: NewRuns<'_>, resume: bool) -> Result<Self, DataError> {
         let mut found = Self {
             folder: folder.path().to_owned(),
@@ -101,9 +100,6 @@ impl Placement {
         let mut others = folder.runs()?;
         others.retain(|(quorum, _)| !quorums.contains(quorum));
         found.add_incompatible(others, 1, new);
-        if resume && let Some((path, difference)) = found.incompatible.pop() {
-            return Err(DataError::NotResumable { path, difference });
-        }
         for round in folder.rounds()? {
             found.add_incompatible(round.runs()?, round.round_number(), new);
         }

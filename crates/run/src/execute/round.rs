@@ -222,10 +222,12 @@ impl Round {
     /// The quorums whose saved runs are kept. Fails if one of those runs is damaged or was made under different conditions.
     pub(super) fn kept_quorums(&self, backend: &dyn Backend) -> anyhow::Result<Vec<Quorum>> {
         let mut kept = Vec::new();
-        for (quorum, path) in self.resumable_runs() {
+        for (quorum, path) in self.resumable_runs()? {
             let earlier = RunData::load(&path)?.manifest;
             self.check_resumable(&path, &earlier, &self.conditions(backend))?;
-            kept.push(quorum);
+            if self.plan.quorums.contains(&quorum) {
+                kept.push(quorum);
+            }
         }
         self.check_resumable_code()?;
         Ok(kept)
@@ -234,7 +236,7 @@ impl Round {
     /// Fails if resuming would refuse a saved run. This check prepares no backend, so it assumes that the node binary and the
     /// choice of `auto` are unchanged.
     pub fn check_saved_runs(&self) -> anyhow::Result<()> {
-        for (_, path) in self.resumable_runs() {
+        for (_, path) in self.resumable_runs()? {
             let earlier = Manifest::load(&path)?;
             let backend = match self.experiment.backend {
                 choice if choice == BackendChoice::Auto || choice == earlier.config.backend => {
@@ -252,7 +254,7 @@ impl Round {
         let Some(data) = &self.data else { return Ok(()) };
         let version = self.sources.version();
         let mut conflicts: BTreeMap<String, Vec<Quorum>> = BTreeMap::new();
-        for (quorum, path) in self.resumable_runs() {
+        for (quorum, path) in self.resumable_runs()? {
             if let Some(conflict) = version.conflict_with(Manifest::load(&path)?.node_version()) {
                 conflicts.entry(conflict).or_default().push(quorum);
             }
@@ -267,13 +269,11 @@ impl Round {
         );
     }
 
-    fn resumable_runs(&self) -> Vec<(Quorum, PathBuf)> {
+    /// Includes the runs at the other quorums, which resuming must not archive.
+    fn resumable_runs(&self) -> anyhow::Result<Vec<(Quorum, PathBuf)>> {
         match &self.data {
-            Some(data) if self.plan.resume => {
-                let runs = self.plan.quorums.iter().map(|&quorum| (quorum, data.run(quorum)));
-                runs.filter(|(_, path)| path.exists()).collect()
-            }
-            _ => Vec::new(),
+            Some(data) if self.plan.resume => Ok(data.runs()?),
+            _ => Ok(Vec::new()),
         }
     }
 

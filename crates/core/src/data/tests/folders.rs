@@ -371,18 +371,3 @@ fn a_run_of_a_users_node_is_archived_although_nothing_differs() {
         assert_eq!(names_in(folder.path()), left);
     }
 }
-
-#[test]
-fn resuming_refuses_to_archive_a_run_at_another_quorum() {
-    let (folder, _) = saved();
-    let data = DataFolder::at(folder.path().join("data"));
-    let mut manifest = run().manifest;
-    let survey = |manifest: &Manifest| {
-        let (name, conditions) = (&manifest.experiment, &Conditions::of(manifest));
-        let new = NewRuns { name, conditions, version: &NodeVersion::default(), is_users_node: false };
-        Placement::survey(&data, &[quorum(1)], new, true)
-    };
-    assert!(survey(&manifest).is_ok());
-    manifest.config.workload.writes = 77.try_into().unwrap();
-    assert_matches!(survey(&manifest), Err(DataError::NotResumable { path, .. }) if path.ends_with("W3"));
-}
