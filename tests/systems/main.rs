@@ -11,6 +11,7 @@ mod backend_choice;
 mod cassandra;
 #[cfg(target_os = "linux")]
 mod class_robustness;
+mod classes;
 mod closed_terminal;
 mod compose;
 mod conformance;
