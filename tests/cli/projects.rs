@@ -7,7 +7,7 @@ use labctl_test_support::wait::wait_until;
 use crate::lab::{Lab, copy, files};
 use crate::program;
 
-const OUTPUT: &str = "ignoring `state.js` from now on";
+const OUTPUT: &str = "ignoring `state.js` as output";
 
 /// A project in `lab4/` whose node is a script. Like a code generator, the script writes a source file at each start.
 fn project() -> Lab {

@@ -4,6 +4,9 @@
 //! [`Phase`]. A file that has changed while local nodes started is their output, as generated code is. So is a settings
 //! file, other than `.env`, that has changed while they ran, as a store in a JSON file does. Containers write only to
 //! copies. Every other change is an edit, which stops the command if it would reach the next nodes.
+//!
+//! The user may save a file at just such a time. An existing file therefore remains output only as long as the nodes of
+//! later commands write it too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,7 +16,8 @@ use labctl_clusters::Backend;
 use labctl_core::model::file_list;
 
 use super::kinds::name_of;
-use super::search::{Search, Selection};
+use super::record::OutputChanges;
+use super::search::{Search, Selection, modification_time};
 
 /// New nodes would not be the version that the command has measured or graded so far.
 #[derive(Debug, thiserror::Error)]
@@ -41,8 +45,7 @@ pub(super) struct WatchedFiles {
     /// The modification times before local nodes started, also of the files that are not part of their version.
     first_times: Option<BTreeSet<SystemTime>>,
     pub(super) outputs: BTreeSet<String>,
-    /// Whether the outputs will be saved for later commands.
-    has_record: bool,
+    pub(super) changes: OutputChanges,
     /// The IDs of the images that the project does not build, once a backend has been prepared.
     pub(super) images: BTreeMap<String, String>,
     pub(super) is_local: bool,
@@ -52,16 +55,16 @@ pub(super) struct WatchedFiles {
 }
 
 impl WatchedFiles {
-    pub(super) fn new(search: Search, has_record: bool) -> Self {
+    pub(super) fn new(search: Search) -> Self {
         let first = search.select();
-        Self { search, latest: first.clone(), first, has_record, ..Self::default() }
+        Self { search, latest: first.clone(), first, ..Self::default() }
     }
 
     /// The backend's build may have read any file, so every edit counts.
     pub(super) fn use_backend(&mut self, backend: &dyn Backend, notify: fn(&str)) -> Result<(), Edited> {
         self.is_local = backend.name() == "process";
-        if self.is_local && self.first_times.is_none() {
-            self.first_times = Some(self.search.modification_times());
+        if self.is_local {
+            self.note_times();
         }
         self.notify = Some(notify);
         let mut edits = self.read_again();
@@ -72,6 +75,10 @@ impl WatchedFiles {
             }
         }
         if edits.is_empty() { Ok(()) } else { Err(Edited(edits)) }
+    }
+
+    pub(super) fn note_times(&mut self) {
+        self.first_times.get_or_insert_with(|| self.search.modification_times());
     }
 
     /// Moves a cluster to a later phase, unless it is to start or to be used after an edit. Containers get their mounts
@@ -102,15 +109,32 @@ impl WatchedFiles {
         if !written.is_empty()
             && let Some(notify) = self.notify
         {
-            let undo = if self.has_record { "delete the directory .labctl, and " } else { "" };
             notify(&format!(
-                "ignoring {} from now on, as output of the nodes; if you made that change yourself, {undo}repeat this command",
+                "ignoring {} as output of the nodes; if you made that change yourself, repeat this command",
                 file_list(&written)
             ));
         }
-        self.outputs.extend(written);
+        for name in written {
+            let existed = self.first.sum(&name).is_some();
+            self.changes.edited.remove(&name);
+            if existed { &mut self.changes.modified } else { &mut self.changes.created }.insert(name.clone());
+            self.outputs.insert(name);
+        }
         self.latest = now;
         self.latest.private_version(&self.outputs).changes_since(&self.first.private_version(&self.outputs))
+    }
+
+    /// Makes the `doubtful` outputs part of the version again, unless local nodes have written them during this command.
+    pub(super) fn reclaim_unwritten(&mut self, doubtful: BTreeSet<String>) {
+        let Some(first_times) = &self.first_times else { return };
+        for name in doubtful {
+            let time = modification_time(&self.search.base.join(&name));
+            // The nodes of an earlier experiment may have written the file since the command began.
+            if time.is_some_and(|time| first_times.contains(&time)) && self.first.sum(&name) == self.latest.sum(&name) {
+                self.outputs.remove(&name);
+                self.changes.edited.insert(name);
+            }
+        }
     }
 
     pub(super) fn is_directory_unchanged(&self) -> bool {

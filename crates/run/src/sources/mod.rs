@@ -14,7 +14,7 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -29,7 +29,7 @@ pub(crate) use self::edits::Phase;
 use self::edits::WatchedFiles;
 pub use self::hand_in::SourceComparison;
 pub use self::private::Privacy;
-use self::record::Record;
+use self::record::{OutputChanges, Record};
 use self::search::{Search, inputs_of};
 pub use self::search::{find_source, project_directory};
 
@@ -73,14 +73,17 @@ impl Sources {
     }
 
     fn read(search: Option<Search>, values: BTreeMap<String, String>, record: Option<Record>) -> Self {
-        let files = search.map(|search| Mutex::new(WatchedFiles::new(search, record.is_some())));
+        let files = search.map(|search| Mutex::new(WatchedFiles::new(search)));
         Self(Arc::new(Shared { files, values, record }))
     }
 
     /// The record is read each time, because another experiment of this command may have found more output.
     fn watched(&self) -> Option<MutexGuard<'_, WatchedFiles>> {
         let mut files = ignore_poison(self.0.files.as_ref()?.lock());
-        files.outputs.extend(self.0.record.iter().flat_map(Record::outputs));
+        if let Some(record) = &self.0.record {
+            let recorded = &record.outputs() - &files.changes.edited;
+            files.outputs.extend(recorded);
+        }
         Some(files)
     }
 
@@ -125,13 +128,14 @@ impl Sources {
     /// whose nodes do not start is likely to edit them in the meantime.
     pub fn remember(&self, notify: fn(&str)) {
         let Some(record) = &self.0.record else { return };
-        let mut outputs = BTreeSet::new();
+        let mut changes = OutputChanges::default();
         if let Some(mut files) = self.watched() {
             // Nodes that the next run reuses may have written files since they started.
             files.read_again();
-            outputs.clone_from(&files.outputs);
+            files.reclaim_unwritten(record.doubtful_outputs());
+            changes = files.changes.clone();
         }
-        if let Err(error) = record.save(self.private_hashes(), &outputs) {
+        if let Err(error) = record.save(self.private_hashes(), &changes) {
             let folder = record.folder.display();
             notify(&format!("cannot write {folder}, so a later command may not continue this lab: {error}"));
         }

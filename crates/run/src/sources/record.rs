@@ -32,8 +32,21 @@ struct Content {
     created: String,
     /// The files that the nodes of any experiment write, as paths from the project.
     outputs: BTreeSet<String>,
+    /// The outputs that existed before the nodes started, whose change may have been the user's edit.
+    #[serde(default)]
+    doubtful: BTreeSet<String>,
     /// The label of each hash, by the name of its file or value.
     labels: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+/// What one command has learned about the nodes' output.
+#[derive(Debug, Clone, Default)]
+pub(super) struct OutputChanges {
+    /// The new outputs that did not exist when the command began.
+    pub(super) created: BTreeSet<String>,
+    pub(super) modified: BTreeSet<String>,
+    /// The doubtful outputs of earlier commands that the nodes did not write again.
+    pub(super) edited: BTreeSet<String>,
 }
 
 impl Record {
@@ -46,13 +59,17 @@ impl Record {
         rebased(&self.read().outputs, &self.project, &self.base)
     }
 
+    pub(super) fn doubtful_outputs(&self) -> BTreeSet<String> {
+        rebased(&self.read().doubtful, &self.project, &self.base)
+    }
+
     /// Replaces the `hashes` by their labels, without changing the record.
     pub(super) fn label(&self, hashes: Revisions) -> Revisions {
         self.read().label(hashes, &self.now)
     }
 
-    /// Adds the new hashes and outputs.
-    pub(super) fn save(&self, hashes: Revisions, outputs: &BTreeSet<String>) -> io::Result<()> {
+    /// Adds the new hashes and outputs, and removes the outputs that were edits.
+    pub(super) fn save(&self, hashes: Revisions, changes: &OutputChanges) -> io::Result<()> {
         DirBuilder::new().recursive(true).mode(0o700).create(&self.folder)?;
         // Commands with different data directories may run at the same time. Not every file system has locks.
         let folder = File::open(&self.folder)?;
@@ -60,7 +77,10 @@ impl Record {
         output::write(&self.folder.join(".gitignore"), b"*\n")?;
         let mut content = self.read();
         content.label(hashes, &self.now);
-        content.outputs.extend(rebased(outputs, &self.base, &self.project));
+        let [created, modified, edited] =
+            [&changes.created, &changes.modified, &changes.edited].map(|files| rebased(files, &self.base, &self.project));
+        content.outputs = &(&content.outputs - &edited) | &(&created | &modified);
+        content.doubtful = &(&content.doubtful - &edited) | &modified;
         Ok(output::write(&self.folder.join(FILE), &serde_json::to_vec_pretty(&content)?)?)
     }
 

@@ -49,6 +49,10 @@ pub(super) struct Selection {
 }
 
 impl Selection {
+    pub(super) fn sum(&self, name: &str) -> Option<&String> {
+        self.sources.get(name).or(self.settings.get(name))
+    }
+
     /// This version has the hashes of the settings in place of their labels, so it must not be saved.
     pub(super) fn private_version(&self, outputs: &BTreeSet<String>) -> NodeVersion {
         NodeVersion { fingerprint: Some(self.fingerprint(outputs)), revisions: Some(self.hashes_of_settings(outputs)) }
@@ -88,6 +92,10 @@ pub fn project_directory(folder: &Path) -> &Path {
     let home = env::home_dir().and_then(|home| resolve(&home));
     let mut parents = folder.ancestors().take_while(|parent| Some(*parent) != home.as_deref());
     parents.find(|parent| parent.join(".git").exists()).unwrap_or(folder)
+}
+
+pub(super) fn modification_time(file: &Path) -> Option<SystemTime> {
+    fs::metadata(file).ok()?.modified().ok()
 }
 
 /// Resolves the links in the paths, and keeps those that lead into `folder`.
@@ -158,7 +166,7 @@ impl Search {
     /// matter, because labctl moves earlier results.
     pub(super) fn modification_times(&self) -> BTreeSet<SystemTime> {
         let files = self.candidates().into_iter().filter(|path| !is_labctls(path));
-        files.filter_map(|path| fs::metadata(path).ok()?.modified().ok()).collect_btree()
+        files.filter_map(|path| modification_time(&path)).collect_btree()
     }
 
     /// Whether an edit of the file reaches new containers without a build.

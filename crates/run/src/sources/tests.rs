@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::fs;
 
 use labctl_clusters::ProjectInputs;
@@ -77,6 +78,31 @@ fn the_time_of_a_change_distinguishes_an_edit_from_the_output_of_local_nodes() {
         sources.remember(|_| {});
         let next_command = of_run(project.path());
         assert_eq!(next_command.is_output(file), is_output, "{file} {phase:?}");
+    }
+}
+
+#[test]
+fn an_existing_file_stays_output_only_while_the_nodes_write_it() {
+    for (file, is_written_again, is_output) in
+        [("node.py", false, false), ("config.json", false, false), ("config.json", true, true), ("new.py", false, true)]
+    {
+        let project = tempfile::tempdir().unwrap();
+        for name in ["node.py", "config.json"] {
+            write(project.path(), name, "");
+        }
+        let first = local(project.path());
+        assert!(continues_after(&first, project.path(), file, Phase::Starting));
+        first.remember(|_| {});
+
+        let second = local(project.path());
+        second.watched().unwrap().note_times();
+        if is_written_again {
+            let later = std::time::SystemTime::now() + std::time::Duration::from_secs(1);
+            fs::File::open(project.path().join(file)).unwrap().set_modified(later).unwrap();
+        }
+        second.remember(|_| {});
+        assert_eq!(second.version().fingerprint.unwrap().is_output(file), is_output, "{file}");
+        assert_eq!(of_run(project.path()).is_output(file), is_output, "{file}");
     }
 }
 
