@@ -11,7 +11,6 @@ use labctl_core::paths::normalize;
 use labctl_systems::system_of;
 
 use super::Sources;
-use super::edits::WatchedFiles;
 use super::kinds::{is_source, name_of};
 use super::private::{Privacy, classify};
 use super::search::Selection;
@@ -39,7 +38,8 @@ impl Sources {
     pub fn compare(&self, measured: &NodeVersion, comparison: &mut SourceComparison) {
         let mut present = self.version();
         let Some(files) = self.watched() else { return };
-        present.fingerprint = Some(with_measured_sources(&files, measured).fingerprint(&files.outputs));
+        present.fingerprint =
+            Some(with_measured_sources(files.first.clone(), &files.search.base, measured).fingerprint(&files.outputs));
         let edits = present.edits_since(measured);
         for name in present.changes_since(measured) {
             let is_skipped = !edits.contains(&name) && is_ignored(&files.search.base, &name);
@@ -52,7 +52,8 @@ impl Sources {
     /// that the nodes get from the user's environment.
     pub fn inventory(&self, measured: &NodeVersion, credentials: &[String]) -> BTreeMap<PathBuf, Option<Privacy>> {
         let Some(files) = self.watched() else { return BTreeMap::new() };
-        let Selection { sources, settings, .. } = with_measured_sources(&files, measured);
+        let all = files.search.select_up_to(usize::MAX);
+        let Selection { sources, settings, .. } = with_measured_sources(all, &files.search.base, measured);
         let path = |name: &String| normalize(&files.search.base.join(name));
         let is_output = |name: &&String| {
             files.outputs.contains(*name) || measured.fingerprint.as_ref().is_some_and(|saved| saved.is_output(name))
@@ -66,12 +67,11 @@ impl Sources {
 }
 
 /// Without Compose or an `env_file`, the search misses the build contexts outside the Compose file's directory.
-fn with_measured_sources(files: &WatchedFiles, measured: &NodeVersion) -> Selection {
-    let mut selection = files.first.clone();
+fn with_measured_sources(mut selection: Selection, base: &Path, measured: &NodeVersion) -> Selection {
     for name in measured.fingerprint.iter().flat_map(|fingerprint| fingerprint.files()) {
         if !selection.sources.contains_key(&name)
             && (is_source(name_of(Path::new(&name))) || measured.revisions.is_some())
-            && let Some(sum) = sha256_of_text(&files.search.base.join(&name))
+            && let Some(sum) = sha256_of_text(&base.join(&name))
         {
             selection.sources.insert(name, sum);
         }

@@ -77,8 +77,8 @@ impl Record {
         output::write(&self.folder.join(".gitignore"), b"*\n")?;
         let mut content = self.read();
         content.label(hashes, &self.now);
-        let [created, modified, edited] =
-            [&changes.created, &changes.modified, &changes.edited].map(|files| rebased(files, &self.base, &self.project));
+        let [created, modified, edited] = [&changes.created, &changes.modified, &changes.edited]
+            .map(|files| rebased(files, &self.base, &self.project));
         content.outputs = &(&content.outputs - &edited) | &(&created | &modified);
         content.doubtful = &(&content.doubtful - &edited) | &modified;
         Ok(output::write(&self.folder.join(FILE), &serde_json::to_vec_pretty(&content)?)?)

@@ -190,6 +190,17 @@ fn the_fingerprint_depends_only_on_the_names_and_text_of_the_files() {
 }
 
 #[test]
+fn a_hand_in_has_the_files_beyond_the_limit_of_a_fingerprint() {
+    let project = tempfile::tempdir().unwrap();
+    for number in 0..1_001 {
+        write(project.path(), &format!("m{number}.py"), "");
+    }
+    let sources = local(project.path());
+    assert_eq!(sources.files().len(), 1_000);
+    assert_eq!(sources.inventory(&sources.version(), &[]).len(), 1_001);
+}
+
+#[test]
 fn a_grade_covers_settings_but_no_results() {
     let project = tempfile::tempdir().unwrap();
     let settings = ".dockerignore .env .env.local appsettings.Development.json config/cluster.json data/config.json \
