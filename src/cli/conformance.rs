@@ -39,7 +39,7 @@ pub(crate) struct Conformance {
     /// Where the nodes run; this command refuses `sim` [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// Seed for delays, keys and values [default: random]
+    /// Seed for the delays [default: random]
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub seed: Option<u64>,
     /// Stop and write the results after this time, such as 8m or 90s
