@@ -19,13 +19,16 @@ mod raw;
 mod wording;
 mod writes;
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::panic::catch_unwind;
+use std::sync::{Arc, Mutex, OnceLock};
 
 use labctl_metrics::{Claim, ClaimFinding, ClaimKind, ConvergenceState, Direction, ExperimentAnalysis, Sourced};
 
 use self::cases::Case;
 use self::raw::Results;
+use self::wording::Wording;
 
 /// In case 35, the leader fails before one follower has received anything.
 const QUICK_CASES: Range<u64> = 24..40;
@@ -71,16 +74,22 @@ fn assert_close(found: f64, expected: f64) {
     assert!((found - expected).abs() <= 0.002 + 1e-9 * expected.abs(), "{found} should be {expected}");
 }
 
+/// Checks a case and its outputs. Two tests use the same cases, so each is simulated only once.
+fn checked(case: &Case) -> Arc<Wording> {
+    static CASES: Mutex<BTreeMap<String, Arc<OnceLock<Arc<Wording>>>>> = Mutex::new(BTreeMap::new());
+    let slot = Arc::clone(CASES.lock().unwrap().entry(format!("{case:?}")).or_default());
+    Arc::clone(slot.get_or_init(|| {
+        let (results, analysis) = run(case);
+        check(&results, &analysis);
+        Arc::new(Wording::of(analysis))
+    }))
+}
+
 fn check_cases(default: impl Iterator<Item = u64>, draw: fn(u64) -> Case) {
     let mut failures = Vec::new();
     for number in selected_cases(default) {
         let case = draw(number);
-        let outcome = catch_unwind(|| {
-            let (results, analysis) = run(&case);
-            check(&results, &analysis);
-            wording::check_outputs_agree(analysis);
-        });
-        if outcome.is_err() {
+        if catch_unwind(|| checked(&case)).is_err() {
             eprintln!("case {number} failed, with --rounds {}:\n{}", case.rounds, case.toml());
             failures.push(number);
         }

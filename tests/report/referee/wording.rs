@@ -11,7 +11,7 @@ use labctl_report::{Presentation, Rendered};
 use serde_json::Value;
 
 use super::cases::Case;
-use super::{QUICK_CASES, RARE_CASES, check, run};
+use super::{QUICK_CASES, RARE_CASES, checked};
 use crate::markdown::{section, table};
 
 const SECTIONS: [&str; 4] = ["Summary", "Write latency", "Consistency", "Conclusions"];
@@ -69,8 +69,24 @@ fn without_numbers(sentence: &str) -> String {
     sentence.replace(" and ", "").replace(|c: char| c.is_ascii_digit() || " ,.".contains(c), "")
 }
 
-fn render(analysis: ExperimentAnalysis) -> Rendered {
-    Rendered::new(analysis, &Presentation::default()).unwrap()
+/// The verdicts of a case, and the pages that word them.
+pub(super) struct Wording {
+    verdicts: String,
+    markdown: String,
+    details: String,
+}
+
+impl Wording {
+    /// Panics unless the outputs agree.
+    pub(super) fn of(analysis: ExperimentAnalysis) -> Self {
+        let Verdicts { latency, consistency, full_quorum } = analysis.verdicts();
+        let states: Vec<_> = analysis.convergence.iter().map(|finding| finding.state).collect();
+        let claims: Vec<_> = analysis.claims.iter().map(|claim| claim.finding).collect();
+        let verdicts = format!("{latency:?}, {consistency:?}, {full_quorum:?}, {states:?}\n    {claims:?}");
+        let rendered = Rendered::new(analysis, &Presentation::default()).unwrap();
+        check_outputs_agree(&rendered);
+        Self { verdicts, markdown: rendered.markdown, details: rendered.details_markdown }
+    }
 }
 
 #[test]
@@ -82,18 +98,12 @@ fn each_verdict_has_its_sentences() {
     let mut sections = SECTIONS.map(|title| (title, Sentences::default()));
     let mut hypotheses = Sentences::default();
     for (name, case) in &cases {
-        let (results, analysis) = run(case);
-        check(&results, &analysis);
-        let Verdicts { latency, consistency, full_quorum } = analysis.verdicts();
-        let states: Vec<_> = analysis.convergence.iter().map(|finding| finding.state).collect();
-        let claims: Vec<_> = analysis.claims.iter().map(|claim| claim.finding).collect();
-        writeln!(snapshot, "{name}: {latency:?}, {consistency:?}, {full_quorum:?}, {states:?}\n    {claims:?}")
-            .unwrap();
-        let rendered = render(analysis);
+        let wording = checked(case);
+        writeln!(snapshot, "{name}: {}", wording.verdicts).unwrap();
         for (title, sentences) in &mut sections {
-            sentences.add_prose(section(&rendered.markdown, title), name);
+            sentences.add_prose(section(&wording.markdown, title), name);
         }
-        for row in table(section(&rendered.details_markdown, "The lab's hypotheses")) {
+        for row in table(section(&wording.details, "The lab's hypotheses")) {
             hypotheses.add(&format!("{} | {}", row[0], row[1]), name);
             hypotheses.add_prose(row[2], name);
         }
@@ -109,10 +119,10 @@ fn each_verdict_has_its_sentences() {
 }
 
 /// The report, the terminal and `summary.json` must have the same headline and findings, and the numbers of the analysis.
-pub(super) fn check_outputs_agree(analysis: ExperimentAnalysis) {
-    let Rendered { markdown, terminal, json, summary: rows, .. } = render(analysis);
-    let json: Value = serde_json::from_str(&json).unwrap();
-    let summary = section(&markdown, "Summary");
+fn check_outputs_agree(rendered: &Rendered) {
+    let Rendered { markdown, terminal, json, summary: rows, .. } = rendered;
+    let json: Value = serde_json::from_str(json).unwrap();
+    let summary = section(markdown, "Summary");
     let terminal = terminal.split_whitespace().collect::<Vec<_>>().join(" ");
     let headline = json["headline"].as_str().unwrap();
     assert!(summary.contains(headline) && terminal.starts_with(headline), "{headline}");
