@@ -1,5 +1,6 @@
-//! Measures the CPU utilization of the whole machine.
+//! Measures the CPU utilization of the whole machine, or of the container's quota.
 
+use std::fs;
 use std::process::Command;
 use std::thread::available_parallelism;
 
@@ -11,7 +12,20 @@ use rustix::process::getpriority_process;
 pub struct CpuTicks {
     idle: u64,
     all: u64,
+    quota: Option<QuotaPeriods>,
 }
+
+/// The scheduling periods of a container with a CPU quota, and those in which it used up the quota.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct QuotaPeriods {
+    all: u64,
+    throttled: u64,
+}
+
+/// The statistics of a container's control group, in version 2 and in version 1.
+const QUOTA_FILES: [&str; 2] = ["/sys/fs/cgroup/cpu.stat", "/sys/fs/cgroup/cpu/cpu.stat"];
+/// A period usually lasts 100 ms.
+const MIN_PERIODS: u64 = 5;
 
 /// The minimum number of 10 ms ticks needed to estimate utilization.
 const MIN_TICKS: u64 = 50;
@@ -20,7 +34,8 @@ impl CpuTicks {
     pub fn read() -> Option<Self> {
         // Niced processes yield the CPU to labctl, unless labctl is niced too.
         let has_priority = getpriority_process(None).is_ok_and(|nice| nice <= 0);
-        Self::parse(&platform::read_proc("stat").ok()?, has_priority)
+        let quota = QUOTA_FILES.iter().find_map(|file| QuotaPeriods::parse(&fs::read_to_string(file).ok()?));
+        Some(Self { quota, ..Self::parse(&platform::read_proc("stat").ok()?, has_priority)? })
     }
 
     /// Parses the first line: user, nice, system, idle, iowait, irq, softirq, steal. Later fields are already included
@@ -29,14 +44,27 @@ impl CpuTicks {
         let totals = stat.lines().next()?.strip_prefix("cpu ")?;
         let ticks: Vec<u64> = totals.split_whitespace().take(8).map(str::parse).collect::<Result<_, _>>().ok()?;
         let nice = if is_nice_free { *ticks.get(1)? } else { 0 };
-        Some(Self { idle: nice + ticks.get(3)? + ticks.get(4)?, all: ticks.iter().sum() })
+        Some(Self { idle: nice + ticks.get(3)? + ticks.get(4)?, all: ticks.iter().sum(), quota: None })
     }
 
     /// The CPU utilization until `later`, from 0 to 1, or `None` if the interval is too short.
     pub fn busy_until(self, later: Self) -> Option<f64> {
         let all = later.all.checked_sub(self.all).filter(|all| *all >= MIN_TICKS)?;
         let idle = later.idle.saturating_sub(self.idle).min(all);
-        Some(1.0 - idle as f64 / all as f64)
+        let throttled = self.quota.zip(later.quota).and_then(|(before, after)| before.throttled_until(after));
+        Some(f64::max(1.0 - idle as f64 / all as f64, throttled.unwrap_or_default()))
+    }
+}
+
+impl QuotaPeriods {
+    fn parse(stat: &str) -> Option<Self> {
+        let count = |name| stat.lines().find_map(|line| line.strip_prefix(name)?.parse().ok());
+        Some(Self { all: count("nr_periods ")?, throttled: count("nr_throttled ")? })
+    }
+
+    fn throttled_until(self, later: Self) -> Option<f64> {
+        let all = later.all.checked_sub(self.all).filter(|all| *all >= MIN_PERIODS)?;
+        Some(later.throttled.saturating_sub(self.throttled).min(all) as f64 / all as f64)
     }
 }
 
@@ -66,10 +94,21 @@ mod tests {
     }
 
     #[test]
+    fn a_container_that_uses_up_its_quota_is_busy_on_an_idle_machine() {
+        let ticks = |idle, periods: u64, throttled: u64| {
+            let stat = format!("usage_usec 9\nnr_periods {periods}\nnr_throttled {throttled}\nthrottled_usec 7\n");
+            CpuTicks { idle, all: idle, quota: QuotaPeriods::parse(&stat) }
+        };
+        for (periods, throttled, busy) in [(20, 20, 1.0), (20, 5, 0.25), (2, 2, 0.0), (0, 0, 0.0)] {
+            assert_eq!(ticks(0, 3, 1).busy_until(ticks(400, 3 + periods, 1 + throttled)), Some(busy));
+        }
+    }
+
+    #[test]
     fn cpu_utilization_excludes_idle_and_iowait_time() {
         let ticks = |stat: &str| CpuTicks::parse(stat, true).unwrap();
         let before = ticks("cpu  100 0 50 800 50 0 0 0 40 0\ncpu0 1 2 3 4\n");
-        assert_eq!(before, CpuTicks { idle: 850, all: 1_000 });
+        assert_eq!(before, CpuTicks { idle: 850, all: 1_000, quota: None });
         let after = ticks("cpu  200 0 90 850 60 0 0 0 90 0\n");
         assert!((before.busy_until(after).unwrap() - 0.7).abs() < 1e-9);
         assert_eq!(before.busy_until(before), None);
