@@ -274,3 +274,16 @@ fn a_run_does_not_measure_the_built_in_node_beside_the_users_code() {
         }
     }
 }
+
+#[test]
+fn a_named_leader_selects_the_compose_file_that_has_it() {
+    let lab = Lab::new("");
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    fs::create_dir(lab.path("old")).unwrap();
+    fs::write(lab.path("compose.yml"), "services: {alpha: {build: .}, beta1: {build: .}}").unwrap();
+    fs::write(lab.path("old/compose.yml"), "services: {leader: {build: .}, follower1: {build: .}}").unwrap();
+    for (leader, file) in [("alpha", " compose.yml"), ("leader", " old/compose.yml")] {
+        let ended = lab.shell(&format!("DOCKER_HOST=unix://$PWD/no-engine labctl init --leader-service {leader}"));
+        assert!(ended.stderr.contains(&format!("{file} needs Docker")), "{ended:?}");
+    }
+}

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
-use labctl_clusters::default_compose_file;
+use labctl_clusters::{Service, default_compose_file};
+use labctl_core::input::text_of;
 use labctl_run::discovery::{Hints, STORE_ENTRIES, locate};
 use labctl_run::mapping::{Description, Dump, RequestText, Start, concurrency_for};
 
@@ -34,7 +35,7 @@ pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
             Some(file.into())
         }
         None => match &locate(Path::new(".")).labs[..] {
-            [lab] => Some(lab.clone()),
+            [lab] if lab.parent() == Some(Path::new("")) || !default_file_has_leader(args) => Some(lab.clone()),
             _ if names_services => default_compose_file(Path::new("")),
             _ => None,
         },
@@ -44,6 +45,11 @@ pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
         "--leader-service, --follower-services and --container-port refer to a Compose file; add --compose FILE"
     );
     Ok(file)
+}
+
+fn default_file_has_leader(args: &Init) -> bool {
+    let services = default_compose_file(Path::new("")).and_then(|file| Service::parse_all(&text_of(&file)));
+    services.iter().flatten().any(|service| Some(&service.name) == args.leader_service.as_ref())
 }
 
 /// Discovers the facts that the flags do not supply. `config` is the file that will be written.
