@@ -4,7 +4,7 @@
 //! `8d39a5a8` is 0.5.4, `3ca2e2cc` is 0.5.5, `5e4ea658` is 0.5.6, `796527b4` is 0.5.7, `35cb2215` is 0.5.8,
 //! `fb77d306` is 0.5.9, `1a40e94c` is 0.5.10, `8e7dab1a` is 0.5.11, `6533f8b0` is 0.5.12, `a7671dea` is 0.5.13,
 //! `b9f4bca7` is 0.5.14, `bba31373` is 0.5.15, `0271917d` is 0.5.16, `4e3eed62` is 0.5.17, `dcf6fddd` is 0.5.18,
-//! and `b5459a63` is 0.5.19. These files are never regenerated.
+//! `b5459a63` is 0.5.19, and `28954c00` is 0.6.0. These files are never regenerated.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -25,7 +25,7 @@ fn released(name: &str) -> PathBuf {
 
 /// The lines of a list to which each release since ea6f5abe has added.
 fn recorded(list: &str) -> String {
-    ["ea6f5abe", "d888df5c", "9f5a7c8d"]
+    ["ea6f5abe", "d888df5c", "9f5a7c8d", "28954c00"]
         .map(|release| fs::read_to_string(released(release).join(list)).unwrap())
         .concat()
 }
@@ -90,6 +90,8 @@ fn data_of_every_release_is_checked_reported_and_compared() {
         ("4e3eed62/lab/data", "4e3eed62/lab/experiments.toml", [0, 1]),
         ("dcf6fddd/lab/data", "dcf6fddd/lab/experiments.toml", [0, 1]),
         ("b5459a63/lab/data", "b5459a63/lab/experiments.toml", [0, 1]),
+        ("28954c00/lab/data", "28954c00/lab/experiments.toml", [0, 1]),
+        ("28954c00/subs/anna/lab4/data", "28954c00/subs/anna/lab4/experiments.toml", [0, 1]),
     ] {
         let lab = Lab::new(&fs::read_to_string(released(config)).unwrap());
         copy(&released(schema), &lab.path("data"));
@@ -134,6 +136,19 @@ fn a_lab_of_4815bd4b_keeps_its_backend_and_its_flags() {
     let continued = lab.run(&["run", "2", "--seed", "8", "--no-report"]);
     assert!(continued.code == Some(0) && continued.stderr.contains("backend process"), "{continued:?}");
     assert!(continued.stderr.ends_with("run `labctl run all --seed 8`\n"), "{continued:?}");
+}
+
+#[test]
+fn a_lab_of_28954c00_resumes_unless_its_settings_files_are_unknown() {
+    for (folder, code, section) in [("lab", 0, "Before and after"), ("subs/anna/lab4", 2, "92 of 100")] {
+        let lab = Lab::new("");
+        copy(&released("28954c00").join(folder), &lab.path(""));
+        let before = files(&lab.path("data"));
+        lab.exits_with(code, &["run", "all", "--resume", "--no-report"]);
+        assert_eq!(files(&lab.path("data")), before, "{folder}");
+        lab.ok(&["report"]);
+        assert!(lab.read("report/report.md").contains(section), "{folder}");
+    }
 }
 
 #[test]

@@ -170,6 +170,7 @@ fn a_grade_of_an_earlier_release_is_a_resubmission_only_if_a_recorded_file_chang
     for release in [
         "4815bd4b", "d3793ed3", "8d39a5a8", "3ca2e2cc", "5e4ea658", "796527b4", "35cb2215", "fb77d306", "1a40e94c",
         "8e7dab1a", "6533f8b0", "a7671dea", "b9f4bca7", "bba31373", "0271917d", "4e3eed62", "dcf6fddd", "b5459a63",
+        "28954c00",
     ] {
         let book = resume_after(&course_of(release), "true");
         assert!(book.ends_with("\nanna,passes,10,10,100,\n"), "{release}: {book}");
