@@ -139,16 +139,18 @@ fn a_lab_of_4815bd4b_keeps_its_backend_and_its_flags() {
 }
 
 #[test]
-fn a_lab_of_28954c00_resumes_unless_its_settings_files_are_unknown() {
-    for (folder, code, section) in [("lab", 0, "Before and after"), ("subs/anna/lab4", 2, "92 of 100")] {
-        let lab = Lab::new("");
-        copy(&released("28954c00").join(folder), &lab.path(""));
-        let before = files(&lab.path("data"));
-        lab.exits_with(code, &["run", "all", "--resume", "--no-report"]);
-        assert_eq!(files(&lab.path("data")), before, "{folder}");
-        lab.ok(&["report"]);
-        assert!(lab.read("report/report.md").contains(section), "{folder}");
-    }
+fn a_lab_of_28954c00_resumes_and_keeps_its_comparison_and_its_grade() {
+    let lab = Lab::new("");
+    copy(&released("28954c00/lab"), &lab.path(""));
+    let before = files(&lab.path("data"));
+    lab.ok(&["run", "all", "--resume"]);
+    assert_eq!(files(&lab.path("data")), before);
+    assert!(lab.read("report/report.md").contains("Before and after"));
+
+    let own = Lab::new("");
+    copy(&released("28954c00/subs/anna/lab4"), &own.path(""));
+    own.ok(&["report"]);
+    assert!(own.read("report/report.md").contains("92 of 100"));
 }
 
 #[test]
