@@ -38,6 +38,15 @@ impl QuorumRow {
         !self.limits.is_empty() && decisive(&self.limits).is_none()
     }
 
+    /// The verdict on all limits, as the tables show it. Returns `None` if there are no limits.
+    pub fn verdict(&self) -> Option<&'static str> {
+        Some(match decisive(&self.limits).or(self.limits.first())?.verdict {
+            LimitVerdict::Fails(_) => "fails",
+            LimitVerdict::NotJudged(_) => "inconclusive",
+            LimitVerdict::Passes => "passes",
+        })
+    }
+
     pub(crate) fn fails_a_limit(&self) -> bool {
         self.limits.iter().any(|limit| matches!(limit.verdict, LimitVerdict::Fails(_)))
     }

@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-use labctl_advice::{Advice, FollowerRow, QuorumRow};
-use labctl_metrics::{LimitVerdict, decisive};
+use labctl_advice::Advice;
 use labctl_report::document::{Block, Document, Section, Table};
 use labctl_report::{ReportError, files, page};
 use labctl_text::listed;
@@ -78,37 +77,27 @@ fn code(text: &str) -> Block {
 }
 
 fn quorum_table(advice: &Advice) -> Block {
-    let cells = |row: &QuorumRow| {
-        let degraded =
-            row.nearest_down.as_ref().map(|latency| [&latency.median, &latency.p99].map(format_estimate).join(" / "));
-        let verdict = match decisive(&row.limits).map(|limit| &limit.verdict) {
-            _ if row.limits.is_empty() => "none given",
-            Some(LimitVerdict::Fails(_)) => "fails",
-            Some(LimitVerdict::NotJudged(_)) => "inconclusive",
-            Some(LimitVerdict::Passes) | None => "passes",
-        };
-        vec![
-            row.quorum.to_string(),
-            format_estimate(&row.latency.median),
-            format_estimate(&row.latency.p99),
-            degraded.unwrap_or_else(|| "writes stop".to_owned()),
-            row.failures_without_loss.map_or_else(|| "no guarantee".to_owned(), |nodes| nodes.to_string()),
-            row.follower_failures_tolerated.to_string(),
-            verdict.to_owned(),
-        ]
-    };
     let is_best_effort = advice.store.is_some_and(|store| store.best_effort);
     let durability = if is_best_effort { "Failures survived (best effort)" } else { "Node failures without loss" };
-    let columns =
-        ["W", "Median", "p99", "Nearest down: median / p99", durability, "Follower failures tolerated", "Limits"];
-    Block::Table(Table::new("Estimated write latency").numbers(&columns).rows(advice.rows.iter().map(cells)))
+    let table = Table::of("Estimated write latency", &advice.rows)
+        .number("W", |row| row.quorum)
+        .number("Median", |row| format_estimate(&row.latency.median))
+        .number("p99", |row| format_estimate(&row.latency.p99))
+        .number("Nearest down: median / p99", |row| match &row.nearest_down {
+            Some(latency) => [&latency.median, &latency.p99].map(format_estimate).join(" / "),
+            None => "writes stop".to_owned(),
+        })
+        .number(durability, |row| row.failures_without_loss.map_or("no guarantee".into(), |nodes| nodes.to_string()))
+        .number("Follower failures tolerated", |row| row.follower_failures_tolerated)
+        .number("Limits", |row| row.verdict().unwrap_or("none given"));
+    Block::Table(table.build())
 }
 
 fn replica_table(advice: &Advice) -> Block {
-    let cells = |row: &FollowerRow| {
-        let [samples, lost] = [row.samples, row.lost].map(|count| count.unwrap_or_default().to_string());
-        vec![row.label.clone(), samples, lost, format_estimate(&row.median)]
-    };
-    let table = Table::new("Time to acknowledge a write").text(&["Replica"]).numbers(&["Samples", "Stalled", "Median"]);
-    Block::Table(table.rows(advice.followers.iter().map(cells)))
+    let table = Table::of("Time to acknowledge a write", &advice.followers)
+        .text("Replica", |row| &row.label)
+        .number("Samples", |row| row.samples.unwrap_or_default())
+        .number("Stalled", |row| row.lost.unwrap_or_default())
+        .number("Median", |row| format_estimate(&row.median));
+    Block::Table(table.build())
 }

@@ -1,7 +1,7 @@
 //! The table of quorums and the table of followers.
 
 use comfy_table::{CellAlignment, LineStyle, Table, TableStyle};
-use labctl_metrics::{LimitVerdict, decisive, in_three_digits};
+use labctl_metrics::in_three_digits;
 
 use crate::evaluate::QuorumRow;
 use crate::latency::Estimate;
@@ -27,7 +27,7 @@ impl Advice {
             ("Lost\nwrites", &|row| Some(row.measured_loss.filter(|lost| lost.lower > 0)?.at_least(|n| n.to_string()))),
             (durability, &|row| row.failures_without_loss.map(|nodes| nodes.to_string())),
             ("Follower failures\ntolerated", &|row| Some(row.follower_failures_tolerated.to_string())),
-            ("\nLimits", &|row| (!row.limits.is_empty()).then(|| verdict(row).to_owned())),
+            ("\nLimits", &|row| row.verdict().map(str::to_owned)),
         ];
         render(&columns, &self.rows)
     }
@@ -77,14 +77,6 @@ fn nearest_down(row: &QuorumRow) -> String {
     match &row.nearest_down {
         Some(degraded) => format!("{} / {}", latency(&degraded.median), latency(&degraded.p99)),
         None => "writes stop".to_owned(),
-    }
-}
-
-fn verdict(row: &QuorumRow) -> &'static str {
-    match decisive(&row.limits).map(|limit| &limit.verdict) {
-        Some(LimitVerdict::Fails(_)) => "fails",
-        Some(LimitVerdict::NotJudged(_)) => "inconclusive",
-        Some(LimitVerdict::Passes) | None => "passes",
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use labctl_core::config::KeyOrder;
 use labctl_core::model::Distribution;
 use labctl_core::suggestion::Suggestion;
+use labctl_report::document::{Table, TableBuilder};
 use labctl_text::{count, grouped, listed};
 use serde::{Deserialize, Serialize};
 
@@ -65,21 +66,15 @@ fn varied(points: &[PointRow]) -> [bool; 7] {
     std::array::from_fn(|i| all.array_windows().any(|[a, b]| a[i] != b[i]))
 }
 
-/// The columns that distinguish points, N and W last.
-pub(super) fn columns(points: &[PointRow]) -> Vec<&'static str> {
+/// Starts a table with one row per point. Its first columns are the settings that vary, N and W.
+pub(super) fn table<'a>(caption: &str, points: &'a [PointRow]) -> TableBuilder<&'a PointRow> {
     let names = ["delay", "order", "link", "writes", "keys", "concurrency", "pacing"];
-    let varying = names.into_iter().zip(varied(points)).filter_map(|(name, varied)| varied.then_some(name));
-    varying.chain(["N", "W"]).collect()
-}
-
-/// The cells of these columns for one point.
-pub(super) fn cells(points: &[PointRow]) -> impl Fn(&PointRow) -> Vec<String> {
     let varied = varied(points);
-    move |point| {
-        let labels = setting_labels(&point.conditions).into_iter().zip(varied);
-        let varying = labels.filter_map(|(label, varied)| varied.then_some(label));
-        varying.chain([point.conditions.followers.to_string(), point.conditions.quorum.to_string()]).collect()
+    let mut table = Table::of(caption, points);
+    for index in (0..names.len()).filter(|index| varied[*index]) {
+        table = table.number(names[index], |point| setting_labels(&point.conditions)[index].clone());
     }
+    table.number("N", |point| point.conditions.followers).number("W", |point| point.conditions.quorum)
 }
 
 /// All conditions in one line.

@@ -160,76 +160,44 @@ fn series(measure: &Measure, index: usize, followers: u32, points: &[&PointRow])
 
 /// Tabulates the values that a figure plots.
 fn numbers(measure: &Measure, points: &[PointRow]) -> Table {
-    let cells = conditions::cells(points);
-    let has_prediction = points.iter().any(|point| (measure.predicted)(point).is_some());
-    let row = |point: &PointRow| {
-        let mut row = cells(point);
-        let value = (measure.value)(point);
-        row.push(maybe(value, |(value, _)| fixed(value, 3)));
-        row.push(maybe(value.and_then(|(_, ends)| ends), |ends| interval(ends, |end| fixed(end, 3))));
-        if has_prediction {
-            row.push(maybe((measure.predicted)(point), |value| fixed(value, 3)));
-        }
-        row
-    };
-    let predicted: &[&str] = if has_prediction { &["predicted"] } else { &[] };
-    Table::new(measure.axis)
-        .numbers(&conditions::columns(points))
-        .numbers(&["value", "95% CI"])
-        .numbers(predicted)
-        .rows(points.iter().map(row))
+    let mut table = conditions::table(measure.axis, points)
+        .number("value", |point| maybe((measure.value)(point), |(value, _)| fixed(value, 3)))
+        .number("95% CI", |point| {
+            maybe((measure.value)(point).and_then(|(_, ends)| ends), |ends| interval(ends, |end| fixed(end, 3)))
+        });
+    if points.iter().any(|point| (measure.predicted)(point).is_some()) {
+        table = table.number("predicted", |point| maybe((measure.predicted)(point), |value| fixed(value, 3)));
+    }
+    table.build()
 }
 
 fn all_points(points: &[PointRow]) -> Section {
-    let cells = conditions::cells(points);
-    let row = |point: &PointRow| {
-        let figures = &point.figures;
-        let mut row = cells(point);
-        row.extend([
-            grouped(figures.ok),
-            grouped(figures.failed + figures.unknown),
-            maybe(figures.mean_ms, ms),
-            maybe(figures.predicted_mean_ms, ms),
-            maybe(figures.median_ms, ms),
-            maybe(figures.p95_ms, ms),
-            maybe(figures.p99_ms, ms),
-            fixed(figures.behind, 2),
-            fixed(figures.diverged, 2),
-            maybe(chance(figures.diverged_runs, point.conditions.seeds), |(share, _)| percent(share)),
-            maybe(figures.stale_at_ack, percent),
-            maybe(figures.t99_ms, ms),
-            maybe(figures.lag_mean_ms, ms),
-            maybe(figures.lag_p99_ms, ms),
-            percent(figures.crash_loses_chance),
-            fixed(figures.crash_loses, 3),
-            fixed(figures.failover_loses, 3),
-        ]);
-        row
-    };
-    let table = Table::new(
-        "Times are in ms. \"behind\" and \"divergent\" count follower values that differed from the leader's at the \
+    let caption = "Times are in ms. \"behind\" and \"divergent\" count follower values that differed from the leader's at the \
          last acknowledgement and at the end, and \"runs\" is the share of runs that diverged. \"stale\" is the share \
          of reads that miss a write at its acknowledgement, and \"t99\" is the time until 99% of reads return the \
          write. \"crash\" is the probability that a leader crash loses an acknowledged write, \"lost\" is the mean \
          number lost, and \"failover\" is the mean number lost if a random follower is promoted. points.csv has all \
-         columns.",
-    )
-    .numbers(&conditions::columns(points))
-    .numbers(&[
-        "ok",
-        "not ok",
-        "mean",
-        "predicted",
-        "median",
-        "p95",
-        "p99",
-        "behind",
-        "divergent",
-        "runs",
-        "stale",
-        "t99",
-    ])
-    .numbers(&["lag", "lag p99", "crash", "lost", "failover"])
-    .rows(points.iter().map(row));
+         columns.";
+    let table = conditions::table(caption, points)
+        .number("ok", |point| grouped(point.figures.ok))
+        .number("not ok", |point| grouped(point.figures.failed + point.figures.unknown))
+        .number("mean", |point| maybe(point.figures.mean_ms, ms))
+        .number("predicted", |point| maybe(point.figures.predicted_mean_ms, ms))
+        .number("median", |point| maybe(point.figures.median_ms, ms))
+        .number("p95", |point| maybe(point.figures.p95_ms, ms))
+        .number("p99", |point| maybe(point.figures.p99_ms, ms))
+        .number("behind", |point| fixed(point.figures.behind, 2))
+        .number("divergent", |point| fixed(point.figures.diverged, 2))
+        .number("runs", |point| {
+            maybe(chance(point.figures.diverged_runs, point.conditions.seeds), |(share, _)| percent(share))
+        })
+        .number("stale", |point| maybe(point.figures.stale_at_ack, percent))
+        .number("t99", |point| maybe(point.figures.t99_ms, ms))
+        .number("lag", |point| maybe(point.figures.lag_mean_ms, ms))
+        .number("lag p99", |point| maybe(point.figures.lag_p99_ms, ms))
+        .number("crash", |point| percent(point.figures.crash_loses_chance))
+        .number("lost", |point| fixed(point.figures.crash_loses, 3))
+        .number("failover", |point| fixed(point.figures.failover_loses, 3))
+        .build();
     section("points", "Every point", vec![Block::Details { summary: "All metrics".into(), table }])
 }

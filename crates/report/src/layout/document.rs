@@ -1,5 +1,7 @@
 //! The format-independent structure of a report, from which both HTML and Markdown are rendered.
 
+use std::fmt::Display;
+
 use serde::Serialize;
 
 use crate::charts::grid::QuorumMaps;
@@ -184,6 +186,12 @@ impl Table {
         Self { caption: caption.into(), ..Self::default() }
     }
 
+    /// Starts a table with one row per item.
+    pub fn of<T>(caption: impl Into<String>, items: impl IntoIterator<Item = T>) -> TableBuilder<T> {
+        let items = Vec::from_iter(items);
+        TableBuilder { table: Self::new(caption).rows(vec![Vec::new(); items.len()]), items }
+    }
+
     /// Adds columns of text.
     pub fn text(self, names: &[impl AsRef<str>]) -> Self {
         self.columns(names, false)
@@ -222,6 +230,33 @@ impl Table {
 
     fn has_value_in(&self, column: usize) -> bool {
         self.rows.iter().any(|row| row.get(column).is_some_and(|cell| cell != NONE))
+    }
+}
+
+/// Fills a table column by column, so that each heading is defined together with its cells.
+pub struct TableBuilder<T> {
+    table: Table,
+    items: Vec<T>,
+}
+
+impl<T: Copy> TableBuilder<T> {
+    pub fn text<C: Display>(self, heading: &str, cell: impl FnMut(T) -> C) -> Self {
+        self.column(heading, false, cell)
+    }
+
+    pub fn number<C: Display>(self, heading: &str, cell: impl FnMut(T) -> C) -> Self {
+        self.column(heading, true, cell)
+    }
+
+    fn column<C: Display>(mut self, heading: &str, numeric: bool, mut cell: impl FnMut(T) -> C) -> Self {
+        for (row, item) in self.table.rows.iter_mut().zip(&self.items) {
+            row.push(cell(*item).to_string());
+        }
+        Self { table: self.table.columns(&[heading], numeric), ..self }
+    }
+
+    pub fn build(self) -> Table {
+        self.table
     }
 }
 

@@ -1,13 +1,13 @@
 //! The table and the figure that compare the lab with an earlier one.
 
-use labctl_metrics::{ExperimentAnalysis, QuorumChange, ValueCounts};
+use labctl_metrics::{ExperimentAnalysis, Interval, QuorumChange, ValueCounts};
 use labctl_text::grouped;
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Line, Measured};
 use crate::charts::small_multiples::{Multiples, Panel};
 use crate::layout::document::Table;
-use crate::layout::number::{NONE, compact_ms, maybe};
+use crate::layout::number::{compact_ms, maybe};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 pub(super) const TOPIC: Topic =
@@ -24,18 +24,16 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         panel("Divergent values (%)", rows, |row| [row.before, row.after].map(|counts| counts.map(percentage))),
     ];
     let chart = Multiples { axis: "Mean latency and divergent values", one_scale: false, panels };
-    let table = Table::new("")
-        .numbers(&[
-            "W",
-            "Mean before (ms)",
-            "Mean after (ms)",
-            "95% CI of the change",
-            "Failed before",
-            "Failed after",
-            "Divergent before",
-            "Divergent after",
-        ])
-        .rows(rows.iter().map(cells));
+    let table = Table::of("", rows)
+        .number("W", |row| row.quorum)
+        .number("Mean before (ms)", |row| maybe(row.mean.left_ms, compact_ms))
+        .number("Mean after (ms)", |row| maybe(row.mean.right_ms, compact_ms))
+        .number("95% CI of the change", |row| signed_interval(row.mean.interval_ms))
+        .number("Failed before", |row| maybe(row.failed_writes[0], grouped))
+        .number("Failed after", |row| maybe(row.failed_writes[1], grouped))
+        .number("Divergent before", |row| maybe(row.before, fraction))
+        .number("Divergent after", |row| maybe(row.after, fraction))
+        .build();
     page.set_caption("The earlier and the present lab");
     Ok(vec![page.figure(
         "Each point covers all rounds of its lab.",
@@ -60,23 +58,12 @@ fn panel(title: &str, rows: &[QuorumChange], quantity: Quantity) -> Panel {
     Panel { title: title.to_owned(), series }
 }
 
-fn cells(row: &QuorumChange) -> Vec<String> {
-    let interval = match (row.mean.interval_ms.lower, row.mean.interval_ms.upper) {
-        (Some(lower), Some(upper)) => format!("{} to {}", signed(lower), signed(upper)),
-        _ => NONE.to_owned(),
-    };
-    let [before, after] = [row.before, row.after]
-        .map(|counts| maybe(counts, |counts| format!("{}/{}", grouped(counts.divergent), grouped(counts.compared))));
-    vec![
-        row.quorum.to_string(),
-        maybe(row.mean.left_ms, compact_ms),
-        maybe(row.mean.right_ms, compact_ms),
-        interval,
-        maybe(row.failed_writes[0], grouped),
-        maybe(row.failed_writes[1], grouped),
-        before,
-        after,
-    ]
+fn fraction(counts: ValueCounts) -> String {
+    format!("{}/{}", grouped(counts.divergent), grouped(counts.compared))
+}
+
+fn signed_interval(ends: Interval) -> String {
+    maybe(ends.lower.zip(ends.upper), |(lower, upper)| format!("{} to {}", signed(lower), signed(upper)))
 }
 
 fn signed(ms: f64) -> String {

@@ -22,12 +22,11 @@ pub(super) const GUARANTEE: Topic = Topic {
 };
 
 fn claims(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let rows = page
-        .inputs
-        .hypotheses
-        .iter()
-        .map(|row| vec![row.hypothesis.clone(), row.verdict.clone(), row.sentence.clone()]);
-    Ok(vec![Block::Table(Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(rows))])
+    let table = Table::of("", page.inputs.hypotheses)
+        .text("Hypothesis", |row| &row.hypothesis)
+        .text("Verdict", |row| &row.verdict)
+        .text("Evidence", |row| &row.sentence);
+    Ok(vec![Block::Table(table.build())])
 }
 
 /// Tabulates each experiment's convergence mechanism and latency. Returns `None` if no compared experiment has one.
@@ -35,31 +34,34 @@ fn mechanism_table(experiments: &[ComparedExperiment]) -> Option<Table> {
     if experiments.iter().flat_map(|experiment| &experiment.runs).all(|run| run.mechanism.is_none()) {
         return None;
     }
-    let table = Table::new(
-        "The mechanism that makes followers converge in each experiment, with the results of all rounds. Without a \
-         mechanism, followers may still match by chance.",
-    )
-    .text(&["experiment", "mechanism", "divergent values", "mean latency"]);
-    Some(table.rows(experiments.iter().map(mechanism_row)))
+    let caption = "The mechanism that makes followers converge in each experiment, with the results of all rounds. Without \
+                   a mechanism, followers may still match by chance.";
+    let table = Table::of(caption, experiments)
+        .text("experiment", |experiment| &experiment.name)
+        .text("mechanism", |experiment| describe_mechanism(&experiment.runs))
+        .text("divergent values", |experiment| at_first_and_last(&experiment.runs, divergent_values))
+        .text("mean latency", |experiment| at_first_and_last(&experiment.runs, mean_latency));
+    Some(table.build())
 }
 
-fn mechanism_row(experiment: &ComparedExperiment) -> Vec<String> {
-    let runs = &experiment.runs;
+fn describe_mechanism(runs: &[ComparedRun]) -> String {
     let protected: Vec<&ComparedRun> = runs.iter().filter(|run| run.mechanism.is_some()).collect();
-    let description = match protected.first().and_then(|run| run.mechanism) {
+    match protected.first().and_then(|run| run.mechanism) {
         None if runs.iter().any(|run| run.diverged.is_some_and(|copies| copies > 0)) => "none".to_owned(),
         None => "unknown".to_owned(),
         Some(mechanism) if protected.len() == runs.len() => mechanism.reason().to_owned(),
         Some(mechanism) => {
             format!("at W = {}: {}", listed(protected.iter().map(|run| run.quorum)), mechanism.reason())
         }
-    };
-    vec![
-        experiment.name.to_string(),
-        description,
-        at_first_and_last(runs, |run| format!("{} of {}", maybe(run.diverged, grouped), grouped(run.pairs))),
-        at_first_and_last(runs, |run| maybe(run.mean_ms, |mean| format!("{} ms", ms(mean)))),
-    ]
+    }
+}
+
+fn divergent_values(run: &ComparedRun) -> String {
+    format!("{} of {}", maybe(run.diverged, grouped), grouped(run.pairs))
+}
+
+fn mean_latency(run: &ComparedRun) -> String {
+    maybe(run.mean_ms, |mean| format!("{} ms", ms(mean)))
 }
 
 fn at_first_and_last(runs: &[ComparedRun], cell: fn(&ComparedRun) -> String) -> String {

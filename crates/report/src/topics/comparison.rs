@@ -265,21 +265,14 @@ fn line(index: usize, experiment: &ComparedExperiment) -> Line {
 }
 
 fn conditions(experiments: &[ComparedExperiment]) -> Table {
-    Table::new("Experiments in the data directory.")
-        .text(&["experiment", "pacing", "order", "links", "delays"])
-        .numbers(&["writes per run"])
-        .rows(experiments.iter().map(conditions_row))
-}
-
-fn conditions_row(e: &ComparedExperiment) -> Vec<String> {
-    vec![
-        e.name.to_string(),
-        e.pacing.to_string(),
-        e.order.map_or_else(|| "log".to_owned(), |order| order.to_string()),
-        e.link.to_string(),
-        e.delays.clone(),
-        grouped(u64::from(e.writes)),
-    ]
+    Table::of("Experiments in the data directory.", experiments)
+        .text("experiment", |experiment| &experiment.name)
+        .text("pacing", |experiment| experiment.pacing)
+        .text("order", |experiment| experiment.order.map_or_else(|| "log".to_owned(), |order| order.to_string()))
+        .text("links", |experiment| experiment.link)
+        .text("delays", |experiment| &experiment.delays)
+        .number("writes per run", |experiment| grouped(experiment.writes.into()))
+        .build()
 }
 
 /// Every W of any experiment.
@@ -289,15 +282,9 @@ fn quorums(experiments: &[ComparedExperiment]) -> BTreeSet<u32> {
 
 /// Builds a table with one row per experiment and one column per W.
 fn by_quorum(caption: &str, experiments: &[ComparedExperiment], cell: impl Fn(&ComparedRun) -> String) -> Table {
-    let quorums = quorums(experiments);
-    let mut rows = Vec::new();
-    for experiment in experiments {
-        let mut row = vec![experiment.name.to_string()];
-        row.extend(quorums.iter().map(|quorum| maybe(run_at(experiment, *quorum), &cell)));
-        rows.push(row);
+    let mut table = Table::of(caption, experiments).text("experiment", |experiment| &experiment.name);
+    for quorum in quorums(experiments) {
+        table = table.number(&format!("W = {quorum}"), |experiment| maybe(run_at(experiment, quorum), &cell));
     }
-    Table::new(caption)
-        .text(&["experiment"])
-        .numbers(&quorums.iter().map(|quorum| format!("W = {quorum}")).collect::<Vec<_>>())
-        .rows(rows)
+    table.build()
 }

@@ -196,26 +196,17 @@ fn causes(runs: &[RunAnalysis]) -> Table {
     } else {
         "All divergent values and their causes.".to_owned()
     };
-    let rows = runs.iter().flat_map(|run| run.consistency.settled.differing.iter().map(|cell| cause_row(run, cell)));
-    Table::new(caption)
-        .numbers(&["W"])
-        .text(&["follower", place(runs), "state", "stored value", "cause", "explanation"])
-        .rows(rows.take(MAX_CAUSES))
-}
-
-fn cause_row(run: &RunAnalysis, cell: &Cell) -> Vec<String> {
-    let cause = cell.cause.unwrap_or(Cause::Unknown);
-    let state = match cell.state {
-        CellState::Stale => labels::stale(run.is_append_log()),
-        state => labels::state(state),
-    };
-    vec![
-        run.quorum.to_string(),
-        cell.follower.to_string(),
-        cell.key.clone(),
-        state.to_owned(),
-        labels::describe_values(cell),
-        labels::cause(cause).to_owned(),
-        labels::explain(cell),
-    ]
+    let cells = runs.iter().flat_map(|run| run.consistency.settled.differing.iter().map(move |cell| (run, cell)));
+    Table::of(caption, cells.take(MAX_CAUSES))
+        .number("W", |(run, _)| run.quorum)
+        .text("follower", |(_, cell)| cell.follower)
+        .text(place(runs), |(_, cell)| &cell.key)
+        .text("state", |(run, cell)| match cell.state {
+            CellState::Stale => labels::stale(run.is_append_log()),
+            state => labels::state(state),
+        })
+        .text("stored value", |(_, cell)| labels::describe_values(cell))
+        .text("cause", |(_, cell)| labels::cause(cell.cause.unwrap_or(Cause::Unknown)))
+        .text("explanation", |(_, cell)| labels::explain(cell))
+        .build()
 }

@@ -8,14 +8,6 @@ use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 pub(super) const TOPIC: Topic = Topic::new("diagnosis", "Leader behaviour", Chapter::Checks, blocks);
 
-/// A description of each leader defect.
-const RULES: [(LeaderDefect, &str); 4] = [
-    (LeaderDefect::WaitsForAll, "a leader that waits for all followers at every W"),
-    (LeaderDefect::WaitsForNone, "a leader that responds without waiting for any follower"),
-    (LeaderDefect::FewerThanW, "a leader that responds with fewer than W acknowledgements"),
-    (LeaderDefect::CancelsAtQuorum, "replication that is cancelled once W followers have acknowledged"),
-];
-
 fn blocks(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
     let mut blocks = Vec::new();
     for diagnosis in &analysis.diagnoses {
@@ -28,18 +20,22 @@ fn blocks(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
 }
 
 fn readings(diagnosis: &Diagnosis, analysis: &ExperimentAnalysis) -> Table {
-    let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
+    let defect = match diagnosis.fault {
+        LeaderDefect::WaitsForAll => "a leader that waits for all followers at every W",
+        LeaderDefect::WaitsForNone => "a leader that responds without waiting for any follower",
+        LeaderDefect::FewerThanW => "a leader that responds with fewer than W acknowledgements",
+        LeaderDefect::CancelsAtQuorum => "replication that is cancelled once W followers have acknowledged",
+    };
     let (quantity, decimals) = match diagnosis.fault {
         LeaderDefect::CancelsAtQuorum if analysis.causes.divergence.is_some() => {
             ("fraction of values that diverged", 2)
         }
         LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that did not arrive", 2),
-        LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
-            ("mean latencies in ms", 1)
-        }
+        _ => ("mean latencies in ms", 1),
     };
-    let readings = diagnosis.readings.iter().map(|reading| {
-        vec![reading.quorum.to_string(), fixed(reading.measured, decimals), fixed(reading.expected, decimals)]
-    });
-    Table::new(format!("Evidence of {defect}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
+    Table::of(format!("Evidence of {defect}: {quantity}."), &diagnosis.readings)
+        .number("W", |reading| reading.quorum)
+        .number("measured", |reading| fixed(reading.measured, decimals))
+        .number("expected", |reading| fixed(reading.expected, decimals))
+        .build()
 }

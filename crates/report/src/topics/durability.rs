@@ -64,20 +64,17 @@ fn losses(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let chart = Chart::new("Acknowledged writes lost (estimated mean)", "", series);
     let reading = "Acknowledged writes that the promoted follower would lack if the leader failed at a random \
         instant of the workload.";
-    let table = Table::new("Estimated mean number of lost writes for each choice of new leader.")
-        .numbers(&["W", "random", "most up-to-date"])
-        .rows(analysis.runs.iter().map(successor_row));
+    let table = Table::of("Estimated mean number of lost writes for each choice of new leader.", &analysis.runs)
+        .number("W", |run| run.quorum)
+        .number("random", |run| maybe(format_loss(&[run], &LOST_RANDOM), String::from))
+        .number("most up-to-date", |run| maybe(format_loss(&[run], &LOST), String::from))
+        .build();
     if chart.series.iter().flat_map(|line| &line.measured).any(|point| point.interval.is_some()) {
         let subtitle = "Each line shows one way to choose the new leader. The loss can be anywhere on a vertical bar.";
         return Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene_without_values(title))?]);
     }
     let subtitle = "Each line shows one way to choose the new leader.";
     Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene(title))?])
-}
-
-fn successor_row(run: &RunAnalysis) -> Vec<String> {
-    let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(format_loss(&[run], metric), |writes| writes));
-    std::iter::once(run.quorum.to_string()).chain(lost).collect()
 }
 
 fn measured(run: &RunAnalysis, metric: &Metric) -> Option<Measured> {

@@ -52,11 +52,7 @@ fn fault_panel(fault: &FaultReport) -> ScatterPanel {
 }
 
 fn shade(period: &FaultPeriod) -> Shade {
-    Shade {
-        name: format!("{} {}", period.node, period.kind),
-        from: period.begun_ms / 1000.0,
-        to: period.ended_ms.map(|ms| ms / 1000.0),
-    }
+    Shade { name: name(period), from: period.begun_ms / 1000.0, to: period.ended_ms.map(|ms| ms / 1000.0) }
 }
 
 /// Counts the writes that failed during faults. Returns `None` if there were no faults.
@@ -178,29 +174,25 @@ fn periods(all: &[(u32, &FaultPeriod)]) -> Table {
     } else {
         ""
     };
-    Table::new(format!(
+    let caption = format!(
         "The start and end of each fault in seconds, and the outcomes of the writes that overlapped it.{copies}"
-    ))
-    .numbers(&["W"])
-    .text(&["fault", "detail"])
-    .numbers(&["from", "to", "acknowledged", "rejected", "unknown outcome", "messages refused", "timed out"])
-    .rows(all.iter().map(|(quorum, period)| period_row(*quorum, period)))
+    );
+    Table::of(caption, all)
+        .number("W", |(quorum, _)| quorum)
+        .text("fault", |(_, period)| name(period))
+        .text("detail", |(_, period)| period.detail.as_deref().unwrap_or(NONE))
+        .number("from", |(_, period)| seconds(period.begun_ms))
+        .number("to", |(_, period)| maybe(period.ended_ms, seconds))
+        .number("acknowledged", |(_, period)| grouped(period.writes.ok))
+        .number("rejected", |(_, period)| grouped(period.writes.failed))
+        .number("unknown outcome", |(_, period)| grouped(period.writes.unknown))
+        .number("messages refused", |(_, period)| maybe(period.lost_copies, |lost| grouped(lost.failed)))
+        .number("timed out", |(_, period)| maybe(period.lost_copies, |lost| grouped(lost.timeout)))
+        .build()
 }
 
-fn period_row(quorum: u32, period: &FaultPeriod) -> Vec<String> {
-    let writes = period.writes;
-    vec![
-        quorum.to_string(),
-        format!("{} {}", period.node, period.kind),
-        period.detail.clone().unwrap_or_else(|| NONE.to_owned()),
-        seconds(period.begun_ms),
-        maybe(period.ended_ms, seconds),
-        grouped(writes.ok),
-        grouped(writes.failed),
-        grouped(writes.unknown),
-        maybe(period.lost_copies, |lost| grouped(lost.failed)),
-        maybe(period.lost_copies, |lost| grouped(lost.timeout)),
-    ]
+fn name(period: &FaultPeriod) -> String {
+    format!("{} {}", period.node, period.kind)
 }
 
 fn seconds(ms: f64) -> String {
@@ -220,28 +212,20 @@ fn missed(all: &[(u32, &FaultPeriod)]) -> Table {
     } else {
         "."
     };
-    Table::new(format!(
+    let caption = format!(
         "Time until writes failed, in ms (minimum, median, maximum), measured from the start of the fault or of the \
          write, whichever was later{after_sending}"
-    ))
-    .numbers(&["W"])
-    .text(&["fault"])
-    .numbers(&["writes", "rejected", "after", "after sending", "unknown outcome", "after"])
-    .rows(all.iter().map(|(quorum, period)| missed_row(*quorum, period)))
-}
-
-fn missed_row(quorum: u32, period: &FaultPeriod) -> Vec<String> {
-    let writes = period.writes;
-    vec![
-        quorum.to_string(),
-        format!("{} {}", period.node, period.kind),
-        grouped(writes.ok + writes.failed + writes.unknown),
-        grouped(writes.failed),
-        maybe(writes.failed_after, spread),
-        maybe(writes.failed_after_sent, spread),
-        grouped(writes.unknown),
-        maybe(writes.unknown_after, spread),
-    ]
+    );
+    Table::of(caption, all.iter().map(|(quorum, period)| (quorum, period, period.writes)))
+        .number("W", |(quorum, ..)| quorum)
+        .text("fault", |(_, period, _)| name(period))
+        .number("writes", |(.., writes)| grouped(writes.ok + writes.failed + writes.unknown))
+        .number("rejected", |(.., writes)| grouped(writes.failed))
+        .number("after", |(.., writes)| maybe(writes.failed_after, spread))
+        .number("after sending", |(.., writes)| maybe(writes.failed_after_sent, spread))
+        .number("unknown outcome", |(.., writes)| grouped(writes.unknown))
+        .number("after", |(.., writes)| maybe(writes.unknown_after, spread))
+        .build()
 }
 
 fn spread(spread: Spread) -> String {
@@ -251,42 +235,30 @@ fn spread(spread: Spread) -> String {
 /// Tabulates the final state of the recovered followers.
 fn returned(faults: &[&FaultReport], is_log: bool) -> Option<Table> {
     let places = format!("{}s", labels::place(is_log));
-    let rows = faults.iter().flat_map(|fault| {
-        fault.figures.returned.iter().map(|recovered| recovered_row(fault.figures.quorum, recovered))
-    });
-    let table = Table::new(format!(
+    let rows = faults.iter().flat_map(|fault| fault.figures.returned.iter().map(|node| (fault.figures.quorum, node)));
+    let caption = format!(
         "Final state of the {places} on recovered followers. Missed: the newest write was lost or erased and never \
          resent. Out of order: an older write arrived last."
-    ))
-    .numbers(&["W"])
-    .text(&["follower"])
-    .numbers(&[&places, labels::stale(is_log), "missing", "foreign", "missed", "out of order"])
-    .text(&["nothing missed"])
-    .rows(rows);
+    );
+    let table = Table::of(caption, rows)
+        .number("W", |(quorum, _)| quorum)
+        .text("follower", |(_, node)| node.follower)
+        .number(&places, |(_, node)| maybe(node.pairs, |pairs| grouped(pairs.pairs())))
+        .number(labels::stale(is_log), |(_, node)| maybe(node.pairs, |pairs| grouped(pairs.stale)))
+        .number("missing", |(_, node)| maybe(node.pairs, |pairs| grouped(pairs.missing)))
+        .number("foreign", |(_, node)| maybe(node.pairs, |pairs| grouped(pairs.foreign)))
+        .number("missed", |(_, node)| maybe(node.caught_up.and(Some(node.missed)), grouped))
+        .number("out of order", |(_, node)| maybe(node.caught_up.and(Some(node.overtaken)), grouped))
+        .text("nothing missed", |(_, node)| match node.caught_up {
+            Some(true) => "yes",
+            Some(false) => "no",
+            None => "unknown",
+        })
+        .build();
     if table.rows.is_empty() {
         return None;
     }
     Some(table)
-}
-
-fn recovered_row(quorum: u32, recovered: &RecoveredFollower) -> Vec<String> {
-    let caught_up = match recovered.caught_up {
-        Some(true) => "yes",
-        Some(false) => "no",
-        None => "unknown",
-    };
-    let is_conclusive = recovered.pairs.is_some() && recovered.caught_up.is_some();
-    vec![
-        quorum.to_string(),
-        recovered.follower.to_string(),
-        maybe(recovered.pairs, |pairs| grouped(pairs.pairs())),
-        maybe(recovered.pairs, |pairs| grouped(pairs.stale)),
-        maybe(recovered.pairs, |pairs| grouped(pairs.missing)),
-        maybe(recovered.pairs, |pairs| grouped(pairs.foreign)),
-        if is_conclusive { grouped(recovered.missed) } else { NONE.to_owned() },
-        if is_conclusive { grouped(recovered.overtaken) } else { NONE.to_owned() },
-        caught_up.to_owned(),
-    ]
 }
 
 /// Explains why the loss at a leader failure is unknown.
@@ -306,42 +278,29 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
     if dead.is_empty() {
         return Vec::new();
     }
-    let table = Table::new(
-        "Acknowledged writes lost in the leader failure if the leader is replaced by the survivor with the newest \
-         write, by a random survivor (mean), or by all survivors' data combined. Messages still waiting out their \
-         injected delay were lost with the leader, whereas a real network would deliver messages already sent. Unknown \
-         but stored: writes that have an unknown outcome and are stored on a survivor.",
-    )
-    .numbers(&["W", "acknowledged", "most up-to-date", "random", "combined", "unknown but stored"])
-    .text(&["survivors"])
-    .rows(dead.iter().map(|(quorum, loss)| {
-        vec![
-            quorum.to_string(),
-            grouped(loss.acknowledged),
-            bounds(loss.most_advanced, |writes| fixed(writes, 0)),
-            bounds(loss.random, |writes| fixed(writes, 1)),
-            bounds(loss.union, grouped),
-            grouped(loss.turned_up),
-            listed(&loss.survivors),
-        ]
-    }));
-    let rows = dead.iter().flat_map(|(quorum, loss)| loss.lost.iter().map(move |write| (quorum, write)));
-    let rows = rows.take(MAX_WRITES).map(|(quorum, write)| {
-        vec![
-            quorum.to_string(),
-            write.write.to_string(),
-            write.key.clone(),
-            ms(write.acknowledged_ms),
-            write.arrived.to_string(),
-        ]
-    });
-    let lost = Table::new(
-        "Acknowledged writes that no follower retained, and the number of followers that each had reached before it \
-         was overwritten.",
-    )
-    .numbers(&["W", "write"])
-    .text(&["key"])
-    .numbers(&["acknowledged at (ms)", "followers reached"])
-    .rows(rows);
+    let caption = "Acknowledged writes lost in the leader failure if the leader is replaced by the survivor with the \
+                   newest write, by a random survivor (mean), or by all survivors' data combined. Messages still waiting \
+                   out their injected delay were lost with the leader, whereas a real network would deliver messages \
+                   already sent. Unknown but stored: writes that have an unknown outcome and are stored on a survivor.";
+    let table = Table::of(caption, &dead)
+        .number("W", |(quorum, _)| quorum)
+        .number("acknowledged", |(_, loss)| grouped(loss.acknowledged))
+        .number("most up-to-date", |(_, loss)| bounds(loss.most_advanced, |writes| fixed(writes, 0)))
+        .number("random", |(_, loss)| bounds(loss.random, |writes| fixed(writes, 1)))
+        .number("combined", |(_, loss)| bounds(loss.union, grouped))
+        .number("unknown but stored", |(_, loss)| grouped(loss.turned_up))
+        .text("survivors", |(_, loss)| listed(&loss.survivors))
+        .build();
+
+    let writes = dead.iter().flat_map(|(quorum, loss)| loss.lost.iter().map(move |lost| (quorum, lost)));
+    let caption = "Acknowledged writes that no follower retained, and the number of followers that each had reached \
+                   before it was overwritten.";
+    let lost = Table::of(caption, writes.take(MAX_WRITES))
+        .number("W", |(quorum, _)| quorum)
+        .number("write", |(_, lost)| lost.write)
+        .text("key", |(_, lost)| &lost.key)
+        .number("acknowledged at (ms)", |(_, lost)| ms(lost.acknowledged_ms))
+        .number("followers reached", |(_, lost)| lost.arrived)
+        .build();
     [Block::Table(table)].into_iter().chain(Block::details("Each lost write", lost)).collect()
 }

@@ -7,7 +7,7 @@ use labctl_core::model::NodeId;
 use labctl_metrics::metric::details::{LAG_P95, NEVER_EVERYWHERE};
 use labctl_metrics::metric::{LAG_MEAN, LAG_MEDIAN, LAG_P99, estimates};
 use labctl_metrics::{
-    Bounds, EarlyFollower, ExperimentAnalysis, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults,
+    Bounds, ExperimentAnalysis, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults,
     PredictedLagFigures, RunAnalysis,
 };
 use labctl_text::{grouped, listed};
@@ -140,16 +140,16 @@ fn plotted_estimate(earliest: Estimate, latest: Estimate, is_polled: bool, blur_
 }
 
 fn polling_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let runs: Vec<(&RunAnalysis, &PollingResults)> =
-        analysis.runs.iter().filter_map(|run| Some((run, run.polling.as_ref()?))).collect();
-    let is_traced = runs.iter().any(|(run, _)| !run.is_polled);
+    let runs: Vec<&PollingResults> = analysis.runs.iter().filter_map(|run| run.polling.as_ref()).collect();
+    let is_traced = analysis.runs.iter().any(|run| run.polling.is_some() && !run.is_polled);
+    let is_log = analysis.runs.iter().any(RunAnalysis::is_append_log);
     let dashed = if is_traced { " Dashed: from the system's trace." } else { "" };
     let chart = ShareChart {
         x_title: "Time since the acknowledgement (ms)",
         y_title: "Acknowledged writes on every follower (%)",
-        curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, polling)| curve(run.quorum, polling)).collect(),
+        curves: evenly(&runs, MAX_CURVES).into_iter().copied().map(curve).collect(),
     };
-    let polled = if analysis.runs.iter().any(RunAnalysis::is_append_log) { "the log" } else { "the key" };
+    let polled = if is_log { "the log" } else { "the key" };
     let reading = format!(
         "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. After \
          each write, labctl polled {polled} on each follower until the follower returned the new value. Polling \
@@ -158,7 +158,7 @@ fn polling_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks 
     );
     let subtitle = format!("Based on polling: the true value is between the two lines of each W.{dashed}");
     let figure = page.figure(reading, &subtitle, polled_lags(&runs), |title| chart.lines(title))?;
-    Ok([figure, Block::Table(polling_table(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
+    Ok([figure, Block::Table(polling_table(&runs, is_log))].into_iter().chain(early(&runs).map(Block::Table)).collect())
 }
 
 fn polling_finding(scope: &Scope<'_>) -> Option<String> {
@@ -186,10 +186,10 @@ fn observed_arrivals(rounds: &[&RunAnalysis]) -> Option<String> {
 }
 
 /// The distribution of lags at one W.
-fn curve(quorum: u32, polling: &PollingResults) -> ShareCurve {
+fn curve(polling: &PollingResults) -> ShareCurve {
     ShareCurve {
-        name: format!("W = {quorum}"),
-        hue: Hue::of_quorum(quorum),
+        name: format!("W = {}", polling.quorum),
+        hue: Hue::of_quorum(polling.quorum),
         solid: [line(polling, |point| Some(point.bounds.upper)), line(polling, |point| Some(point.bounds.lower))],
         dashed: line(polling, |point| point.traced.map(|traced| f64::midpoint(traced.lower, traced.upper))),
     }
@@ -200,9 +200,9 @@ fn line(polling: &PollingResults, share: fn(&LagPoint) -> Option<f64>) -> Vec<(f
 }
 
 /// Tabulates the polling statistics.
-fn polling_table(runs: &[(&RunAnalysis, &PollingResults)]) -> Table {
-    let planned = runs.first().map_or(0.0, |(_, polls)| polls.probe_ms);
-    let is_slower = runs.iter().filter_map(|(_, polls)| polls.asked_every_ms).any(|ms| ms > planned * SLOWER);
+fn polling_table(runs: &[&PollingResults], is_log: bool) -> Table {
+    let planned = runs.first().map_or(0.0, |polls| polls.probe_ms);
+    let is_slower = runs.iter().filter_map(|polls| polls.asked_every_ms).any(|ms| ms > planned * SLOWER);
     let slower = if is_slower {
         format!(
             " The configured interval was {} ms, but polling is limited to 4,000 requests/s in total and each poller \
@@ -212,90 +212,62 @@ fn polling_table(runs: &[(&RunAnalysis, &PollingResults)]) -> Table {
     } else {
         String::new()
     };
-    let (newer, polled) = match runs.iter().any(|(run, _)| run.is_append_log()) {
-        true => ("a later message", "log"),
-        false => ("a newer write to the key", "key"),
-    };
-    Table::new(format!(
+    let (newer, polled) = if is_log { ("a later message", "log") } else { ("a newer write to the key", "key") };
+    let caption = format!(
         "Polling statistics. One arrival is expected per acknowledged write and follower. Observed: arrivals for \
          which polling gave both an earliest and a latest time; the resolution is the median difference between those \
          times. Hidden: writes that were never seen on a follower, although {newer} was. A hidden \
          write may have arrived before the newer write, after it, or never. Share of requests: polls as a percentage \
          of all requests that labctl sent. Interval: the median time between two polls of the same {polled} while \
-         labctl was waiting for a write to appear.{slower}",
-    ))
-    .numbers(&[
-        "W",
-        "interval (ms)",
-        "reads",
-        "failed",
-        "share of requests",
-        "arrivals",
-        "observed",
-        "hidden",
-        "resolution (ms)",
-    ])
-    .rows(runs.iter().map(|(run, polls)| polling_row(run, polls)))
-}
-
-fn polling_row(run: &RunAnalysis, polls: &PollingResults) -> Vec<String> {
-    vec![
-        run.quorum.to_string(),
-        maybe(polls.asked_every_ms, |ms| fixed(ms, 1)),
-        grouped(polls.reads),
-        grouped(polls.failed_reads),
-        percent(polls.share_of_requests),
-        grouped(polls.copies),
-        grouped(polls.resolved),
-        grouped(polls.hidden),
-        maybe(polls.median_width_ms, |width| fixed(width, 1)),
-    ]
+         labctl was waiting for a write to appear.{slower}"
+    );
+    Table::of(caption, runs)
+        .number("W", |polls| polls.quorum)
+        .number("interval (ms)", |polls| maybe(polls.asked_every_ms, ms))
+        .number("reads", |polls| grouped(polls.reads))
+        .number("failed", |polls| grouped(polls.failed_reads))
+        .number("share of requests", |polls| percent(polls.share_of_requests))
+        .number("arrivals", |polls| grouped(polls.copies))
+        .number("observed", |polls| grouped(polls.resolved))
+        .number("hidden", |polls| grouped(polls.hidden))
+        .number("resolution (ms)", |polls| maybe(polls.median_width_ms, ms))
+        .build()
 }
 
 /// Tabulates the followers that returned writes implausibly early, if any.
-fn early(runs: &[(&RunAnalysis, &PollingResults)]) -> Option<Table> {
-    let table = Table::new(
-        "Followers that returned new values sooner than their link delay allows. Such a follower may forward reads to the \
-         leader, or its replication may bypass the injected delay, so reads from it are excluded from the results. \
-         Visible after: the median time from sending a write until the follower returned it. Link: the median link \
-         delay. The p-value, computed by Fisher's method, is the probability that the link would produce delays this \
-         short. On an ordered link, only writes far enough apart to have independent delays are counted.",
-    )
-    .numbers(&["W"])
-    .text(&["follower"])
-    .numbers(&["writes", "visible after (ms)", "link (ms)", "p-value"])
-    .rows(runs.iter().flat_map(|(run, suspect)| suspect.early.iter().map(|early| early_row(run.quorum, early))));
+fn early(runs: &[&PollingResults]) -> Option<Table> {
+    let caption = "Followers that returned new values sooner than their link delay allows. Such a follower may forward \
+                   reads to the leader, or its replication may bypass the injected delay, so reads from it are excluded \
+                   from the results. Visible after: the median time from sending a write until the follower returned it. \
+                   Link: the median link delay. The p-value, computed by Fisher's method, is the probability that the \
+                   link would produce delays this short. On an ordered link, only writes far enough apart to have \
+                   independent delays are counted.";
+    let suspects = runs.iter().flat_map(|polls| polls.early.iter().map(|early| (polls.quorum, early)));
+    let table = Table::of(caption, suspects)
+        .number("W", |(quorum, _)| quorum)
+        .text("follower", |(_, early)| early.follower)
+        .number("writes", |(_, early)| grouped(early.writes))
+        .number("visible after (ms)", |(_, early)| ms(early.shown_after_ms))
+        .number("link (ms)", |(_, early)| ms(early.link_ms))
+        // These probabilities are far below 0.001.
+        .number("p-value", |(_, early)| if early.chance > 0.0 { format!("{:.0e}", early.chance) } else { "0".into() })
+        .build();
     if table.rows.is_empty() {
         return None;
     }
     Some(table)
 }
 
-fn early_row(quorum: u32, suspect: &EarlyFollower) -> Vec<String> {
-    vec![
-        quorum.to_string(),
-        suspect.follower.to_string(),
-        grouped(suspect.writes),
-        fixed(suspect.shown_after_ms, 1),
-        fixed(suspect.link_ms, 1),
-        // These probabilities are far below 0.001.
-        if suspect.chance > 0.0 { format!("{:.0e}", suspect.chance) } else { "0".to_owned() },
-    ]
-}
-
 /// Tabulates the lag percentiles measured by polling.
-fn polled_lags(runs: &[(&RunAnalysis, &PollingResults)]) -> Table {
-    Table::new(
-        "Time in ms from the acknowledgement until 50%, 95% and 99% of the writes were on every follower, based on \
-         polling.",
-    )
-    .numbers(&["W", "50%", "95%", "99%"])
-    .rows(runs.iter().map(|(run, polls)| polled_lag_row(run, polls)))
-}
-
-fn polled_lag_row(run: &RunAnalysis, polls: &PollingResults) -> Vec<String> {
-    let lags = (0..3).map(|index| maybe(polls.lag_estimates.get(index), polled_lag));
-    std::iter::once(run.quorum.to_string()).chain(lags).collect()
+fn polled_lags(runs: &[&PollingResults]) -> Table {
+    let caption = "Time in ms from the acknowledgement until 50%, 95% and 99% of the writes were on every follower, based \
+                   on polling.";
+    Table::of(caption, runs)
+        .number("W", |polls| polls.quorum)
+        .number("50%", |polls| maybe(polls.lag_estimates.first(), polled_lag))
+        .number("95%", |polls| maybe(polls.lag_estimates.get(1), polled_lag))
+        .number("99%", |polls| maybe(polls.lag_estimates.get(2), polled_lag))
+        .build()
 }
 
 fn polled_lag(polls: &LagEstimate) -> String {

@@ -138,22 +138,18 @@ fn pairs(analysis: &ExperimentAnalysis) -> Table {
         "The statistics cover only writes whose recorded delays were the same in both runs; n counts all writes that \
          were acknowledged in both runs."
     };
-    Table::new(format!(
+    let caption = format!(
         "Increase in each write's latency from one quorum to the next, in ms with 95% confidence intervals. {reason}"
-    ))
-    .text(&["W"])
-    .numbers(&["n", "same delays", "mean difference", "predicted", "median", "faster at the higher W"])
-    .rows(paired.iter().map(pair_row))
-}
-
-fn pair_row(pair: &Paired) -> Vec<String> {
-    vec![
-        format!("{} to {}", pair.from, pair.to),
-        grouped(pair.n),
-        grouped(pair.same_delays),
-        maybe(pair.mean, |m| format!("{} ({})", ms(m.value_ms), interval(m.interval_ms, ms))),
-        maybe(pair.predicted_mean_ms, ms),
-        maybe(pair.median, |q| ms(q.value_ms)),
-        maybe(pair.mean, |_| grouped(pair.sooner)),
-    ]
+    );
+    Table::of(caption, paired)
+        .text("W", |pair| format!("{} to {}", pair.from, pair.to))
+        .number("n", |pair| grouped(pair.n))
+        .number("same delays", |pair| grouped(pair.same_delays))
+        .number("mean difference", |pair| {
+            maybe(pair.mean, |m| format!("{} ({})", ms(m.value_ms), interval(m.interval_ms, ms)))
+        })
+        .number("predicted", |pair| maybe(pair.predicted_mean_ms, ms))
+        .number("median", |pair| maybe(pair.median, |median| ms(median.value_ms)))
+        .number("faster at the higher W", |pair| maybe(pair.mean, |_| grouped(pair.sooner)))
+        .build()
 }

@@ -130,8 +130,8 @@ fn overhead_table(runs: &[RunAnalysis]) -> Table {
     metric_table(&caption, runs, &[OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99, OVERHEAD_MAX], Intervals::Shown)
 }
 
-fn drivers(runs: &[&RunAnalysis]) -> impl Iterator<Item = DriverCost> + Clone {
-    runs.iter().filter_map(|run| run.load?.driver)
+fn driver(run: &RunAnalysis) -> Option<DriverCost> {
+    run.load?.driver
 }
 
 fn open_loops(runs: &[&RunAnalysis]) -> impl Iterator<Item = OpenLoop> + Clone {
@@ -142,7 +142,7 @@ fn open_loops(runs: &[&RunAnalysis]) -> impl Iterator<Item = OpenLoop> + Clone {
 fn load_finding(runs: &[&RunAnalysis]) -> Option<String> {
     let late = range(open_loops(runs).map(|schedule| schedule.late_p99_ms), short_ms)
         .map(|range| format!("99% of the writes were sent within {range} ms of their scheduled time"));
-    let cost = range(drivers(runs).map(|driver| driver.cpu_us_per_write), |us| fixed(us, 0))
+    let cost = range(runs.iter().filter_map(|run| Some(driver(run)?.cpu_us_per_write)), |us| fixed(us, 0))
         .map(|range| format!("the load generator used {range} µs of CPU time per write"));
     let sentence = listed(late.into_iter().chain(cost));
     if sentence.is_empty() {
@@ -153,11 +153,15 @@ fn load_finding(runs: &[&RunAnalysis]) -> Option<String> {
 
 fn load(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
     let runs = &Vec::from_iter(&analysis.runs);
-    let rates = Table::new("Throughput, writes in flight and CPU usage.")
-        .numbers(&["W", "acknowledged writes/s", "in flight, mean", "in flight, maximum"])
-        .numbers(&["labctl CPU (µs/write)", "labctl CPU (one core)", "machine CPU"])
-        .rows(analysis.runs.iter().map(load_row));
-    let mut blocks = vec![Block::Table(rates)];
+    let rates = Table::of("Throughput, writes in flight and CPU usage.", &analysis.runs)
+        .number("W", |run| run.quorum)
+        .number("acknowledged writes/s", |run| maybe(run.load, |load| rate(load.rate_per_s)))
+        .number("in flight, mean", |run| maybe(run.load, |load| fixed(load.in_flight, 1)))
+        .number("in flight, maximum", |run| maybe(run.load, |load| grouped(load.concurrency.into())))
+        .number("labctl CPU (µs/write)", |run| maybe(driver(run), |cost| fixed(cost.cpu_us_per_write, 1)))
+        .number("labctl CPU (one core)", |run| maybe(driver(run), |cost| percent(cost.of_a_processor)))
+        .number("machine CPU", |run| maybe(driver(run).and_then(|cost| cost.machine_busy), percent));
+    let mut blocks = vec![Block::Table(rates.build())];
     if open_loops(runs).next().is_some() {
         let has_kill = analysis.runs.iter().any(RunAnalysis::was_killed_behind_proxies);
         let beyond = if has_kill { ", beyond the duration of any earlier kill of the leader" } else { "" };
@@ -165,12 +169,17 @@ fn load(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
             "Time in ms by which writes were sent behind schedule. Late: by more than {LATE_MS} ms{beyond}. Blocked: \
              late because the `concurrency` limit was reached."
         );
-        let late = Table::new(caption)
-            .numbers(&["W", "target writes/s", "median", "p99", "maximum", "late", "blocked"])
-            .rows(analysis.runs.iter().filter_map(punctuality));
-        blocks.push(Block::Table(late));
+        let late = Table::of(caption, runs.iter().filter_map(|run| Some((run.quorum, run.load?.open_loop?))))
+            .number("W", |(quorum, _)| quorum)
+            .number("target writes/s", |(_, schedule)| grouped(schedule.rate_per_s.into()))
+            .number("median", |(_, schedule)| short_ms(schedule.late_p50_ms))
+            .number("p99", |(_, schedule)| short_ms(schedule.late_p99_ms))
+            .number("maximum", |(_, schedule)| short_ms(schedule.late_max_ms))
+            .number("late", |(_, schedule)| grouped(schedule.late))
+            .number("blocked", |(_, schedule)| grouped(schedule.held_up));
+        blocks.push(Block::Table(late.build()));
     }
-    if drivers(runs).next().is_some() {
+    if runs.iter().any(|run| driver(run).is_some()) {
         blocks.push(Block::paragraph(
             "labctl's CPU time is measured from the first write to the last response. It covers the whole process: \
              the single-threaded load generator, any polling of the followers, and the progress display. Machine CPU \
@@ -178,26 +187,4 @@ fn load(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
         ));
     }
     Ok(blocks)
-}
-
-fn load_row(run: &RunAnalysis) -> Vec<String> {
-    let load = run.load;
-    let driver = load.and_then(|load| load.driver);
-    vec![
-        run.quorum.to_string(),
-        maybe(load, |load| rate(load.rate_per_s)),
-        maybe(load, |load| fixed(load.in_flight, 1)),
-        maybe(load, |load| grouped(u64::from(load.concurrency))),
-        maybe(driver, |driver| fixed(driver.cpu_us_per_write, 1)),
-        maybe(driver, |driver| percent(driver.of_a_processor)),
-        maybe(driver.and_then(|driver| driver.machine_busy), percent),
-    ]
-}
-
-fn punctuality(run: &RunAnalysis) -> Option<Vec<String>> {
-    let schedule = run.load?.open_loop?;
-    let times = [schedule.late_p50_ms, schedule.late_p99_ms, schedule.late_max_ms].map(short_ms);
-    let counts = [schedule.late, schedule.held_up].map(grouped);
-    let row = [run.quorum.to_string(), grouped(u64::from(schedule.rate_per_s))];
-    Some(row.into_iter().chain(times).chain(counts).collect())
 }

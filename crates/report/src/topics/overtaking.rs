@@ -124,16 +124,13 @@ fn divergence(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
 
 /// Tabulates the solid line, which comes first, beside the dashed lines.
 fn divergence_table(series: &[Line], origin: Origin) -> Table {
-    let mut headings = vec!["W".to_owned(), series[0].name.clone()];
-    headings.extend(series[1..].iter().map(|line| format!("{} ({})", line.name, origin.dashed())));
-    let mut rows = Vec::new();
-    for point in &series[0].measured {
-        let mut row = vec![point.quorum.to_string(), fixed(point.value, 1)];
-        for line in &series[1..] {
-            let simulated = line.predicted.iter().find(|(quorum, _)| *quorum == point.quorum);
-            row.push(maybe(simulated, |(_, mean)| fixed(*mean, 1)));
-        }
-        rows.push(row);
+    let mut table = Table::of("Divergent values per run.", &series[0].measured)
+        .number("W", |point| point.quorum)
+        .number(&series[0].name, |point| fixed(point.value, 1));
+    for line in &series[1..] {
+        table = table.number(&format!("{} ({})", line.name, origin.dashed()), |point| {
+            maybe(line.predicted.iter().find(|(quorum, _)| *quorum == point.quorum), |(_, mean)| fixed(*mean, 1))
+        });
     }
-    Table::new("Divergent values per run.").numbers(&headings).rows(rows)
+    table.build()
 }

@@ -185,26 +185,16 @@ fn host(host: &HostFacts) -> String {
 }
 
 fn runs(runs: &[RunAnalysis]) -> Table {
-    Table::new(
-        "Duration of each run in seconds: the workload, the wait for replication to finish, and the total including \
-         cluster startup.",
-    )
-    .numbers(&["W"])
-    .text(&["started"])
-    .numbers(&["workload", "wait", "total", "workload, expected"])
-    .rows(runs.iter().map(duration_row))
-}
-
-fn duration_row(run: &RunAnalysis) -> Vec<String> {
-    let manifest = &run.manifest;
-    vec![
-        run.quorum.to_string(),
-        manifest.started.as_deref().map_or_else(|| "-".to_owned(), to_the_second),
-        fixed(manifest.load_us.as_secs(), 2),
-        fixed(manifest.settle_us.as_secs(), 2),
-        fixed(manifest.wall_us.as_secs(), 2),
-        maybe(run.expected.as_ref(), |e| fixed(e.load_ms.mean / 1000.0, 2)),
-    ]
+    let caption = "Duration of each run in seconds: the workload, the wait for replication to finish, and the total \
+                   including cluster startup.";
+    Table::of(caption, runs)
+        .number("W", |run| run.quorum)
+        .text("started", |run| run.manifest.started.as_deref().map_or_else(|| "-".to_owned(), to_the_second))
+        .number("workload", |run| fixed(run.manifest.load_us.as_secs(), 2))
+        .number("wait", |run| fixed(run.manifest.settle_us.as_secs(), 2))
+        .number("total", |run| fixed(run.manifest.wall_us.as_secs(), 2))
+        .number("workload, expected", |run| maybe(run.expected.as_ref(), |e| fixed(e.load_ms.mean / 1000.0, 2)))
+        .build()
 }
 
 /// A time in RFC 3339 without its fraction of a second.

@@ -100,21 +100,13 @@ impl<'a> NamedSystems<'a> {
     /// Tabulates the conditions that differ, with one column per system.
     pub fn conditions(&self) -> Option<Table> {
         const NAME_PATHS: [&str; 4] = ["experiment", "system.name", "config.system.kind", "config.system.name"];
-        let mut rows = Vec::new();
-        for condition in &self.comparison.conditions {
-            if !NAME_PATHS.contains(&condition.path.as_str()) {
-                let mut row = vec![condition.path.clone()];
-                row.extend(condition.values.iter().map(|value| labels::condition(value.as_deref())));
-                rows.push(row);
-            }
-        }
+        let differing = self.comparison.conditions.iter().filter(|it| !NAME_PATHS.contains(&it.path.as_str()));
         let caption = "Conditions that differ between the systems, each named by its path in a run's manifest.json.";
-        let table = Table::new(caption).text(&["condition"]).text(&self.names);
-        let table = table.rows(rows);
-        if table.rows.is_empty() {
-            return None;
+        let mut table = Table::of(caption, differing).text("condition", |condition| &condition.path);
+        for (index, name) in self.names.iter().enumerate() {
+            table = table.text(name, |condition| labels::condition(condition.values[index].as_deref()));
         }
-        Some(table)
+        Some(table.build()).filter(|table| !table.rows.is_empty())
     }
 
     /// Tabulates latency, consistency and durability, with one row per system and W.

@@ -5,11 +5,16 @@ use labctl_metrics::{
 };
 use labctl_text::grouped;
 
-use crate::layout::document::Table;
-use crate::layout::number::{bounds, fixed, interval, maybe, share};
+use crate::layout::document::{Table, TableBuilder};
+use crate::layout::number::{bounds, fixed, interval, maybe, share, short_ms};
 
 /// Selects one percentile of the time until a write is visible.
 type Percentile = fn(&Visibility) -> Option<VisibleAfter>;
+
+const P50: (&str, Percentile) = ("50%", |visibility| visibility.p50);
+const P90: (&str, Percentile) = ("90%", |visibility| visibility.p90);
+const P99: (&str, Percentile) = ("99%", |visibility| visibility.p99);
+const P999: (&str, Percentile) = ("99.9%", |visibility| visibility.p999);
 
 /// Returns the staleness of each run for which it is known.
 pub(super) fn known(runs: &[RunAnalysis]) -> impl Iterator<Item = &Staleness> {
@@ -32,58 +37,35 @@ pub(super) fn describe_read(read: &ReadStaleness, runs: &[RunAnalysis]) -> Strin
     }
 }
 
-/// The columns that distinguish the kinds of read.
-struct KindColumns {
-    has_replicas: bool,
-    has_readers: bool,
+fn has_both_readers(runs: &[RunAnalysis]) -> bool {
+    [Reader::First, Reader::Random].iter().all(|reader| all_reads(runs).any(|(_, read)| read.reader == *reader))
 }
 
-impl KindColumns {
-    fn new(runs: &[RunAnalysis]) -> Self {
-        let has_replicas = all_reads(runs).any(|(_, read)| read.replicas > 1);
-        let has_first = all_reads(runs).any(|(_, read)| read.reader == Reader::First);
-        let has_random = all_reads(runs).any(|(_, read)| read.reader == Reader::Random);
-        Self { has_replicas, has_readers: has_first && has_random }
+/// Starts a table with one row per kind of read. Its first columns identify the kind, as far as the kinds differ.
+fn table_of_kinds<'a>(caption: &str, runs: &'a [RunAnalysis]) -> TableBuilder<(&'a Staleness, &'a ReadStaleness)> {
+    let mut table = Table::of(caption, all_reads(runs)).number("W", |(staleness, _)| staleness.quorum);
+    if all_reads(runs).any(|(_, read)| read.replicas > 1) {
+        table = table.number("R", |(_, read)| read.replicas);
     }
-
-    fn headings(&self) -> Vec<&'static str> {
-        let mut headings = vec!["W"];
-        if self.has_replicas {
-            headings.push("R");
-        }
-        if self.has_readers {
-            headings.push("queried");
-        }
-        headings
+    if has_both_readers(runs) {
+        table = table.number("queried", |(_, read)| match read.reader {
+            Reader::Random => "R random",
+            Reader::First => "all, first R",
+        });
     }
-
-    fn cells(&self, staleness: &Staleness, read: &ReadStaleness) -> Vec<String> {
-        let mut cells = vec![staleness.quorum.to_string()];
-        if self.has_replicas {
-            cells.push(read.replicas.to_string());
-        }
-        if self.has_readers {
-            let queried = match read.reader {
-                Reader::Random => "R random",
-                Reader::First => "all, first R",
-            };
-            cells.push(queried.to_owned());
-        }
-        cells
-    }
+    table
 }
 
 /// Tabulates measured and predicted staleness for each kind of read.
 pub(super) fn kinds(runs: &[RunAnalysis]) -> Table {
-    let columns = KindColumns::new(runs);
-    let readers = if columns.has_readers {
+    let readers = if has_both_readers(runs) {
         " Queried: either R random followers, or all N with the first R responses used, as in Dynamo."
     } else {
         ""
     };
     let is_dependent = all_reads(runs).any(|(_, read)| read.dependence.is_some_and(|result| result.is_dependent));
     let has_intervals = all_reads(runs).any(|(_, read)| has_interval(read));
-    Table::new(format!(
+    let caption = format!(
         "Missed at ack: reads at the moment of acknowledgement that would miss the write{}. Visible after: the time \
          in ms until 99% or 99.9% of reads would return it. These estimates require 400 and 4,000 arrivals of a write \
          at a follower, respectively. With fewer arrivals, only a lower bound is available{}.{readers}",
@@ -95,25 +77,21 @@ pub(super) fn kinds(runs: &[RunAnalysis]) -> Table {
             " (determined by W, so there is no confidence interval)"
         },
         if is_dependent { ", and no bound is given where writes are correlated" } else { "" }
-    ))
-    .numbers(&columns.headings())
-    .numbers(&["n", "missed at ack", "missed, predicted", "99% visible after", "99%, predicted"])
-    .numbers(&["99.9% visible after", "99.9%, predicted"])
-    .rows(all_reads(runs).map(|(staleness, read)| kind_row(&columns, staleness, read)))
+    );
+    let mut table = table_of_kinds(&caption, runs)
+        .number("n", |(staleness, _)| grouped(staleness.n))
+        .number("missed at ack", |(_, read)| stale_at_ack(read))
+        .number("missed, predicted", |(_, read)| maybe(read.predicted.as_ref(), |it| share(it.stale_at_ack.value)));
+    for (name, percentile) in [P99, P999] {
+        table = table
+            .number(&format!("{name} visible after"), |(_, read)| measured_after(read, percentile))
+            .number(&format!("{name}, predicted"), |(_, read)| predicted_after(read.predicted.as_ref(), percentile));
+    }
+    table.build()
 }
 
-fn kind_row(columns: &KindColumns, staleness: &Staleness, read: &ReadStaleness) -> Vec<String> {
-    let predicted = read.predicted.as_ref();
-    let mut row = columns.cells(staleness, read);
-    row.push(grouped(staleness.n));
-    row.push(stale_at_ack(read));
-    row.push(maybe(predicted, |result| share(result.stale_at_ack.value)));
-    let percentiles: [Percentile; 2] = [|result| result.p99, |result| result.p999];
-    for percentile in percentiles {
-        row.push(visible_after(read.from_trace.as_ref(), read.at_latest.as_ref(), percentile));
-        row.push(predicted_after(predicted, percentile));
-    }
-    row
+fn measured_after(read: &ReadStaleness, percentile: Percentile) -> String {
+    visible_after(read.from_trace.as_ref(), read.at_latest.as_ref(), percentile)
 }
 
 fn has_interval(read: &ReadStaleness) -> bool {
@@ -180,28 +158,23 @@ pub(super) fn numbers(runs: &[RunAnalysis]) -> Table {
     } else {
         "with 95% confidence intervals unless the trace gives only bounds or writes are correlated"
     };
-    Table::new(format!(
+    let caption = format!(
         "Time in ms after the acknowledgement until the given percentage of reads would return the write, {bounded}."
-    ))
-    .numbers(&["W", "n", "missed at ack", "50%", "90%", "99%", "99.9%"])
-    .rows(known(runs).map(visibility_row))
-}
-
-fn visibility_row(staleness: &Staleness) -> Vec<String> {
-    let read = staleness.reads.first();
-    let mut row = vec![staleness.quorum.to_string(), grouped(staleness.n), maybe(read, stale_at_ack)];
-    let traced = read.filter(|read| read.from_trace.is_some());
-    let percentiles: [Percentile; 4] =
-        [|result| result.p50, |result| result.p90, |result| result.p99, |result| result.p999];
-    for percentile in percentiles {
-        row.push(maybe(traced, |read| visibility_cell(read, percentile)));
+    );
+    let mut table = Table::of(caption, known(runs))
+        .number("W", |staleness| staleness.quorum)
+        .number("n", |staleness| grouped(staleness.n))
+        .number("missed at ack", |staleness| maybe(staleness.reads.first(), stale_at_ack));
+    for (name, percentile) in [P50, P90, P99, P999] {
+        table =
+            table.number(name, |staleness| maybe(staleness.reads.first(), |read| visibility_cell(read, percentile)));
     }
-    row
+    table.build()
 }
 
 fn visibility_cell(read: &ReadStaleness, percentile: Percentile) -> String {
-    if read.at_latest.is_some() {
-        return visible_after(read.from_trace.as_ref(), read.at_latest.as_ref(), percentile);
+    if read.from_trace.is_some() && read.at_latest.is_some() {
+        return measured_after(read, percentile);
     }
     maybe(read.from_trace.as_ref().and_then(percentile), time_with_interval)
 }
@@ -213,29 +186,18 @@ fn time_with_interval(after: VisibleAfter) -> String {
 
 /// Tabulates visibility at the times configured in the experiment.
 pub(super) fn named_times(runs: &[RunAnalysis]) -> Option<Table> {
-    let times: Vec<String> = known(runs).next()?.reads.first()?.at.iter().map(time_heading).collect();
+    let times = &known(runs).next()?.reads.first()?.at;
     if times.is_empty() {
         return None;
     }
-    let columns = KindColumns::new(runs);
-    let mut rows = Vec::new();
-    for (staleness, read) in all_reads(runs) {
-        let mut row = columns.cells(staleness, read);
-        row.extend(read.at.iter().map(chance_at));
-        rows.push(row);
+    let caption = "Reads that would return the write at each time after its acknowledgement, with the prediction in \
+                   parentheses.";
+    let mut table = table_of_kinds(caption, runs);
+    for (index, time) in times.iter().enumerate() {
+        let heading = format!("{} ms", fixed(time.at_ms, 1).trim_end_matches(".0"));
+        table = table.number(&heading, |(_, read)| maybe(read.at.get(index), chance_at));
     }
-    let table = Table::new(
-        "Reads that would return the write at each time after its acknowledgement, with the prediction \
-            in parentheses.",
-    )
-    .numbers(&columns.headings())
-    .numbers(&times)
-    .rows(rows);
-    Some(table)
-}
-
-fn time_heading(at: &SeenAt) -> String {
-    format!("{} ms", fixed(at.at_ms, 1).trim_end_matches(".0"))
+    Some(table.build())
 }
 
 fn chance_at(at: &SeenAt) -> String {
@@ -249,27 +211,14 @@ fn chance_at(at: &SeenAt) -> String {
 pub(super) fn latencies(runs: &[RunAnalysis]) -> Option<Table> {
     let first = known(runs).next()?;
     first.reads.first()?.latency?;
-    let mut rows = Vec::new();
-    for staleness in known(runs) {
-        if let Some(latency) = staleness.write_latency {
-            rows.push(latency_row(format!("write, W = {}", staleness.quorum), latency));
-        }
-    }
-    for read in &first.reads {
-        if let Some(latency) = read.latency {
-            rows.push(latency_row(format!("read from {}", describe_read(read, runs)), latency));
-        }
-    }
-    Some(
-        Table::new("Modelled latency in ms, excluding overhead.")
-            .text(&["operation"])
-            .numbers(&["median", "p99", "p99.9"])
-            .rows(rows),
-    )
-}
-
-fn latency_row(operation: String, latency: ModelLatency) -> Vec<String> {
-    let mut row = vec![operation];
-    row.extend([latency.median_ms, latency.p99_ms, latency.p999_ms].map(|time| maybe(time, |ms| fixed(ms, 2))));
-    row
+    let writes = known(runs).filter_map(|it| Some((format!("write, W = {}", it.quorum), it.write_latency?)));
+    let reads =
+        first.reads.iter().filter_map(|it| Some((format!("read from {}", describe_read(it, runs)), it.latency?)));
+    let rows: Vec<(String, ModelLatency)> = writes.chain(reads).collect();
+    let table = Table::of("Modelled latency in ms, excluding overhead.", &rows)
+        .text("operation", |(operation, _)| operation)
+        .number("median", |(_, latency)| maybe(latency.median_ms, short_ms))
+        .number("p99", |(_, latency)| maybe(latency.p99_ms, short_ms))
+        .number("p99.9", |(_, latency)| maybe(latency.p999_ms, short_ms));
+    Some(table.build())
 }

@@ -2,7 +2,7 @@
 
 use labctl_core::model::{FailoverKind, WriteId};
 use labctl_metrics::metric::{MISSED_AFTER_FAILURE, MISSING};
-use labctl_metrics::{Bounds, ExperimentAnalysis, FailoverFigures, Need, RunAnalysis, Survival};
+use labctl_metrics::{ExperimentAnalysis, FailoverFigures, Need, RunAnalysis, Survival};
 use labctl_text::{count, grouped, listed};
 
 use super::metric_table::{Intervals, metric_table};
@@ -60,17 +60,13 @@ fn lost_writes<'a>(
     caption: impl Into<String>,
     lost: impl Iterator<Item = (u32, WriteId, &'a String, f64, bool)>,
 ) -> Table {
-    let mut rows = Vec::new();
-    for (quorum, write, key, acknowledged_ms, is_certain) in lost.take(MAX_WRITES) {
-        let is_lost = if is_certain { "yes" } else { "possibly" };
-        rows.push(vec![quorum.to_string(), write.to_string(), key.clone(), ms(acknowledged_ms), is_lost.to_owned()]);
-    }
-    Table::new(caption)
-        .numbers(&["W", "write"])
-        .text(&["key"])
-        .numbers(&["acknowledged at (ms)"])
-        .text(&["lost"])
-        .rows(rows)
+    Table::of(caption, lost.take(MAX_WRITES))
+        .number("W", |(quorum, ..)| quorum)
+        .number("write", |(_, write, ..)| write)
+        .text("key", |(_, _, key, ..)| key)
+        .number("acknowledged at (ms)", |(.., acknowledged_ms, _)| ms(acknowledged_ms))
+        .text("lost", |(.., is_certain)| if is_certain { "yes" } else { "possibly" })
+        .build()
 }
 
 /// Counts the lost writes at each W. Returns `None` if there was no failover.
@@ -140,34 +136,24 @@ fn failover_table(all: &[&FailoverFigures]) -> Table {
     } else {
         "the most up-to-date reachable survivor, with ties broken by name"
     };
-    Table::new(format!(
+    let caption = format!(
         "The new leader is {successor}. In flight: writes awaiting a response when the leader failed. Lost: acknowledged \
          writes that the new leader lacks; this is a range if concurrent writes to a key cannot be ordered. \
          Times are in ms from the leader failure until the promotion and until the first acknowledged write."
-    ))
-    .numbers(&["W"])
-    .text(&["new leader", "survivors"])
-    .numbers(&["acknowledged", "in flight", "lost"])
-    .text(&["loss permitted", "lost write numbers"])
-    .numbers(&["unknown but stored", "promoted after", "writable after"])
-    .rows(all.iter().copied().map(failover_row))
-}
-
-fn failover_row(failover: &FailoverFigures) -> Vec<String> {
-    let may_be_lost = if failover.promises_none_lost() { "none" } else { "some" };
-    vec![
-        failover.quorum.to_string(),
-        maybe(failover.chosen, |node| node.to_string()),
-        listed(&failover.survivors),
-        grouped(failover.acknowledged),
-        grouped(failover.waiting),
-        format_count(failover.lost),
-        may_be_lost.to_owned(),
-        maybe(failover.lost, |_| lost_write_numbers(failover)),
-        maybe(failover.turned_up, grouped),
-        maybe(failover.promoted_after_ms, ms),
-        maybe(failover.leaderless_ms, ms),
-    ]
+    );
+    Table::of(caption, all)
+        .number("W", |failover| failover.quorum)
+        .text("new leader", |failover| maybe(failover.chosen, |node| node.to_string()))
+        .text("survivors", |failover| listed(&failover.survivors))
+        .number("acknowledged", |failover| grouped(failover.acknowledged))
+        .number("in flight", |failover| grouped(failover.waiting))
+        .number("lost", |failover| maybe(failover.lost, |writes| bounds(writes, grouped)))
+        .text("loss permitted", |failover| if failover.promises_none_lost() { "none" } else { "some" })
+        .text("lost write numbers", |failover| maybe(failover.lost, |_| lost_write_numbers(failover)))
+        .number("unknown but stored", |failover| maybe(failover.turned_up, grouped))
+        .number("promoted after", |failover| maybe(failover.promoted_after_ms, ms))
+        .number("writable after", |failover| maybe(failover.leaderless_ms, ms))
+        .build()
 }
 
 fn lost_write_numbers(failover: &FailoverFigures) -> String {
@@ -249,8 +235,4 @@ fn survival_table(runs: &[RunAnalysis]) -> Table {
         "Of n acknowledged writes, those that were missing at the end{superseded}. Unreadable nodes are omitted."
     );
     metric_table(&caption, runs, &[MISSING], Intervals::Shown)
-}
-
-fn format_count(writes: Option<Bounds<u64>>) -> String {
-    maybe(writes, |writes| bounds(writes, grouped))
 }

@@ -10,33 +10,26 @@ use crate::prose::labels;
 /// Tabulates the throughput of each round. Returns `None` if `all` is empty.
 pub(crate) fn throughput(all: &[Throughput]) -> Option<Noted> {
     let rounds = all.iter().map(|result| result.rounds_per_s.len()).max()?;
-    let table = Table::new(
-        "Throughput without injected delay, in acknowledged writes/s. Each round is one repetition of the run. The \
-         median of the rounds is compared with the fastest system at the same W and workload. Latency is the median \
-         in ms. Systems that cannot inject delays still replicate through labctl's proxies, which slows them down. \
-         labnode, labctl's reference implementation, needs no proxy.",
-    )
-    .numbers(&["W"])
-    .text(&["system"])
-    .numbers(&["followers", "concurrency", "keys", "writes"])
-    .numbers(&(1..=rounds).map(|round| format!("round {round}")).collect::<Vec<_>>())
-    .numbers(&["median", "relative to fastest", "latency"])
-    .rows(all.iter().map(|result| throughput_row(all, result, rounds)));
-    Some(Noted { table, notes: remarks(all) })
-}
-
-fn throughput_row(all: &[Throughput], result: &Throughput, rounds: usize) -> Vec<String> {
-    let (concurrency, keys, writes) = result.load();
-    let name = labels::system(&result.system, result.version.as_deref().unwrap_or_default());
-    let mut row = vec![result.quorum.to_string(), name];
-    row.extend([result.followers, concurrency, keys, writes].map(|number| grouped(u64::from(number))));
-    row.extend((0..rounds).map(|round| maybe(result.rounds_per_s.get(round).copied(), rate)));
-    row.extend([
-        rate(result.median_per_s),
-        percent(result.median_per_s / fastest(all, result)),
-        short_ms(result.latency_ms),
-    ]);
-    row
+    let caption = "Throughput without injected delay, in acknowledged writes/s. Each round is one repetition of the run. \
+                   The median of the rounds is compared with the fastest system at the same W and workload. Latency is \
+                   the median in ms. Systems that cannot inject delays still replicate through labctl's proxies, which \
+                   slows them down. labnode, labctl's reference implementation, needs no proxy.";
+    let mut table = Table::of(caption, all)
+        .number("W", |result| result.quorum)
+        .text("system", |result| labels::system(&result.system, result.version.as_deref().unwrap_or_default()))
+        .number("followers", |result| grouped(result.followers.into()))
+        .number("concurrency", |result| grouped(result.concurrency.into()))
+        .number("keys", |result| grouped(result.keys.into()))
+        .number("writes", |result| grouped(result.writes.into()));
+    for index in 0..rounds {
+        let heading = format!("round {}", index + 1);
+        table = table.number(&heading, |result| maybe(result.rounds_per_s.get(index).copied(), rate));
+    }
+    table = table
+        .number("median", |result| rate(result.median_per_s))
+        .number("relative to fastest", |result| percent(result.median_per_s / fastest(all, result)))
+        .number("latency", |result| short_ms(result.latency_ms));
+    Some(Noted { table: table.build(), notes: remarks(all) })
 }
 
 /// Returns the highest median throughput among the results with the same W and workload.

@@ -68,9 +68,13 @@ fn distribution(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         let beyond = percent(1.0 - SHOWN);
         format!(" The axis ends at {} ms, which excludes at most {beyond} of the writes at any W.", ms(cut_ms))
     });
-    let table = Table::new("Latency in ms.")
-        .numbers(&["W", "n", "fastest", "median", "slowest"])
-        .rows(analysis.runs.iter().map(distribution_row));
+    let table = Table::of("Latency in ms.", analysis.runs.iter().map(|run| &run.latency))
+        .number("W", |latency| latency.quorum)
+        .number("n", |latency| grouped(latency.n))
+        .number("fastest", |latency| maybe(latency.min_ms, ms))
+        .number("median", |latency| maybe(latency.median, |median| ms(median.value_ms)))
+        .number("slowest", |latency| maybe(latency.max_ms, ms))
+        .build();
     Ok(vec![page.figure(reading + &cut, &subtitle, table, |title| chart.steps(title))?])
 }
 
@@ -85,12 +89,6 @@ fn curve(run: &RunAnalysis) -> ShareCurve {
 
 fn points(points: &[DistributionPoint]) -> Vec<(f64, f64)> {
     points.iter().map(|point| (point.ms, point.share)).collect()
-}
-
-fn distribution_row(run: &RunAnalysis) -> Vec<String> {
-    let l = &run.latency;
-    let times = [l.min_ms, l.median.map(|q| q.value_ms), l.max_ms].map(|time| maybe(time, ms));
-    [l.quorum.to_string(), grouped(l.n)].into_iter().chain(times).collect()
 }
 
 fn fastest_and_slowest(scope: &Scope<'_>) -> String {
@@ -113,16 +111,15 @@ fn latency_over_time(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Bloc
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
         rejected writes, and rings have an unknown outcome.";
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: unknown outcome.";
-    let table =
-        Table::new("The number of acknowledged writes in each half of the run, and their median latency in ms.")
-            .numbers(&["W", "writes, first half", "median, first half", "writes, second half", "median, second half"])
-            .rows(analysis.runs.iter().map(halves_row));
+    let caption = "The number of acknowledged writes in each half of the run, and their median latency in ms.";
+    let table = Table::of(caption, &analysis.runs)
+        .number("W", |run| run.quorum)
+        .number("writes, first half", |run| grouped(run.series.halves[0].0))
+        .number("median, first half", |run| maybe(run.series.halves[0].1, ms))
+        .number("writes, second half", |run| grouped(run.series.halves[1].0))
+        .number("median, second half", |run| maybe(run.series.halves[1].1, ms))
+        .build();
     Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
-}
-
-fn halves_row(run: &RunAnalysis) -> Vec<String> {
-    let [(first_n, first), (second_n, second)] = run.series.halves;
-    vec![run.quorum.to_string(), grouped(first_n), maybe(first, ms), grouped(second_n), maybe(second, ms)]
 }
 
 /// Compares the median latency of the two halves of a run. Returns `None` if there were faults, which have a separate
@@ -261,30 +258,15 @@ fn mark(leg: &FollowerLeg) -> Option<LaneMark> {
 }
 
 fn timeline_table(timelines: &[&WriteTimeline]) -> Table {
-    Table::new("Times are in ms since the client's request. Acknowledgements are timed at the leader.")
-        .numbers(&["W"])
-        .text(&["example"])
-        .numbers(&["write"])
-        .text(&["key"])
-        .numbers(&["response", "quorum reached"])
-        .text(&["acknowledgements in order"])
-        .rows(timelines.iter().copied().map(timeline_row))
-}
-
-fn timeline_row(timeline: &WriteTimeline) -> Vec<String> {
-    let which = match timeline.exemplar {
-        Exemplar::Median => "median",
-        Exemplar::Worst => "slowest",
-    };
-    vec![
-        timeline.quorum.to_string(),
-        which.to_owned(),
-        timeline.write.to_string(),
-        timeline.key.clone(),
-        ms(timeline.latency_ms),
-        maybe(timeline.quorum_ms, ms),
-        acknowledgements(&timeline.followers),
-    ]
+    Table::of("Times are in ms since the client's request. Acknowledgements are timed at the leader.", timelines)
+        .number("W", |timeline| timeline.quorum)
+        .text("example", |timeline| if timeline.exemplar == Exemplar::Median { "median" } else { "slowest" })
+        .number("write", |timeline| timeline.write)
+        .text("key", |timeline| &timeline.key)
+        .number("response", |timeline| ms(timeline.latency_ms))
+        .number("quorum reached", |timeline| maybe(timeline.quorum_ms, ms))
+        .text("acknowledgements in order", |timeline| acknowledgements(&timeline.followers))
+        .build()
 }
 
 fn acknowledgements(legs: &[FollowerLeg]) -> String {
