@@ -218,9 +218,6 @@ impl Table {
 
     /// Removes the columns that have no value in any row.
     fn drop_empty_columns(&mut self) {
-        if self.rows.is_empty() {
-            return;
-        }
         let kept: Vec<bool> = (0..self.columns.len()).map(|column| self.has_value_in(column)).collect();
         keep(&mut self.columns, &kept);
         for row in &mut self.rows {
@@ -270,21 +267,14 @@ impl Block {
         if items.is_empty() { None } else { Some(Self::List { items }) }
     }
 
-    /// Creates a supplementary table, or returns `None` if it has no rows.
-    pub fn details(summary: &str, table: Table) -> Option<Self> {
-        if table.rows.is_empty() { None } else { Some(Self::Details { summary: summary.to_owned(), table }) }
-    }
-
     pub(crate) const fn is_picture(&self) -> bool {
         matches!(self, Self::Figure(_) | Self::Maps(_))
     }
 
     /// Removes the empty columns of this block's table, if it has one.
     pub(crate) fn drop_empty_columns(&mut self) {
-        match self {
-            Self::Table(table) | Self::Details { table, .. } => table.drop_empty_columns(),
-            Self::Figure(figure) => figure.table.drop_empty_columns(),
-            _ => {}
+        if let Self::Table(table) = self {
+            table.drop_empty_columns();
         }
     }
 }

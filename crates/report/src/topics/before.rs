@@ -6,7 +6,7 @@ use labctl_text::grouped;
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Line, Measured};
 use crate::charts::small_multiples::{Multiples, Panel};
-use crate::layout::document::Table;
+use crate::layout::document::{Block, Table};
 use crate::layout::number::{compact_ms, maybe};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
@@ -35,12 +35,10 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         .number("Divergent after", |row| maybe(row.after, fraction))
         .build();
     page.set_caption("The earlier and the present lab");
-    Ok(vec![page.figure(
-        "Each point covers all rounds of its lab.",
-        "Each point covers all rounds",
-        table,
-        |title| chart.scene(title),
-    )?])
+    let figure = page.figure("Each point covers all rounds of its lab.", "Each point covers all rounds", |title| {
+        chart.scene(title)
+    })?;
+    Ok(vec![figure, Block::Table(table)])
 }
 
 fn percentage(counts: ValueCounts) -> f64 {

@@ -25,9 +25,6 @@ pub(super) const COUNTEREXAMPLE: Topic = Topic {
 };
 
 fn table(caption: &str, (header, rows): (Vec<String>, Vec<Vec<String>>)) -> Vec<Block> {
-    if rows.is_empty() {
-        return Vec::new();
-    }
     vec![Block::Table(Table::new(caption).numbers(&header).rows(rows))]
 }
 
@@ -68,7 +65,7 @@ fn heat_map(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         rows: rs.iter().map(|r| (format!("R = {r}"), ws.iter().map(|w| heat_cell(all, *r, *w)).collect())).collect(),
     };
     page.set_caption("Stale reads and linearizability by read and write quorum");
-    Ok(vec![page.figure(READING, READING, Table::default(), |title| map.scene(title))?])
+    Ok(vec![page.figure(READING, READING, |title| map.scene(title))?])
 }
 
 /// Sums the rounds of one combination of R and W.
@@ -124,7 +121,7 @@ fn counterexample(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     ));
     let steps = (1..).zip(example.steps()).map(|(number, step)| format!("Operation {number}: {step}"));
     Ok(vec![
-        page.figure(READING, READING, Table::default(), |title| intervals::scene(&bars, "Time (not to scale)", title))?,
+        page.figure(READING, READING, |title| intervals::scene(&bars, "Time (not to scale)", title))?,
         Block::List { items: steps.collect() },
         Block::paragraph(example.explanation.join(" ")),
     ])

@@ -59,15 +59,15 @@ fn systems(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         capitalized(solid)
     };
     let Noted { table, notes } = named.latency();
-    let figure = page.figure(reading, &subtitle, table, |title| named.figure(title))?;
-    let mut blocks: Vec<Block> = Block::list(named.differences()).into_iter().chain([figure]).collect();
+    let figure = page.figure(reading, &subtitle, |title| named.figure(title))?;
+    let mut blocks: Vec<Block> =
+        Block::list(named.differences()).into_iter().chain([figure, Block::Table(table)]).collect();
     blocks.extend(Block::list(notes));
     blocks.extend(named.overview().into_blocks());
     if systems.iter().any(|system| system.system == "postgres") {
         blocks.push(Block::paragraph(ROW_LOCKS));
     }
-    let conditions = named.conditions();
-    blocks.extend(conditions.and_then(|table| Block::details("Conditions that differ between the systems", table)));
+    blocks.extend(named.conditions().map(Block::Table));
     Ok(blocks)
 }
 
@@ -179,8 +179,8 @@ fn experiments(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     });
     let caption = "Mean write latency in ms, with the number of acknowledged writes in parentheses.";
     let latency = by_quorum(caption, experiments, |run| format!("{} ({})", maybe(run.mean_ms, ms), grouped(run.n)));
-    let figure = page.figure(reading, &subtitle, divergent, |title| chart.scene(title))?;
-    Ok(vec![Block::Table(conditions(experiments)), figure, Block::Table(latency)])
+    let figure = page.figure(reading, &subtitle, |title| chart.scene(title))?;
+    Ok(vec![Block::Table(conditions(experiments)), figure, Block::Table(divergent), Block::Table(latency)])
 }
 
 /// Compares the experiments' divergence. Returns `None` if there are no other experiments.

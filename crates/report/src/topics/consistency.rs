@@ -51,9 +51,7 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let legend = page.picture(&subtitle, |title, subtitle| grid::scene(&quorums, headings, title, subtitle));
     let (id, caption, file) = (legend.id, legend.caption, legend.file);
     let maps = Maps { id, caption, reading: reading(runs, stale), file, letters, quorums };
-    let mut blocks = vec![Block::Table(totals(runs)), Block::Maps(maps)];
-    blocks.extend(Block::details("Each divergent value and its cause", causes(runs)));
-    Ok(blocks)
+    Ok(vec![Block::Table(totals(runs)), Block::Maps(maps), Block::Table(causes(runs))])
 }
 
 /// Returns the heading for the maps of the final dumps.

@@ -12,9 +12,7 @@ fn blocks(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {
     let mut blocks = Vec::new();
     for diagnosis in &analysis.diagnoses {
         blocks.push(Block::paragraph(diagnosis.sentence.clone()));
-        if !diagnosis.readings.is_empty() {
-            blocks.push(Block::Table(readings(diagnosis, analysis)));
-        }
+        blocks.push(Block::Table(readings(diagnosis, analysis)));
     }
     Ok(blocks)
 }

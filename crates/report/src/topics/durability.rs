@@ -69,12 +69,13 @@ fn losses(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         .number("random", |run| maybe(format_loss(&[run], &LOST_RANDOM), String::from))
         .number("most up-to-date", |run| maybe(format_loss(&[run], &LOST), String::from))
         .build();
-    if chart.series.iter().flat_map(|line| &line.measured).any(|point| point.interval.is_some()) {
+    let figure = if chart.series.iter().flat_map(|line| &line.measured).any(|point| point.interval.is_some()) {
         let subtitle = "Each line shows one way to choose the new leader. The loss can be anywhere on a vertical bar.";
-        return Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene_without_values(title))?]);
-    }
-    let subtitle = "Each line shows one way to choose the new leader.";
-    Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene(title))?])
+        page.figure(reading, subtitle, |title| chart.scene_without_values(title))?
+    } else {
+        page.figure(reading, "Each line shows one way to choose the new leader.", |title| chart.scene(title))?
+    };
+    Ok(vec![figure, Block::Table(table)])
 }
 
 fn measured(run: &RunAnalysis, metric: &Metric) -> Option<Measured> {
@@ -101,8 +102,8 @@ fn durability(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         with the leader.";
     let axis = "Acknowledged writes not on every follower (mean over the workload)";
     page.set_caption("Mean number of acknowledged writes that were not yet on every follower");
-    let figure = page.figure(reading, subtitle, copies_table(runs), |title| rows::bars(&bars, axis, title))?;
-    Ok([figure].into_iter().chain(losses).collect())
+    let figure = page.figure(reading, subtitle, |title| rows::bars(&bars, axis, title))?;
+    Ok([figure, Block::Table(copies_table(runs))].into_iter().chain(losses).collect())
 }
 
 /// Groups the partially replicated writes by their number of replicas.

@@ -22,7 +22,7 @@ impl Exhibits {
     ) -> Result<Self, ReportError> {
         let mut exhibits = Vec::new();
         for topic in TOPICS {
-            exhibits.push((topic, topic.render(analysis, inputs, figures)?.into_iter().flat_map(unfold).collect()));
+            exhibits.push((topic, topic.render(analysis, inputs, figures)?));
         }
         Ok(Self(exhibits))
     }
@@ -77,16 +77,4 @@ fn invalid_directive(directive: &str, expected: &str) -> Error {
 fn take_through_listing(blocks: &mut Vec<Block>) -> Vec<Block> {
     let end = blocks.iter().position(|block| matches!(block, Block::Code { .. })).map_or(0, |index| index + 1);
     blocks.drain(..end).collect()
-}
-
-/// Turns a collapsed table into a separate block, because the lab report collapses nothing.
-fn unfold(block: Block) -> Vec<Block> {
-    match block {
-        Block::Figure(mut figure) if !figure.table.rows.is_empty() => {
-            let table = std::mem::take(&mut figure.table);
-            vec![Block::Figure(figure), Block::Table(table)]
-        }
-        Block::Details { table, .. } => vec![Block::Table(table)],
-        block => vec![block],
-    }
 }

@@ -38,11 +38,11 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let effects = [Some(format!("{}.", page.finding())), leader_loss(analysis), caught_up(&analysis.runs)];
     let effects = Block::paragraph(Vec::from_iter(effects.into_iter().flatten()).join(" "));
     page.set_caption("Writes before, during and after the faults");
-    let figure = page.figure(reading, subtitle, periods(&all), |title| scatter.scene(title))?;
-    let mut blocks = vec![effects, figure, Block::Table(missed(&all))];
+    let figure = page.figure(reading, subtitle, |title| scatter.scene(title))?;
     let is_log = analysis.runs.iter().any(RunAnalysis::is_append_log);
-    blocks.extend(returned(&faults, is_log).map(Block::Table));
-    blocks.extend(losses(&faults));
+    let mut blocks = vec![effects, figure];
+    blocks.extend([periods(&all), missed(&all), returned(&faults, is_log)].map(Block::Table));
+    blocks.extend(losses(&faults).map(Block::Table));
     blocks.extend(unknown_loss(&analysis.runs));
     Ok(blocks)
 }
@@ -233,14 +233,14 @@ fn spread(spread: Spread) -> String {
 }
 
 /// Tabulates the final state of the recovered followers.
-fn returned(faults: &[&FaultReport], is_log: bool) -> Option<Table> {
+fn returned(faults: &[&FaultReport], is_log: bool) -> Table {
     let places = format!("{}s", labels::place(is_log));
     let rows = faults.iter().flat_map(|fault| fault.figures.returned.iter().map(|node| (fault.figures.quorum, node)));
     let caption = format!(
         "Final state of the {places} on recovered followers. Missed: the newest write was lost or erased and never \
          resent. Out of order: an older write arrived last."
     );
-    let table = Table::of(caption, rows)
+    Table::of(caption, rows)
         .number("W", |(quorum, _)| quorum)
         .text("follower", |(_, node)| node.follower)
         .number(&places, |(_, node)| maybe(node.pairs, |pairs| grouped(pairs.pairs())))
@@ -254,11 +254,7 @@ fn returned(faults: &[&FaultReport], is_log: bool) -> Option<Table> {
             Some(false) => "no",
             None => "unknown",
         })
-        .build();
-    if table.rows.is_empty() {
-        return None;
-    }
-    Some(table)
+        .build()
 }
 
 /// Explains why the loss at a leader failure is unknown.
@@ -272,12 +268,9 @@ fn unknown_loss(runs: &[RunAnalysis]) -> Option<Block> {
 }
 
 /// Tabulates the writes lost when the leader failed.
-fn losses(faults: &[&FaultReport]) -> Vec<Block> {
+fn losses(faults: &[&FaultReport]) -> [Table; 2] {
     let dead: Vec<_> =
         faults.iter().filter_map(|fault| Some((fault.figures.quorum, fault.figures.leader_loss.as_ref()?))).collect();
-    if dead.is_empty() {
-        return Vec::new();
-    }
     let caption = "Acknowledged writes lost in the leader failure if the leader is replaced by the survivor with the \
                    newest write, by a random survivor (mean), or by all survivors' data combined. Messages still waiting \
                    out their injected delay were lost with the leader, whereas a real network would deliver messages \
@@ -302,5 +295,5 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
         .number("acknowledged at (ms)", |(_, lost)| ms(lost.acknowledged_ms))
         .number("followers reached", |(_, lost)| lost.arrived)
         .build();
-    [Block::Table(table)].into_iter().chain(Block::details("Each lost write", lost)).collect()
+    [table, lost]
 }

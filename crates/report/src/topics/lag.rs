@@ -80,7 +80,7 @@ fn lag_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let caption = format!("Lag of the last follower, {source}.{}", table_notes(&statistics));
     let metrics = [NEVER_EVERYWHERE, LAG_MEAN, LAG_MEDIAN, LAG_P95, LAG_P99];
     let table = metric_table(&caption, &analysis.runs, &metrics, Intervals::Shown);
-    Ok(vec![page.figure(reading, &subtitle, table, |title| chart.scene(title))?])
+    Ok(vec![page.figure(reading, &subtitle, |title| chart.scene(title))?, Block::Table(table)])
 }
 
 fn lag_finding(scope: &Scope<'_>) -> String {
@@ -157,8 +157,13 @@ fn polling_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks 
          of each W.{dashed}"
     );
     let subtitle = format!("Based on polling: the true value is between the two lines of each W.{dashed}");
-    let figure = page.figure(reading, &subtitle, polled_lags(&runs), |title| chart.lines(title))?;
-    Ok([figure, Block::Table(polling_table(&runs, is_log))].into_iter().chain(early(&runs).map(Block::Table)).collect())
+    let figure = page.figure(reading, &subtitle, |title| chart.lines(title))?;
+    Ok(vec![
+        figure,
+        Block::Table(polled_lags(&runs)),
+        Block::Table(polling_table(&runs, is_log)),
+        Block::Table(early(&runs)),
+    ])
 }
 
 fn polling_finding(scope: &Scope<'_>) -> Option<String> {
@@ -235,7 +240,7 @@ fn polling_table(runs: &[&PollingResults], is_log: bool) -> Table {
 }
 
 /// Tabulates the followers that returned writes implausibly early, if any.
-fn early(runs: &[&PollingResults]) -> Option<Table> {
+fn early(runs: &[&PollingResults]) -> Table {
     let caption = "Followers that returned new values sooner than their link delay allows. Such a follower may forward \
                    reads to the leader, or its replication may bypass the injected delay, so reads from it are excluded \
                    from the results. Visible after: the median time from sending a write until the follower returned it. \
@@ -243,7 +248,7 @@ fn early(runs: &[&PollingResults]) -> Option<Table> {
                    link would produce delays this short. On an ordered link, only writes far enough apart to have \
                    independent delays are counted.";
     let suspects = runs.iter().flat_map(|polls| polls.early.iter().map(|early| (polls.quorum, early)));
-    let table = Table::of(caption, suspects)
+    Table::of(caption, suspects)
         .number("W", |(quorum, _)| quorum)
         .text("follower", |(_, early)| early.follower)
         .number("writes", |(_, early)| grouped(early.writes))
@@ -251,11 +256,7 @@ fn early(runs: &[&PollingResults]) -> Option<Table> {
         .number("link (ms)", |(_, early)| ms(early.link_ms))
         // These probabilities are far below 0.001.
         .number("p-value", |(_, early)| if early.chance > 0.0 { format!("{:.0e}", early.chance) } else { "0".into() })
-        .build();
-    if table.rows.is_empty() {
-        return None;
-    }
-    Some(table)
+        .build()
 }
 
 /// Tabulates the lag percentiles measured by polling.

@@ -41,7 +41,7 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     }
     let caption = format!("{caption}{}", table_notes(&statistics));
     blocks.push(Block::Table(metric_table(&caption, runs, &STATISTICS, Intervals::Shown)));
-    blocks.extend(Block::details("Paired comparison of quorums", pairs(analysis)));
+    blocks.push(Block::Table(pairs(analysis)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
     if let Some(reason) = withheld {
         blocks.push(Block::paragraph(format!("Individual writes cannot be compared across quorums: {reason}.")));
@@ -70,8 +70,7 @@ fn figure(analysis: &ExperimentAnalysis, statistics: &[Statistics], page: &mut P
         reading = format!("{omitted} {reading}");
     }
     page.set_caption(if analysis.latencies.is_empty() { page.finding().to_owned() } else { CAPTION.to_owned() });
-    let figure =
-        page.figure(reading + &unpredicted(&analysis.runs), &subtitle, Table::default(), |title| chart.scene(title))?;
+    let figure = page.figure(reading + &unpredicted(&analysis.runs), &subtitle, |title| chart.scene(title))?;
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
 }
 

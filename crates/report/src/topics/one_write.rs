@@ -4,7 +4,6 @@ use labctl_metrics::{ExperimentAnalysis, TracedWrite};
 
 use crate::charts::against_quorum::{PHONE, WIDE};
 use crate::charts::quorum_timeline::{Lane, QuorumTimeline};
-use crate::layout::document::Table;
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::compact_ms;
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
@@ -23,7 +22,7 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         write.write, write.key
     ));
     let timeline = QuorumTimeline { acknowledgements: acknowledgements(write), responses: responses(analysis, write) };
-    let figure = page.figure(&reading, &reading, Table::default(), |title| timeline.scene(WIDE, title))?;
+    let figure = page.figure(&reading, &reading, |title| timeline.scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &timeline.scene(PHONE, None))?])
 }
 

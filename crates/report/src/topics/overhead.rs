@@ -41,9 +41,8 @@ fn overhead(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         warm_up(runs)
     );
     let subtitle = "Each tick is a write's latency minus its W-th smallest injected delay. Dot: median. Ring: p99.";
-    let figure =
-        page.figure(reading, subtitle, overhead_table(runs), |title| rows::strips(&strips, "Overhead (ms)", title))?;
-    Ok(vec![figure])
+    let figure = page.figure(reading, subtitle, |title| rows::strips(&strips, "Overhead (ms)", title))?;
+    Ok(vec![figure, Block::Table(overhead_table(runs))])
 }
 
 /// Returns whether the run was simulated and has no measurable overhead, which leaves nothing to plot.

@@ -5,7 +5,7 @@ use labctl_metrics::{ConvergenceState, ExperimentAnalysis, Origin, Race, RacingW
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, PHONE, WIDE};
 use crate::charts::crossing::{Crossing, CrossingWrite};
-use crate::layout::document::Table;
+use crate::layout::document::{Block, Table};
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::{fixed, maybe};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -46,7 +46,7 @@ fn overtaking(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     };
     let reading =
         format!("A ring marks a write's acknowledgement. Colours show the write that a node holds. {messages}");
-    let figure = page.figure(&reading, &reading, Table::default(), |title| crossing.scene(WIDE, title))?;
+    let figure = page.figure(&reading, &reading, |title| crossing.scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &crossing.scene(PHONE, None))?])
 }
 
@@ -118,8 +118,8 @@ fn divergence(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     }
     let table = divergence_table(&series, origin);
     let chart = Chart::new("Divergent values per run", "", series);
-    let figure = page.figure(&reading, &reading, table, |title| chart.low_scene(WIDE, title))?;
-    Ok(vec![with_phone_version(figure, &chart.low_scene(PHONE, None))?])
+    let figure = page.figure(&reading, &reading, |title| chart.low_scene(WIDE, title))?;
+    Ok(vec![with_phone_version(figure, &chart.low_scene(PHONE, None))?, Block::Table(table)])
 }
 
 /// Tabulates the solid line, which comes first, beside the dashed lines.

@@ -69,7 +69,7 @@ fn topology(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let size_varies = analysis.runs.iter().any(|other| other.followers() != run.followers());
     let at = if size_varies { format!(" at W = {}", run.quorum) } else { String::new() };
     page.set_caption(format!("The cluster{at} and the path of one write"));
-    Ok(vec![page.figure("", "", Table::default(), |_| topology::scene(leader, &followers))?])
+    Ok(vec![page.figure("", "", |_| topology::scene(leader, &followers))?])
 }
 
 fn values(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {

@@ -26,7 +26,7 @@ pub(super) const TOPIC: Topic = Topic {
 
 fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let runs = &analysis.runs;
-    let mut blocks = vec![figure(runs, page)?, Block::Table(kinds(runs))];
+    let mut blocks = vec![figure(runs, page)?, Block::Table(numbers(runs)), Block::Table(kinds(runs))];
     blocks.extend(named_times(runs).map(Block::Table));
     let caption = "Reads of the local state of R random followers at the moment of acknowledgement.";
     for metric in [MISSED_AT_ACK, STALE_AT_ACK] {
@@ -43,7 +43,7 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     if !runs.iter().any(|run| run.manifest.capabilities().acks_unseen) {
         blocks.push(Block::paragraph(format!("{promise}{}", if can_be_replaced { limit } else { "" })));
     }
-    blocks.extend(latencies(runs).and_then(|table| Block::details("Modelled read and write latency", table)));
+    blocks.extend(latencies(runs).map(Block::Table));
     Ok(blocks)
 }
 
@@ -94,7 +94,7 @@ fn figure(runs: &[RunAnalysis], page: &mut Page<'_>) -> Result<Block, ReportErro
         basis(runs)
     );
     let subtitle = format!("Probability that the local state of {readers} has a write. {from}{dashed}");
-    page.figure(reading, &subtitle, numbers(runs), |title| chart.lines(title))
+    page.figure(reading, &subtitle, |title| chart.lines(title))
 }
 
 /// Plots the probability that a read returns a write, at one W.

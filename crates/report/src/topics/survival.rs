@@ -50,7 +50,7 @@ fn failover_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks
     let caption = format!("{} missing from the new leader.{more}", count(total as u64, "acknowledged write"));
     let lost = all.iter().flat_map(|failover| failover.lost_writes.iter().map(|lost| (failover.quorum, lost)));
     let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
-    blocks.extend(Block::details("Each write that was lost with the leader", lost_writes(caption, lost)));
+    blocks.push(Block::Table(lost_writes(caption, lost)));
     Ok(blocks)
 }
 
@@ -185,7 +185,7 @@ fn survival_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks
     let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
     let lost = lost_writes("Acknowledged writes that no node held at the end.", lost);
     let found = Block::paragraph(format!("{}.{}", page.finding(), emptied(runs)));
-    Ok([found, Block::Table(survival_table(runs))].into_iter().chain(Block::details("Each lost write", lost)).collect())
+    Ok(vec![found, Block::Table(survival_table(runs)), Block::Table(lost)])
 }
 
 fn survival_finding(scope: &Scope<'_>) -> String {

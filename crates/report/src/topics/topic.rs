@@ -141,7 +141,7 @@ impl Topic {
         Some(format!("Not available: {reason}"))
     }
 
-    /// Builds the topic's blocks. The result is empty if the topic does not apply to the experiment.
+    /// Builds the topic's blocks, omitting tables that have no rows. The result is empty if the topic does not apply.
     pub(crate) fn render(&self, analysis: &ExperimentAnalysis, inputs: Inputs<'_>, figures: &mut Figures) -> Blocks {
         if let Some(reason) = self.unavailable(analysis) {
             return Ok(vec![Block::paragraph(format!("{reason}."))]);
@@ -157,6 +157,7 @@ impl Topic {
             blocks.push(Block::paragraph(POLLING_NOTE));
         }
         blocks.extend((self.blocks)(analysis, &mut page)?);
+        blocks.retain(|block| !matches!(block, Block::Table(table) if table.rows.is_empty()));
         // The summary table keeps its empty columns, because its notes explain the missing values.
         if self.chapter != Chapter::Overview && analysis.runs.iter().any(|run| !run.withheld.is_empty()) {
             blocks.iter_mut().for_each(Block::drop_empty_columns);
@@ -208,11 +209,10 @@ impl Page<'_> {
         &mut self,
         reading: impl Into<String>,
         subtitle: &str,
-        table: Table,
         scene: impl Fn(Option<(&str, &str)>) -> Scene,
     ) -> Result<Block, ReportError> {
         let legend = Legend { reading: reading.into(), ..self.legend() };
-        self.figures.add(legend, &scene(None), scene(Some((&self.finding, subtitle))), table)
+        self.figures.add(legend, &scene(None), scene(Some((&self.finding, subtitle))), Table::default())
     }
 
     /// Queues the topic's PNG file without adding an SVG version to the page.

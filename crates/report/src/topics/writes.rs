@@ -75,7 +75,7 @@ fn distribution(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         .number("median", |latency| maybe(latency.median, |median| ms(median.value_ms)))
         .number("slowest", |latency| maybe(latency.max_ms, ms))
         .build();
-    Ok(vec![page.figure(reading + &cut, &subtitle, table, |title| chart.steps(title))?])
+    Ok(vec![page.figure(reading + &cut, &subtitle, |title| chart.steps(title))?, Block::Table(table)])
 }
 
 fn curve(run: &RunAnalysis) -> ShareCurve {
@@ -119,7 +119,7 @@ fn latency_over_time(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Bloc
         .number("writes, second half", |run| grouped(run.series.halves[1].0))
         .number("median, second half", |run| maybe(run.series.halves[1].1, ms))
         .build();
-    Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
+    Ok(vec![page.figure(reading, subtitle, |title| scatter.scene(title))?, Block::Table(table)])
 }
 
 /// Compares the median latency of the two halves of a run. Returns `None` if there were faults, which have a separate
@@ -195,7 +195,7 @@ fn timelines(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         "Dot: part of the quorum. Ring: later arrival. Cross: lost. Numbers: acknowledgement order. Vertical line: \
          response.{short_ack_note}"
     );
-    Ok(vec![page.figure(reading, &subtitle, timeline_table(&timelines), |title| lanes.scene(title))?])
+    Ok(vec![page.figure(reading, &subtitle, |title| lanes.scene(title))?, Block::Table(timeline_table(&timelines))])
 }
 
 /// Describes the slowest write.
