@@ -61,20 +61,20 @@ pub enum Anchor {
 }
 
 /// A drawing primitive. Lengths are in logical pixels.
-#[derive(Debug, Clone, Copy)]
-pub enum Primitive<'a> {
-    Line { points: &'a [Point], width: f64, dashed: bool },
-    Area { points: &'a [Point], opacity: f64 },
+#[derive(Debug, Clone, PartialEq)]
+pub enum Primitive {
+    Line { points: Vec<Point>, width: f64, dashed: bool },
+    Area { points: Vec<Point>, opacity: f64 },
     Disc { centre: Point, radius: f64 },
-    Text { at: Point, text: &'a str, size: f64, anchor: Anchor },
+    Text { at: Point, text: String, size: f64, anchor: Anchor },
 }
 
 /// A figure's size in logical pixels, and its primitives in drawing order.
-#[derive(Debug, Clone)]
-pub struct Drawing<'a> {
+#[derive(Debug, Clone, PartialEq)]
+pub struct Drawing {
     pub width: u32,
     pub height: u32,
-    pub primitives: Vec<(Primitive<'a>, Rgb)>,
+    pub primitives: Vec<(Primitive, Rgb)>,
 }
 
 /// Why a figure could not be drawn.
@@ -102,7 +102,7 @@ pub fn text_width(text: &str, size: f64) -> f64 {
     font(size * UNITS * BITMAP_SIZE).box_size(text).map_or(0.0, |(width, _)| f64::from(width) / UNITS)
 }
 
-impl Drawing<'_> {
+impl Drawing {
     /// Renders an SVG element. `label` is its accessible name.
     pub fn svg(&self, label: &str) -> Result<String, DrawError> {
         let mut svg = String::new();
@@ -144,10 +144,10 @@ impl Drawing<'_> {
         area: &DrawingArea<DB, Shift>,
         face: TextMetrics,
     ) -> Result<(), DrawingAreaErrorKind<DB::ErrorType>> {
-        for &(primitive, (red, green, blue)) in &self.primitives {
+        for &(ref primitive, (red, green, blue)) in &self.primitives {
             let colour = RGBColor(red, green, blue).to_rgba();
-            match primitive {
-                Primitive::Line { points, width, dashed } => {
+            match *primitive {
+                Primitive::Line { ref points, width, dashed } => {
                     let style = ShapeStyle::from(colour).stroke_width(device(width).unsigned_abs());
                     if dashed {
                         let (dash, gap) = (device(width * 3.5), device(width * 2.5));
@@ -156,13 +156,15 @@ impl Drawing<'_> {
                         area.draw(&PathElement::new(places(points), style))?;
                     }
                 }
-                Primitive::Area { points, opacity } => area.draw(&Polygon::new(places(points), colour.mix(opacity)))?,
+                Primitive::Area { ref points, opacity } => {
+                    area.draw(&Polygon::new(places(points), colour.mix(opacity)))?
+                }
                 Primitive::Disc { centre, radius } => {
                     area.draw(&Circle::new(place(&centre), device(radius), colour.filled()))?;
                 }
-                Primitive::Text { at, text, size, anchor } => {
+                Primitive::Text { at, ref text, size, anchor } => {
                     let style = TextStyle::from(font(size * UNITS * face.size)).color(&colour).pos(pos(anchor));
-                    area.draw(&Text::new(text, place(&(at.0, at.1 + size * face.drop)), style))?;
+                    area.draw(&Text::new(text.as_str(), place(&(at.0, at.1 + size * face.drop)), style))?;
                 }
             }
         }

@@ -1,8 +1,7 @@
 //! Linear scales, ticks, chart frames and label placement.
 
-use super::canvas::text_width;
 use super::colour::Colour;
-use super::scene::{Anchor, Scene, Stroke};
+use super::scene::{Anchor, Scene, Stroke, text_width};
 
 /// The size of tick labels and axis titles.
 pub(super) const TICK_SIZE: f64 = 13.0;
@@ -11,12 +10,14 @@ pub(super) const TICK_SIZE: f64 = 13.0;
 const TITLE_SIZE: f64 = 19.0;
 
 /// The title and subtitle of a figure.
-pub(super) fn draw_title(scene: &mut Scene, title: Option<(&str, &str)>) {
+pub(super) fn titled(width: u32, height: u32, title: Option<(&str, &str)>) -> Scene {
+    let mut scene = Scene::new(width, height);
     if let Some((title, subtitle)) = title {
-        let width = f64::from(scene.width) - 24.0;
+        let width = f64::from(width) - 24.0;
         scene.text((12.0, 26.0), title, fitting(title, TITLE_SIZE, width), Colour::Ink, Anchor::Start);
         scene.text((12.0, 52.0), subtitle, fitting(subtitle, TICK_SIZE, width), Colour::Muted, Anchor::Start);
     }
+    scene
 }
 
 /// Returns the font size `size`, reduced if necessary so that the text fits in `width` logical pixels.
@@ -86,7 +87,7 @@ pub(super) fn placeholder(title: Option<(&str, &str)>) -> Scene {
     if let Some((title, _)) = title {
         scene.text((12.0, 26.0), title, fitting(title, TITLE_SIZE, 876.0), Colour::Ink, Anchor::Start);
     }
-    let middle = (450.0, f64::from(scene.height) - 30.0);
+    let middle = (450.0, f64::from(scene.0.height) - 30.0);
     scene.text(middle, "No data to plot.", TICK_SIZE, Colour::Muted, Anchor::Middle);
     scene
 }
@@ -94,8 +95,7 @@ pub(super) fn placeholder(title: Option<(&str, &str)>) -> Scene {
 /// Creates a scene and its plot area. The scene is shorter if it has no title.
 pub(super) fn framed((width, height): (u32, u32), right: f64, title: Option<(&str, &str)>) -> (Scene, Frame) {
     let (top, height) = if title.is_some() { (106.0, height) } else { (44.0, height - 60) };
-    let mut scene = Scene::new(width, height);
-    draw_title(&mut scene, title);
+    let scene = titled(width, height, title);
     (scene, Frame { left: 62.0, right, top, bottom: f64::from(height) - 58.0 })
 }
 

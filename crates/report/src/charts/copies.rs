@@ -1,6 +1,6 @@
 //! Timelines of the replication messages of one write.
 
-use super::axis::{Frame, Scale, draw_title};
+use super::axis::{Frame, Scale, titled};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Scene, Shape, Stroke};
 
@@ -60,8 +60,7 @@ impl Lanes {
         let panel_height = HEAD + rows * ROW;
         let top = if title.is_some() { 104.0 } else { 34.0 };
         let bottom = top + self.rows.len().max(1) as f64 * (panel_height + PANEL_GAP);
-        let mut scene = Scene::new(WIDTH, (bottom + 52.0).ceil() as u32);
-        draw_title(&mut scene, title);
+        let mut scene = titled(WIDTH, (bottom + 52.0).ceil() as u32, title);
         let width = (f64::from(WIDTH) - LEFT - GAP - RIGHT) / 2.0;
         let scales = [LEFT, LEFT + (width + GAP)].map(|left| (left, self.scale(left, left + width)));
         for ((left, x), name) in scales.into_iter().zip(self.columns) {

@@ -1,6 +1,6 @@
 //! A timeline of two writes to one key, from the client through the leader to a follower that kept the first.
 
-use super::axis::{Frame, Scale, draw_title};
+use super::axis::{Frame, Scale, titled};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Scene, Stroke};
 
@@ -32,8 +32,7 @@ impl Crossing {
     pub(crate) fn scene(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
         let right = f64::from(width) - 92.0;
         let top = if title.is_some() { 100.0 } else { 28.0 };
-        let mut scene = Scene::new(width, (top + FOLLOWER + 76.0).ceil() as u32);
-        draw_title(&mut scene, title);
+        let mut scene = titled(width, (top + FOLLOWER + 76.0).ceil() as u32, title);
         let times =
             self.writes.iter().flat_map(|write| [Some(write.sent), write.acknowledged, write.arrived, write.read]);
         let end = times.flatten().fold(0.01, f64::max) * 1.15;

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::axis::draw_title;
+use super::axis::titled;
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Scene, Stroke};
 
@@ -61,8 +61,7 @@ pub(crate) struct MapCell {
 /// Draws one row of maps per quorum, below two column headings.
 pub(crate) fn scene(quorums: &[QuorumMaps], headings: [&str; 2], title: &str, subtitle: &str) -> Scene {
     let heights: f64 = quorums.iter().map(QuorumMaps::height).sum();
-    let mut scene = Scene::new(WIDTH, (116.0 + heights).ceil() as u32);
-    draw_title(&mut scene, Some((title, subtitle)));
+    let mut scene = titled(WIDTH, (116.0 + heights).ceil() as u32, Some((title, subtitle)));
     let width = (f64::from(WIDTH) - LEFT - GAP - 20.0) / 2.0;
     let lefts = [LEFT, LEFT + width + GAP];
     for (left, heading) in lefts.into_iter().zip(headings) {

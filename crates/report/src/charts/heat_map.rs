@@ -1,6 +1,6 @@
 //! A grid of labelled, shaded cells.
 
-use super::axis::draw_title;
+use super::axis::titled;
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Point, Scene};
 
@@ -28,8 +28,7 @@ impl HeatMap {
         let top = if title.is_some() { 100.0 } else { 28.0 };
         let corner = |column: usize, row: usize| (LEFT + CELL.0 * column as f64, top + CELL.1 * row as f64);
         let (right, bottom) = corner(self.columns.len(), self.rows.len());
-        let mut scene = Scene::new(right.max(MIN_WIDTH) as u32 + 10, bottom as u32 + 10);
-        draw_title(&mut scene, title);
+        let mut scene = titled(right.max(MIN_WIDTH) as u32 + 10, bottom as u32 + 10, title);
         for (column, label) in self.columns.iter().enumerate() {
             scene.text((corner(column, 0).0 + CELL.0 / 2.0, top - 14.0), label, 14.0, Colour::Ink, Anchor::Middle);
         }

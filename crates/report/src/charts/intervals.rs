@@ -1,9 +1,8 @@
 //! Labelled horizontal bars on a common axis without a scale.
 
-use super::axis::draw_title;
-use super::canvas::text_width;
+use super::axis::titled;
 use super::colour::{Colour, Hue};
-use super::scene::{Anchor, Scene, Stroke};
+use super::scene::{Anchor, Scene, Stroke, text_width};
 
 const MARGIN: f64 = 12.0;
 const PLOT_WIDTH: f64 = 420.0;
@@ -22,8 +21,7 @@ pub(crate) fn scene(rows: &[Row], axis_label: &str, title: Option<(&str, &str)>)
     let top = if title.is_some() { 80.0 } else { MARGIN };
     let left = 3.0 * MARGIN + rows.iter().map(|row| text_width(&row.label, LABEL_SIZE)).fold(0.0, f64::max);
     let (right, axis) = (left + PLOT_WIDTH, top + ROW_HEIGHT * rows.len() as f64);
-    let mut scene = Scene::new((right + MARGIN) as u32, (axis + ROW_HEIGHT) as u32);
-    draw_title(&mut scene, title);
+    let mut scene = titled((right + MARGIN) as u32, (axis + ROW_HEIGHT) as u32, title);
     for (index, row) in rows.iter().enumerate() {
         let y = top + ROW_HEIGHT * index as f64;
         let (start, end) = (left + PLOT_WIDTH * row.span.0, left + PLOT_WIDTH * row.span.1);

@@ -3,7 +3,6 @@
 
 pub mod against_quorum;
 mod axis;
-mod canvas;
 mod colour;
 pub(crate) mod copies;
 pub(crate) mod crossing;
@@ -17,6 +16,6 @@ pub(crate) mod shares;
 pub mod small_multiples;
 pub(crate) mod topology;
 
-pub(crate) use canvas::DrawError;
 pub use colour::{Hue, variables};
+pub(crate) use labctl_canvas::DrawError;
 pub use scene::{Scene, Shape};

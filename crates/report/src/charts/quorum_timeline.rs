@@ -1,6 +1,6 @@
 //! One write on a timeline: a lane for each follower's acknowledgement, and below them a lane for each W.
 
-use super::axis::{Frame, Scale, draw_title};
+use super::axis::{Frame, Scale, titled};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Scene, Stroke};
 
@@ -29,8 +29,7 @@ impl QuorumTimeline {
         let top = if title.is_some() { 84.0 } else { 14.0 };
         let responses_top = top + LANE * (self.acknowledgements.len() as f64 + 1.4);
         let bottom = responses_top + LANE * (self.responses.len() as f64 + 0.8);
-        let mut scene = Scene::new(width, (bottom + 54.0).ceil() as u32);
-        draw_title(&mut scene, title);
+        let mut scene = titled(width, (bottom + 54.0).ceil() as u32, title);
 
         let end = self.acknowledgements.iter().chain(&self.responses).map(|lane| lane.at).fold(0.01, f64::max);
         let frame = Frame { left: LEFT, right: f64::from(width) - LABEL_SPACE, top, bottom };

@@ -1,6 +1,6 @@
 //! Plots whose rows share a horizontal axis: stacked bars, strip plots and scatter panels.
 
-use super::axis::{Frame, Scale, TICK_SIZE, draw_title, placeholder, round_step, tick_label, ticks};
+use super::axis::{Frame, Scale, TICK_SIZE, placeholder, round_step, tick_label, ticks, titled};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Point, Scene, Shape, Stroke};
 
@@ -10,8 +10,7 @@ const WIDTH: u32 = 900;
 fn framed(rows: usize, height: f64, title: Option<(&str, &str)>) -> (Scene, Frame) {
     let top = if title.is_some() { 76.0 } else { 10.0 };
     let bottom = top + height * rows as f64;
-    let mut scene = Scene::new(WIDTH, (bottom + 58.0).ceil() as u32);
-    draw_title(&mut scene, title);
+    let scene = titled(WIDTH, (bottom + 58.0).ceil() as u32, title);
     (scene, Frame { left: 74.0, right: 870.0, top, bottom })
 }
 
@@ -153,8 +152,7 @@ impl Scatter {
         }
         let top = if title.is_some() { 112.0 } else { 48.0 };
         let bottom = top + self.panels.len() as f64 * (PANEL + PANEL_GAP);
-        let mut scene = Scene::new(WIDTH, (bottom + 40.0).ceil() as u32);
-        draw_title(&mut scene, title);
+        let mut scene = titled(WIDTH, (bottom + 40.0).ceil() as u32, title);
         let frame = Frame { left: 110.0, right: 880.0, top, bottom: bottom - PANEL_GAP };
         scene.text((frame.left, top - 32.0), self.y_title, TICK_SIZE, Colour::Muted, Anchor::Start);
         let marks = self.panels.iter().flat_map(|panel| &panel.marks);

@@ -1,8 +1,9 @@
 //! A backend-independent description of a figure. Coordinates are logical pixels from the top left corner.
 
-pub(super) use labctl_canvas::{Anchor, Point};
+pub(super) use labctl_canvas::{Anchor, Point, text_width};
+use labctl_canvas::{DrawError, Drawing, Primitive};
 
-use super::colour::Colour;
+use super::colour::{Colour, themed};
 
 /// A line style.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -32,41 +33,36 @@ pub enum Shape {
     Cross,
 }
 
-/// A drawing primitive.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) enum Mark {
-    /// A line through points.
-    Path { points: Vec<Point>, stroke: Stroke },
-    /// A filled polygon; `opacity` 0 to 1.
-    Area { points: Vec<Point>, fill: Colour, opacity: f64 },
-    /// A filled disc.
-    Disc { centre: Point, radius: f64, fill: Colour },
-    /// A circle filled with the background colour.
-    Ring { centre: Point, radius: f64, stroke: Stroke },
-    /// One line of text.
-    Text { at: Point, text: String, size: f64, colour: Colour, anchor: Anchor },
-}
-
 /// A figure.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Scene {
-    pub(super) width: u32,
-    pub(super) height: u32,
-    pub(super) marks: Vec<Mark>,
-}
+pub struct Scene(pub(super) Drawing);
 
 impl Scene {
     pub(super) const fn new(width: u32, height: u32) -> Self {
-        Self { width, height, marks: Vec::new() }
+        Self(Drawing { width, height, primitives: Vec::new() })
     }
 
     pub const fn width(&self) -> u32 {
-        self.width
+        self.0.width
+    }
+
+    /// Renders an SVG element that inherits the page's colours. `label` is its accessible name.
+    pub fn svg(&self, label: &str) -> Result<String, DrawError> {
+        Ok(themed(&self.0.svg(label)?))
+    }
+
+    /// The figure as a PNG file at twice its logical size, on white.
+    pub fn png(&self) -> Result<Vec<u8>, DrawError> {
+        self.0.png()
+    }
+
+    fn add(&mut self, primitive: Primitive, colour: Colour) {
+        self.0.primitives.push((primitive, colour.light()));
     }
 
     pub(super) fn path(&mut self, points: Vec<Point>, stroke: Stroke) {
         if points.len() > 1 {
-            self.marks.push(Mark::Path { points, stroke });
+            self.add(Primitive::Line { points, width: stroke.width, dashed: stroke.dashed }, stroke.colour);
         }
     }
 
@@ -75,7 +71,7 @@ impl Scene {
     }
 
     pub(super) fn area(&mut self, points: Vec<Point>, fill: Colour, opacity: f64) {
-        self.marks.push(Mark::Area { points, fill, opacity });
+        self.add(Primitive::Area { points, opacity }, fill);
     }
 
     pub(super) fn rect(&mut self, (left, top): Point, (right, bottom): Point, fill: Colour) {
@@ -83,11 +79,12 @@ impl Scene {
     }
 
     pub(super) fn disc(&mut self, centre: Point, radius: f64, fill: Colour) {
-        self.marks.push(Mark::Disc { centre, radius, fill });
+        self.add(Primitive::Disc { centre, radius }, fill);
     }
 
     pub(super) fn ring(&mut self, centre: Point, radius: f64, stroke: Stroke) {
-        self.marks.push(Mark::Ring { centre, radius, stroke });
+        self.disc(centre, radius, stroke.colour);
+        self.disc(centre, radius - stroke.width, Colour::Paper);
     }
 
     pub(super) fn cross(&mut self, (x, y): Point, radius: f64, stroke: Stroke) {
@@ -96,7 +93,7 @@ impl Scene {
     }
 
     pub(super) fn text(&mut self, at: Point, text: impl Into<String>, size: f64, colour: Colour, anchor: Anchor) {
-        self.marks.push(Mark::Text { at, text: text.into(), size, colour, anchor });
+        self.add(Primitive::Text { at, text: text.into(), size, anchor }, colour);
     }
 
     /// Draws error bars around `value` at `x`. A missing bound is drawn as an arrow.

@@ -1,9 +1,8 @@
 //! Plots of percentages over time: probability curves and cumulative distributions.
 
 use super::axis::{Frame, Scale, framed, placeholder, spread, ticks};
-use super::canvas::text_width;
 use super::colour::{Colour, Hue};
-use super::scene::{Anchor, Point, Scene, Stroke};
+use super::scene::{Anchor, Point, Scene, Stroke, text_width};
 
 const LABEL_SIZE: f64 = 14.0;
 
@@ -164,7 +163,7 @@ fn up_to(points: &[(f64, f64)], cut: Option<f64>) -> impl Iterator<Item = (f64, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::charts::scene::Mark;
+    use labctl_canvas::Primitive;
 
     /// A curve from 0 to twice its median.
     fn curve(median: f64) -> ShareCurve {
@@ -184,10 +183,10 @@ mod tests {
     fn labels(medians: &[f64]) -> Vec<Point> {
         let scene = chart(medians.iter().map(|median| curve(*median)).collect()).steps(None);
         let label = |mark: Mark| match mark {
-            Mark::Text { at, text, .. } if text == "a curve" => Some(at),
+            Primitive::Text { at, text, .. } if text == "a curve" => Some(at),
             _ => None,
         };
-        scene.marks.into_iter().filter_map(label).collect()
+        scene.0.primitives.into_iter().map(|(primitive, _)| primitive).filter_map(label).collect()
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::against_quorum::{Line, quorum_axis};
-use super::axis::{Frame, Scale, draw_title, spread, ticks};
+use super::axis::{Frame, Scale, spread, ticks, titled};
 use super::colour::Colour;
 use super::scene::{Anchor, Scene, Stroke};
 
@@ -53,10 +53,9 @@ impl Multiples {
         };
         let rows = self.panels.len().div_ceil(columns);
         let above = if title.is_some() { 68.0 } else { 0.0 };
-        let mut scene = Scene::new(WIDTH, (above + rows as f64 * PANEL_HEIGHT) as u32);
-        if let Some((title, subtitle)) = title {
-            draw_title(&mut scene, Some((title, &format!("{}. {subtitle}.", self.axis))));
-        }
+        let subtitle = title.map(|(_, subtitle)| format!("{}. {subtitle}.", self.axis));
+        let title = title.map(|(title, _)| title).zip(subtitle.as_deref());
+        let mut scene = titled(WIDTH, (above + rows as f64 * PANEL_HEIGHT) as u32, title);
         let highest = self.panels.iter().map(Panel::highest).fold(0.0, f64::max);
         let width = f64::from(WIDTH) / columns as f64;
         for (index, panel) in self.panels.iter().enumerate() {
