@@ -38,14 +38,7 @@ impl Hue {
     /// Returns the colour of a quorum, which is the same in every figure. Colours repeat after six quorums, so lines
     /// are also labelled.
     pub(crate) fn of_quorum(quorum: u32) -> Self {
-        match quorum % 6 {
-            1 => Self::Blue,
-            2 => Self::Sky,
-            3 => Self::Green,
-            4 => Self::Orange,
-            5 => Self::Vermillion,
-            _ => Self::Purple,
-        }
+        Self::ALL[(quorum as usize + Self::ALL.len() - 1) % Self::ALL.len()]
     }
 
     /// Returns the CSS class name.

@@ -103,21 +103,28 @@ pub struct ColumnGroup {
     pub span: usize,
 }
 
-/// A plot and its data.
+/// A figure's identifiers and text.
 #[derive(Debug, Clone, Serialize)]
-pub struct Figure {
+pub struct Legend {
     /// The HTML anchor.
     pub id: String,
+    /// The PNG file's name.
+    pub file: &'static str,
     pub caption: String,
     /// An explanation of the lines and symbols.
     pub reading: String,
+}
+
+/// A plot and its data.
+#[derive(Debug, Clone, Serialize)]
+pub struct Figure {
+    #[serde(flatten)]
+    pub legend: Legend,
     pub svg: String,
     /// The natural width of `svg` in CSS pixels.
     pub width: u32,
     /// A version for phones. Without one, a wide figure scrolls sideways so that its labels remain legible.
     pub phone_svg: Option<String>,
-    /// The name of the PNG file in the report directory.
-    pub file: &'static str,
     /// The plotted values.
     pub table: Table,
 }
@@ -145,10 +152,8 @@ pub struct Column {
 /// Follower-by-key consistency maps. They are tables in HTML and one PNG file in Markdown.
 #[derive(Debug, Clone, Serialize)]
 pub struct Maps {
-    pub id: String,
-    pub caption: String,
-    pub reading: String,
-    pub file: &'static str,
+    #[serde(flatten)]
+    pub legend: Legend,
     /// The legend: each letter and its meaning.
     pub letters: Vec<(&'static str, &'static str)>,
     pub quorums: Vec<QuorumMaps>,

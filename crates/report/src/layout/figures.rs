@@ -3,6 +3,7 @@
 use std::num::NonZero;
 use std::thread;
 
+use super::document::Legend;
 use crate::ReportError;
 use crate::charts::Scene;
 use crate::charts::against_quorum::Whiskers;
@@ -13,17 +14,6 @@ use labctl_metrics::Interval;
 #[derive(Debug, Default)]
 pub struct Figures(Vec<(&'static str, Scene)>);
 
-/// A figure's identifiers and text.
-pub struct Legend {
-    /// The HTML anchor.
-    pub id: String,
-    /// The PNG file's name.
-    pub file: &'static str,
-    pub caption: String,
-    /// An explanation of the lines and symbols.
-    pub reading: String,
-}
-
 /// Converts an interval to error bars. Returns `None` if it has neither bound.
 pub fn whiskers(Interval { lower, upper }: Interval) -> Option<Whiskers> {
     if lower.is_none() && upper.is_none() { None } else { Some(Whiskers { lower, upper }) }
@@ -32,7 +22,7 @@ pub fn whiskers(Interval { lower, upper }: Interval) -> Option<Whiskers> {
 /// Adds a version for phone screens to a figure.
 pub(crate) fn with_phone_version(mut block: Block, scene: &Scene) -> Result<Block, ReportError> {
     if let Block::Figure(figure) = &mut block {
-        figure.phone_svg = Some(scene.svg(&figure.caption)?);
+        figure.phone_svg = Some(scene.svg(&figure.legend.caption)?);
     }
     Ok(block)
 }
@@ -45,31 +35,27 @@ impl Figures {
 
     /// Renders `page` as SVG and queues `picture` as a PNG file.
     pub fn add(&mut self, legend: Legend, page: &Scene, picture: Scene, table: Table) -> Result<Block, ReportError> {
-        let Legend { id, file, caption, reading } = legend;
-        self.picture(file, picture);
-        let svg = page.svg(&caption)?;
-        Ok(Block::Figure(Figure { id, caption, reading, svg, width: page.width(), phone_svg: None, file, table }))
+        self.picture(legend.file, picture);
+        let svg = page.svg(&legend.caption)?;
+        Ok(Block::Figure(Figure { legend, svg, width: page.width(), phone_svg: None, table }))
     }
 
     /// Draws the queued PNG files and returns them in order, with their names. This dominates rendering time, so it
     /// uses one thread per CPU.
     pub fn draw(&self) -> Result<Vec<(&'static str, Vec<u8>)>, ReportError> {
         let threads = thread::available_parallelism().map_or(1, NonZero::get);
-        let drawn: Vec<_> = thread::scope(|scope| {
-            let chunk_size = self.0.len().div_ceil(threads).max(1);
-            let workers: Vec<_> = self
-                .0
-                .chunks(chunk_size)
-                .map(|scenes| scope.spawn(|| scenes.iter().map(|(name, scene)| Ok((*name, scene.png()?))).collect()))
-                .collect();
-            workers
-                .into_iter()
-                .map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-                .collect()
-        });
-        drawn
-            .into_iter()
-            .collect::<Result<Vec<Vec<_>>, ReportError>>()
-            .map(|files| files.into_iter().flatten().collect())
+        let chunks = self.0.chunks(self.0.len().div_ceil(threads).max(1));
+        thread::scope(|scope| {
+            let workers: Vec<_> = chunks.map(|scenes| scope.spawn(|| draw_each(scenes))).collect();
+            let mut files = Vec::new();
+            for worker in workers {
+                files.extend(worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);
+            }
+
+            fn draw_each(scenes: &[(&'static str, Scene)]) -> Result<Vec<(&'static str, Vec<u8>)>, ReportError> {
+                scenes.iter().map(|(name, scene)| Ok((*name, scene.png()?))).collect()
+            }
+            Ok(files)
+        })
     }
 }

@@ -124,9 +124,9 @@ pub(crate) fn number_figures(pages: [&mut Document; 2], mut in_paragraph: impl F
     let mut last = 0;
     for block in pages.into_iter().flat_map(|page| &mut page.sections).flat_map(|section| &mut section.blocks) {
         match block {
-            Block::Figure(Figure { caption, .. }) | Block::Maps(Maps { caption, .. }) => {
+            Block::Figure(Figure { legend, .. }) | Block::Maps(Maps { legend, .. }) => {
                 last += 1;
-                *caption = format!("Figure {last}. {caption}");
+                legend.caption = format!("Figure {last}. {}", legend.caption);
             }
             Block::Paragraph { text } => in_paragraph(text, &mut last),
             _ => {}

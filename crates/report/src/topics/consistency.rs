@@ -14,7 +14,7 @@ use labctl_text::{count, grouped, listed};
 use super::metric_table::{Intervals, metric_table};
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
-use crate::layout::document::{Block, Maps, Table};
+use crate::layout::document::{Block, Legend, Maps, Table};
 use crate::layout::number::bounds;
 use crate::prose::labels;
 use crate::prose::several_runs::evenly;
@@ -49,8 +49,7 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
         page.set_caption(format!("First round. {}", page.finding()));
     }
     let legend = page.picture(&subtitle, |title, subtitle| grid::scene(&quorums, headings, title, subtitle));
-    let (id, caption, file) = (legend.id, legend.caption, legend.file);
-    let maps = Maps { id, caption, reading: reading(runs, stale), file, letters, quorums };
+    let maps = Maps { legend: Legend { reading: reading(runs, stale), ..legend }, letters, quorums };
     Ok(vec![Block::Table(totals(runs)), Block::Maps(maps), Block::Table(causes(runs))])
 }
 

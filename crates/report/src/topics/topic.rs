@@ -11,8 +11,8 @@ use labctl_metrics::{ClientReads, ExperimentAnalysis, Need, RunAnalysis, Summary
 use super::scope::Scope;
 use crate::ReportError;
 use crate::charts::Scene;
-use crate::layout::document::{Block, Table};
-use crate::layout::figures::{Figures, Legend};
+use crate::layout::document::{Block, Legend, Table};
+use crate::layout::figures::Figures;
 use crate::options::Presentation;
 use crate::prose::several_runs::quorums_where;
 use crate::recipe::Recipe;
