@@ -6,8 +6,8 @@ use anyhow::{Context, bail};
 use labctl_core::data::{DataError, DataFolder, Manifest, RunData, SavedExperiment};
 use labctl_core::model::SystemName;
 use labctl_metrics::{
-    Bounds, Comparison, Depth, ExperimentFigures, LastAckTotals, Origin, PairAgreement, RunAnalysis, RunComparison,
-    Shift, SideBySide, compare,
+    Bounds, Comparison, Depth, ExperimentFigures, Origin, PairAgreement, RunAnalysis, RunComparison, Shift, SideBySide,
+    compare,
 };
 use labctl_report::number::bounds;
 use labctl_report::side_by_side::{NamedSystems, Noted};
@@ -260,8 +260,7 @@ fn systems(args: &Compare, paths: &[&Path]) -> anyhow::Result<Exit> {
     let runs: Vec<&RunAnalysis> = figures.iter().flatten().flat_map(|figures| &figures.runs).chain(&rounds).collect();
     let side_by_side = SideBySide::of(&measured, &runs);
     let letters = ('A'..).zip(&compared).map(|(letter, (_, figures))| format!("{letter} {}", figures.system_name()));
-    let totals = LastAckTotals::of(&measured);
-    let named = NamedSystems::new(&side_by_side, letters.collect()).with_totals(&totals);
+    let named = NamedSystems::new(&side_by_side, letters.collect());
     let folders: Vec<PathBuf> = compared.iter().map(|(path, ..)| path.to_path_buf()).collect();
     let others: Vec<&Path> =
         paths.iter().copied().filter(|path| !folders.iter().any(|folder| folder == *path)).collect();

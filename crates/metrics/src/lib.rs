@@ -65,8 +65,8 @@ pub use comparison::conditions::{Concern, ConditionDifference, DifferingConditio
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};
 pub use comparison::systems::{
-    ComparedSystem, Known, LastAckTotals, LossAtLeaderDeath, OverheadBasis, SideBySide, SystemLatency, SystemOverhead,
-    SystemRun, Throughput,
+    ComparedSystem, Known, LossAtLeaderDeath, OverheadBasis, SideBySide, SystemLatency, SystemOverhead, SystemRun,
+    Throughput,
 };
 pub use consistency::{
     Cause, CauseCounts, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, Overtaking,

@@ -10,8 +10,8 @@ use super::limits::check_limits;
 use super::summary::summarize;
 use super::{Causes, ComparedExperiment, ExperimentAnalysis, decline, origin};
 use crate::{
-    AllRounds, BeforeAfter, Expected, ExperimentFigures, JudgedQuorums, LastAckTotals, LatencySamples, RunAnalysis,
-    SideBySide, SteadyLoad,
+    AllRounds, BeforeAfter, Expected, ExperimentFigures, JudgedQuorums, LatencySamples, RunAnalysis, SideBySide,
+    SteadyLoad,
 };
 
 /// The input of an [`ExperimentAnalysis`].
@@ -90,7 +90,6 @@ impl ExperimentAnalysis {
             diagnoses: causes.diagnose(&all_rounds.runs().collect::<Vec<_>>(), &convergence),
             experiments: compared,
             side_by_side: SideBySide::of(&systems, &all_runs),
-            last_ack_totals: LastAckTotals::of(&systems),
             latencies: all_rounds.latencies().to_vec(),
             latency_trend: all_rounds.latency_trend(),
             with_version_checks: if has_reordering { with_version_checks(&first.runs) } else { Vec::new() },

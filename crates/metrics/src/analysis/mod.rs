@@ -39,8 +39,8 @@ pub use self::row::{DivergentValues, LatencySummary, SummaryRow};
 pub use self::sourced::Sourced;
 pub use self::verdicts::Outlook;
 use crate::{
-    BeforeAfter, CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, JudgedQuorums, LastAckTotals,
-    LatencyTrend, Need, Paired, PooledLatency, Race, RunAnalysis, SideBySide, SteadyLoad,
+    BeforeAfter, CauseCounts, Claim, Convergence, CostPerAck, Diagnosis, DivergenceFit, JudgedQuorums, LatencyTrend,
+    Need, Paired, PooledLatency, Race, RunAnalysis, SideBySide, SteadyLoad,
 };
 
 /// The numerical results of an experiment.
@@ -64,7 +64,6 @@ pub struct ExperimentAnalysis {
     pub experiments: Vec<ComparedExperiment>,
     /// A comparison with other systems measured under the same conditions, if any.
     pub side_by_side: SideBySide,
-    pub last_ack_totals: LastAckTotals,
     /// The smallest W at which the system guarantees that promoting the most up-to-date follower loses no acknowledged
     /// write. `None` if no guarantee is known.
     pub none_lost_from: Option<u32>,

@@ -289,8 +289,7 @@ fn latency(run: &RunAnalysis, statistic: Statistic) -> MetricValue {
     MetricValue {
         value: value.map(|(value, _)| value),
         range: value.map(|(_, interval)| Range::Interval(interval)),
-        predicted: predicted
-            .map(|model| [model.mean_ms, model.median_ms, model.p95_ms, model.p99_ms][statistic as usize]),
+        predicted: predicted.map(|model| model.statistics()[statistic as usize]),
         spread: predicted.and_then(|model| statistic.spread(model.run_spread)),
         samples: Some(run.latency.n),
         why_not: if value.is_none() { Some(why) } else { None },

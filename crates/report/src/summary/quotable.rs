@@ -44,10 +44,8 @@ fn columns(analysis: &ExperimentAnalysis, row: &SummaryRow) -> Vec<(&'static str
         None => rounds.first().and_then(|run| run.latency.predicted),
     };
     let [mean, median, p95, p99] = times(latency.map(LatencySummary::statistics));
-    let [predicted_mean, predicted_median, predicted_p95, predicted_p99] = times(
-        predicted
-            .map(|PredictedFigures { mean_ms, median_ms, p95_ms, p99_ms, .. }| [mean_ms, median_ms, p95_ms, p99_ms]),
-    );
+    let [predicted_mean, predicted_median, predicted_p95, predicted_p99] =
+        times(predicted.as_ref().map(PredictedFigures::statistics));
     let [overhead_p50, overhead_p99] = overhead_ms(&rounds).map(|quantile| quantile.map(short_ms));
     vec![
         ("quorum", Some(row.quorum.to_string())),

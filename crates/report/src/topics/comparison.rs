@@ -42,7 +42,7 @@ const ROW_LOCKS: &str = "PostgreSQL holds a row lock until the quorum responds. 
 
 fn systems(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let systems = &analysis.side_by_side.systems;
-    let named = NamedSystems::by_version(&analysis.side_by_side).with_totals(&analysis.last_ack_totals);
+    let named = NamedSystems::by_version(&analysis.side_by_side);
     let is_predicted = systems.iter().flat_map(|system| &system.runs).any(|run| run.predicted.is_some());
     let dashed =
         if is_predicted { " Dashed lines of the same colour are predicted from the network delays." } else { "" };

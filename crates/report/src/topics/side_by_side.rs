@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
+use labctl_metrics::metric::estimates;
 use labctl_metrics::{
-    Bounds, ComparedSystem, Concern, Interval, Known, LastAckTotals, OverheadBasis, PredictedFigures, SideBySide,
-    SystemLatency, SystemRun,
+    Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, PredictedFigures, SideBySide, SystemLatency,
+    SystemRun,
 };
 use labctl_text::{grouped, listed};
 
+use super::scope::out_of;
 use crate::charts::against_quorum::{Line, Measured};
 use crate::charts::small_multiples::{Multiples, Panel};
 use crate::charts::{Hue, Scene};
@@ -37,19 +39,12 @@ const NOT_COMPARABLE: &str = " [*]";
 pub struct NamedSystems<'a> {
     comparison: &'a SideBySide,
     names: Vec<String>,
-    totals: Option<&'a LastAckTotals>,
 }
 
 impl<'a> NamedSystems<'a> {
     /// `names` must contain one name per system.
     pub const fn new(comparison: &'a SideBySide, names: Vec<String>) -> Self {
-        Self { comparison, names, totals: None }
-    }
-
-    /// Supplies the totals at the last acknowledgement. Without them, the overview assumes the final totals.
-    #[must_use]
-    pub fn with_totals(self, totals: &'a LastAckTotals) -> Self {
-        Self { totals: Some(totals), ..self }
+        Self { comparison, names }
     }
 
     /// Labels each system with its name and version.
@@ -70,14 +65,14 @@ impl<'a> NamedSystems<'a> {
     }
 
     /// Builds one row per W and system. `row` also receives the system's index.
-    fn rows(&self, mut row: impl FnMut(usize, &ComparedSystem, &SystemRun) -> Vec<String>) -> Vec<Vec<String>> {
+    fn rows(&self, mut row: impl FnMut(&ComparedSystem, &SystemRun) -> Vec<String>) -> Vec<Vec<String>> {
         let mut rows = Vec::new();
         let quorums: BTreeSet<u32> =
             self.comparison.systems.iter().flat_map(|system| &system.runs).map(|run| run.quorum).collect_btree();
         for quorum in quorums {
-            for (index, (system, name)) in self.each().enumerate() {
+            for (system, name) in self.each() {
                 let Some(run) = system.at(quorum) else { continue };
-                rows.push([quorum.to_string(), name.to_owned()].into_iter().chain(row(index, system, run)).collect());
+                rows.push([quorum.to_string(), name.to_owned()].into_iter().chain(row(system, run)).collect());
             }
         }
         rows
@@ -113,10 +108,9 @@ impl<'a> NamedSystems<'a> {
     pub fn overview(&self) -> Noted {
         let mut reasons = Reasons::default();
         let mut bases = BTreeSet::new();
-        let rows = self.rows(|index, system, run| {
+        let rows = self.rows(|system, run| {
             bases.extend(run.own_cost.value().map(|cost| cost.basis));
-            let earlier_total = self.totals.and_then(|totals| totals.get(index, run.quorum)).unwrap_or(run.pairs);
-            overview_cells(system, run, earlier_total, &mut reasons)
+            overview_cells(system, run, &mut reasons)
         });
         let added: Vec<&str> = bases.into_iter().map(describe_basis).collect();
         let added = if added.is_empty() { String::new() } else { format!(" Overhead: {}.", added.join("; ")) };
@@ -149,7 +143,7 @@ impl<'a> NamedSystems<'a> {
     /// Tabulates latency with confidence intervals.
     pub fn latency(&self) -> Noted {
         let mut reasons = Reasons::default();
-        let rows = self.rows(|_, system, run| latency_cells(system, run, &mut reasons));
+        let rows = self.rows(|system, run| latency_cells(system, run, &mut reasons));
         let table = Table::new(
             "Write latency in ms with 95% confidence intervals, and the mean predicted from each system's network \
              delays. The intervals cover sampling error within a run, not variation between runs.",
@@ -178,11 +172,11 @@ impl<'a> NamedSystems<'a> {
 
     /// Mean, median, p95 and p99 against W.
     pub fn figure(&self, title: Option<(&str, &str)>) -> Scene {
-        let panels = STATISTICS.iter().map(|statistic| self.panel(statistic)).collect();
+        let panels = (0..STATISTICS.len()).map(|statistic| self.panel(statistic)).collect();
         Multiples { axis: "Write latency (ms)", one_scale: true, panels }.scene(title)
     }
 
-    fn panel(&self, statistic: &Statistic) -> Panel {
+    fn panel(&self, statistic: usize) -> Panel {
         let mut lines: Vec<Line> = Vec::new();
         for (index, (system, name)) in self.each().enumerate() {
             let has_unique_name =
@@ -190,22 +184,22 @@ impl<'a> NamedSystems<'a> {
             let predictions: Vec<(u32, f64)> = system
                 .runs
                 .iter()
-                .filter_map(|run| Some((run.quorum, (statistic.predicted)(&run.predicted?))))
+                .filter_map(|run| Some((run.quorum, run.predicted?.statistics()[statistic])))
                 .collect();
             // Systems on the same network share one prediction, so draw it once.
             let is_drawn = lines.iter().any(|line| line.predicted == predictions);
             lines.push(Line {
                 name: if has_unique_name { system.system.clone() } else { name.to_owned() },
                 hue: Some(HUES[index % HUES.len()]),
-                measured: system.runs.iter().filter_map(|run| statistic.point(run)).collect(),
+                measured: system.runs.iter().filter_map(|run| point(run, statistic)).collect(),
                 predicted: if is_drawn { Vec::new() } else { predictions },
             });
         }
-        Panel { title: format!("{} (ms)", statistic.name), series: lines }
+        Panel { title: format!("{} (ms)", STATISTICS[statistic]), series: lines }
     }
 }
 
-fn overview_cells(system: &ComparedSystem, run: &SystemRun, earlier_total: u64, reasons: &mut Reasons) -> Vec<String> {
+fn overview_cells(system: &ComparedSystem, run: &SystemRun, reasons: &mut Reasons) -> Vec<String> {
     let unsettled = "replication had not finished, or the leader could not be read";
     let cells = [
         (reasons.cell(&run.latency, |entry| ms(entry.median.value_ms)), LATENCY),
@@ -213,22 +207,21 @@ fn overview_cells(system: &ComparedSystem, run: &SystemRun, earlier_total: u64, 
         (reasons.cell(&run.own_cost, |cost| bounds(cost.ms, short_ms)), OVERHEAD),
         (reasons.cell(&run.throughput_per_s, |per_s| rate(*per_s)), &[Concern::Machine][..]),
         (reasons.cell(&run.stale_at_ack, |chance| bounds(*chance, share)), LATENCY),
-        (reasons.cell(&run.behind_at_last_ack, |count| out_of(Bounds::exactly(*count), earlier_total)), LATENCY),
-        (reasons.optional(run.diverged, |count| out_of(Bounds::exactly(count), run.pairs), unsettled), OUTCOME),
+        (
+            reasons.cell(&run.behind_at_last_ack, |count| out_of((Bounds::exactly(*count), run.pairs_at_last_ack))),
+            LATENCY,
+        ),
+        (reasons.optional(run.diverged, |count| out_of((Bounds::exactly(count), run.pairs)), unsettled), OUTCOME),
         (reasons.optional(run.lost, |lost| bounds(lost, grouped), "no node could be read at the end"), OUTCOME),
         (reasons.cell(&run.would_be_lost, |most| bounds(*most, |writes| fixed(writes, 0))), LATENCY),
-        (reasons.cell(&run.lost_with_leader, |loss| out_of(loss.lost, loss.acknowledged)), OUTCOME),
+        (reasons.cell(&run.lost_with_leader, |loss| out_of((loss.lost, loss.acknowledged))), OUTCOME),
     ];
     cells.into_iter().map(|(cell, concerns)| marked(cell, system, concerns)).collect()
 }
 
-fn out_of(part: Bounds<u64>, total: u64) -> String {
-    format!("{} of {}", bounds(part, grouped), grouped(total))
-}
-
 fn latency_cells(system: &ComparedSystem, run: &SystemRun, reasons: &mut Reasons) -> Vec<String> {
     let mut cells = vec![grouped(u64::from(run.followers)), grouped(run.n)];
-    for statistic in &STATISTICS {
+    for statistic in 0..STATISTICS.len() {
         cells.push(marked(latency_cell(run, statistic, reasons), system, LATENCY));
     }
     let predicted = run.predicted.map(|predicted| predicted.mean_ms);
@@ -236,11 +229,8 @@ fn latency_cells(system: &ComparedSystem, run: &SystemRun, reasons: &mut Reasons
     cells
 }
 
-fn latency_cell(run: &SystemRun, statistic: &Statistic, reasons: &mut Reasons) -> String {
-    let (value, ends) = match &run.latency {
-        Known::Value(latency) => (statistic.measured)(latency),
-        Known::Withheld { withheld } => return reasons.refer(withheld),
-    };
+fn latency_cell(run: &SystemRun, statistic: usize, reasons: &mut Reasons) -> String {
+    let Some((value, ends)) = estimate(run, statistic) else { return reasons.cell(&run.latency, |_| String::new()) };
     match (ends, run.no_interval.as_deref()) {
         (Interval { lower: None, upper: None }, Some(reason)) => {
             let reference = reasons.refer(reason);
@@ -250,42 +240,18 @@ fn latency_cell(run: &SystemRun, statistic: &Statistic, reasons: &mut Reasons) -
     }
 }
 
-/// A latency statistic to plot against W.
-struct Statistic {
-    name: &'static str,
-    measured: fn(&SystemLatency) -> (f64, Interval),
-    predicted: fn(&PredictedFigures) -> f64,
+const STATISTICS: [&str; 4] = ["Mean", "Median", "95th percentile", "99th percentile"];
+
+/// One of the [`STATISTICS`] of a run, with its confidence interval.
+fn estimate(run: &SystemRun, statistic: usize) -> Option<(f64, Interval)> {
+    let SystemLatency { mean, median, p95, p99 } = *run.latency.value()?;
+    estimates(Some(mean), [median, p95, p99].map(Some))[statistic]
 }
 
-impl Statistic {
-    fn point(&self, run: &SystemRun) -> Option<Measured> {
-        let (value, ends) = (self.measured)(run.latency.value()?);
-        Some(Measured { quorum: run.quorum, value, interval: whiskers(ends) })
-    }
+fn point(run: &SystemRun, statistic: usize) -> Option<Measured> {
+    let (value, ends) = estimate(run, statistic)?;
+    Some(Measured { quorum: run.quorum, value, interval: whiskers(ends) })
 }
-
-const STATISTICS: [Statistic; 4] = [
-    Statistic {
-        name: "Mean",
-        measured: |result| (result.mean.value_ms, result.mean.interval_ms),
-        predicted: |result| result.mean_ms,
-    },
-    Statistic {
-        name: "Median",
-        measured: |result| (result.median.value_ms, result.median.interval_ms),
-        predicted: |result| result.median_ms,
-    },
-    Statistic {
-        name: "95th percentile",
-        measured: |result| (result.p95.value_ms, result.p95.interval_ms),
-        predicted: |result| result.p95_ms,
-    },
-    Statistic {
-        name: "99th percentile",
-        measured: |result| (result.p99.value_ms, result.p99.interval_ms),
-        predicted: |result| result.p99_ms,
-    },
-];
 
 /// The warning for each kind of difference from the baseline.
 const DIFFERENCES: [(Concern, &str); 5] = [

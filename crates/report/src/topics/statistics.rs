@@ -62,10 +62,6 @@ impl Statistics {
     }
 }
 
-const fn predicted_values(values: &PredictedFigures) -> [f64; 4] {
-    [values.mean_ms, values.median_ms, values.p95_ms, values.p99_ms]
-}
-
 /// Explains the lines and error bars of the chart.
 pub(super) fn reading(all: &[Statistics], origin: Origin) -> String {
     let bars = if has_intervals(all) && simulated_runs(all).is_none() { ", with 95% confidence intervals" } else { "" };
@@ -197,7 +193,7 @@ pub(super) fn chart(all: &[Statistics], y_title: &'static str) -> Chart {
                 line.measured.push(Measured { quorum: s.quorum, value, interval: whiskers(ends) });
             }
             if is_predicted && let Some(predicted) = &s.predicted {
-                line.predicted.push((s.quorum, predicted_values(predicted)[i]));
+                line.predicted.push((s.quorum, predicted.statistics()[i]));
             }
         }
         series.push(line);

@@ -3,7 +3,7 @@
 //! An unavailable metric is replaced by the reason. Differences in conditions are listed, because they make the
 //! affected metrics incomparable.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::Serialize;
 
@@ -78,28 +78,6 @@ impl ComparedSystem {
     /// The run at W.
     pub fn at(&self, quorum: u32) -> Option<&SystemRun> {
         self.runs.iter().find(|run| run.quorum == quorum)
-    }
-}
-
-/// The totals of [`SystemRun::behind_at_last_ack`]. They differ from [`SystemRun::pairs`] if the keys or the readable nodes
-/// changed after the last acknowledgement.
-#[derive(Debug, Clone)]
-pub struct LastAckTotals(BTreeMap<(usize, u32), u64>);
-
-impl LastAckTotals {
-    /// Takes the same `systems` as [`SideBySide::of`].
-    pub fn of(systems: &[&ExperimentFigures]) -> Self {
-        let mut totals = BTreeMap::new();
-        for (index, system) in systems.iter().enumerate() {
-            for run in &system.runs {
-                totals.insert((index, run.quorum), run.consistency.at_last_ack.total.pairs());
-            }
-        }
-        Self(totals)
-    }
-
-    pub fn get(&self, system_index: usize, quorum: u32) -> Option<u64> {
-        self.0.get(&(system_index, quorum)).copied()
     }
 }
 

@@ -83,6 +83,9 @@ pub struct SystemRun {
     pub stale_at_ack: Known<Bounds<f64>>,
     /// Follower values that differed from the leader when the last write completed.
     pub behind_at_last_ack: Known<u64>,
+    /// The follower values that were compared at the last acknowledgement. A failure can leave fewer to compare at the end.
+    #[serde(skip)]
+    pub pairs_at_last_ack: u64,
     /// The run's consistency verdict.
     pub verdict: Verdict,
     /// The number of follower-key pairs compared.
@@ -150,6 +153,7 @@ impl SystemRun {
                 figures.summary.behind_at_last_ack,
                 "the leader was unreachable when the last write completed",
             ),
+            pairs_at_last_ack: figures.consistency.at_last_ack.total.pairs(),
             verdict: figures.consistency.verdict,
             pairs: figures.consistency.settled.total.pairs(),
             diverged: figures.summary.diverged,

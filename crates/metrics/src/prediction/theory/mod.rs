@@ -88,6 +88,13 @@ pub struct PredictedFigures {
     pub run_spread: Option<RunSpread>,
 }
 
+impl PredictedFigures {
+    /// The mean, the median, p95 and p99.
+    pub const fn statistics(&self) -> [f64; 4] {
+        [self.mean_ms, self.median_ms, self.p95_ms, self.p99_ms]
+    }
+}
+
 /// The experiment with the delays that actually applied during the run. A `slow` fault that covers the entire workload
 /// is treated as extra link delay.
 ///
