@@ -69,8 +69,8 @@ pub use comparison::systems::{
     Throughput,
 };
 pub use consistency::{
-    Cause, CauseCounts, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, Overtaking,
-    RacingCopy, RunConsistency, Verdict, can_be_replaced,
+    Cause, CauseCounts, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, RunConsistency,
+    Verdict, can_be_replaced,
 };
 pub use copies::{ReplicationHistory, is_gone};
 pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Symptom, diagnose};

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use labctl_core::data::{ReplicationOutcome, RunData};
+use labctl_core::data::ReplicationOutcome;
 use labctl_core::model::{Micros, NodeId, Version, WriteId};
 
 /// The state of a follower's value relative to the leader's.
@@ -137,51 +137,6 @@ impl std::iter::Sum for CauseCounts {
             failed: a.failed + b.failed,
             erased: a.erased + b.erased,
             unknown: a.unknown + b.unknown,
-        })
-    }
-}
-
-/// A race in which the older of two writes to a key arrived last and left a follower with a divergent value.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Overtaking {
-    pub follower: NodeId,
-    pub key: String,
-    /// The write that the follower holds.
-    pub older: RacingCopy,
-    /// The write that the leader holds.
-    pub newer: RacingCopy,
-}
-
-/// The timing of one write in a race, in milliseconds since the start of the run.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct RacingCopy {
-    pub write: WriteId,
-    /// When the client sent it.
-    pub written_ms: f64,
-    /// When it reached the follower.
-    pub arrived_ms: f64,
-}
-
-impl Overtaking {
-    /// Selects the race with the largest gap between arrivals. Returns `None` if the trace shows no race for these
-    /// cells.
-    pub fn of<'a>(run: &RunData, divergent: impl Iterator<Item = &'a Cell>) -> Option<Self> {
-        let raced = divergent.filter_map(|cell| match cell.cause? {
-            Cause::Overtaken { older_at_us, newer_at_us, gap_us, seen_from_outside: false, .. } => {
-                Some((gap_us, cell, older_at_us, newer_at_us))
-            }
-            _ => None,
-        });
-        let (_, cell, older_at_us, newer_at_us) = raced.max_by_key(|(gap_us, ..)| *gap_us)?;
-        let timing = |write: WriteId, arrived_us: Micros| {
-            let row = run.writes.iter().find(|row| row.write == write)?;
-            Some(RacingCopy { write, written_ms: row.start_us.as_ms(), arrived_ms: arrived_us.as_ms() })
-        };
-        Some(Self {
-            follower: cell.follower,
-            key: cell.key.clone(),
-            older: timing(cell.follower_write?, older_at_us)?,
-            newer: timing(cell.leader_write?, newer_at_us)?,
         })
     }
 }

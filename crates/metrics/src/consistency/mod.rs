@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-pub use self::cell::{Cause, CauseCounts, Cell, CellState, Overtaking, RacingCopy};
+pub use self::cell::{Cause, CauseCounts, Cell, CellState};
 use self::history::History;
 pub(crate) use self::history::send_order;
 pub use self::mechanism::{Mechanism, can_be_replaced};

@@ -59,11 +59,6 @@ pub struct RoundTime {
 }
 
 impl RoundTime {
-    /// A quantile without sampling error.
-    pub fn exact(p: f64, value_ms: f64) -> Self {
-        Self::between(p, value_ms, value_ms, None)
-    }
-
     /// A quantile that is known only by its bounds. Its value is the lower bound, and either bound may be infinite.
     pub fn between(p: f64, lower_ms: f64, upper_ms: f64, uncertainty: Option<String>) -> Self {
         let interval_ms = Interval { lower: Some(lower_ms), upper: Some(upper_ms) };

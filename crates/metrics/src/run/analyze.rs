@@ -8,9 +8,9 @@ use super::{FaultReport, FinalValues, Listings, OverheadReport, Race, RunAnalysi
 use crate::arrivals::is_labnode;
 use crate::{
     ArrivalFigures, ClientReads, Convergence, Distortion, Expected, FailoverFigures, FaultFigures, LastWrites, Latency,
-    LatencySamples, LeaderEvidence, Load, Need, NothingWritten, Overhead, Overtaking, Pairable, PollingResults,
-    ReplicationHistory, RunConsistency, Sample, Spacing, Survival, Withheld, WriteFailures, faults_left_out,
-    keeps_order, ok_latencies, write_overheads, write_timelines,
+    LatencySamples, LeaderEvidence, Load, Need, NothingWritten, Overhead, Pairable, PollingResults, ReplicationHistory,
+    RunConsistency, Sample, Spacing, Survival, Withheld, WriteFailures, faults_left_out, ok_latencies, write_overheads,
+    write_timelines,
 };
 
 /// How much of a run is analyzed. Each depth includes the earlier ones; the results of a later one remain empty.
@@ -101,7 +101,6 @@ impl RunAnalysis {
             withheld: Withheld::all(run),
             has_trace: !run.replication.is_empty() || run.writes.is_empty(),
             has_stores: !run.settled.is_empty(),
-            keeps_order: keeps_order(&run.manifest.config),
             nothing_written: NothingWritten::of(run),
             contradictions: run.contradictions.clone(),
             convergence: Convergence { behind_at_last_ack, ..consistency.finding.clone().with_overwrites(replaced) },
@@ -114,7 +113,6 @@ impl RunAnalysis {
             has_arrivals: false,
             timelines: Vec::new(),
             evidence: None,
-            overtaking: None,
             values: FinalValues::default(),
             first_writes: Vec::new(),
             listings: Listings::default(),
@@ -162,7 +160,6 @@ impl RunAnalysis {
         let overheads: Sample = write_overheads(run).iter().map(|write| write.overhead_us).collect();
         self.overhead.values_ms = downsample(&overheads).into_iter().map(|point| point.ms).collect();
         self.consistency.add_mismatches(run, consistency);
-        self.overtaking = Overtaking::of(run, settled.differing());
         let mut lost_keys: Vec<&str> = self.survival.lost_writes.iter().map(|lost| lost.key.as_str()).collect();
         lost_keys.extend(self.failover.iter().flat_map(|failover| &failover.lost_writes).map(|lost| lost.key.as_str()));
         self.values = FinalValues::new(run, settled, lost_keys);

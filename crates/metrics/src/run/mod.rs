@@ -29,8 +29,7 @@ pub use self::traced_write::TracedWrite;
 use crate::{
     ArrivalFigures, ClientReads, Convergence, Distortion, Durability, Expected, FailoverFigures, FaultFigures,
     FaultPeriod, Lag, LastWrites, Latency, LatencySamples, LeaderEvidence, Load, LossEvidence, Need, NothingWritten,
-    OpenLoop, Overhead, Overtaking, Pairable, PollingResults, Spacing, Staleness, Survival, Withheld, WriteFailures,
-    WriteTimeline,
+    OpenLoop, Overhead, Pairable, PollingResults, Spacing, Staleness, Survival, Withheld, WriteFailures, WriteTimeline,
 };
 
 /// The results of one run.
@@ -84,10 +83,6 @@ pub struct RunAnalysis {
     pub has_arrivals: bool,
     /// Whether the run has any final node dump.
     pub has_stores: bool,
-    /// An example of divergence caused by reordering, if the trace contains one.
-    pub overtaking: Option<Overtaking>,
-    /// Whether the links deliver every write, in order.
-    pub keeps_order: bool,
     /// Whether promoting the most up-to-date follower is guaranteed to lose nothing, and the data agree.
     pub loses_nothing: bool,
     /// The first error, if every write failed unexpectedly.
