@@ -49,8 +49,7 @@ mod tests;
 
 pub use analysis::{
     AnalyzedRuns, Attribution, Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis,
-    FollowerOrder, LatencySummary, LossScope, LostWrites, MatchCause, MeasuredFacts, Origin, Outlook, Sourced,
-    SummaryRow, decline,
+    FollowerOrder, LatencySummary, MatchCause, MeasuredFacts, Origin, Outlook, Sourced, SummaryRow, decline,
 };
 pub use arrivals::ArrivalFigures;
 pub use claims::{
@@ -104,7 +103,6 @@ pub use loss::durability::{
 };
 pub(crate) use loss::failover::keeps_order;
 pub use loss::failover::{FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, delivers_within};
-pub use loss::measured::{LossEvidence, MeasuredLoss};
 pub use loss::survival::{GoneWrite, NodeSurvival, Survival};
 pub use prediction::expected::{Expectation, Expected, SteadyLoad};
 pub use prediction::theory::{
@@ -116,8 +114,8 @@ pub use run::excerpts::{
     ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries,
 };
 pub use run::{
-    Depth, FaultReport, FinalValue, FinalValues, Listings, Messages, OverheadReport, Race, RacingWrite, RunAnalysis,
-    Summary, TracedWrite, guaranteed_from,
+    Depth, FaultReport, FinalValue, FinalValues, Listings, LossScope, LostWrites, Messages, OverheadReport, Race,
+    RacingWrite, RunAnalysis, Summary, TracedWrite, guaranteed_from,
 };
 pub use staleness::lag::{Lag, LagFigures, PredictedLagFigures};
 pub use staleness::polling::{LagEstimate, LagPoint, PollingResults};

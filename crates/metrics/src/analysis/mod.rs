@@ -31,7 +31,6 @@ pub use self::causes::Causes;
 pub use self::combine::AnalyzedRuns;
 pub use self::compared::{ComparedExperiment, ComparedRun};
 pub use self::limits::MeasuredFacts;
-pub use self::loss::{LossScope, LostWrites};
 pub use self::match_cause::MatchCause;
 pub use self::ordering::FollowerOrder;
 pub use self::origin::Origin;

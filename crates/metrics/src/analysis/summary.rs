@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::Rules;
 
-use super::loss::{lost_with_random_successor, lost_writes, sum};
+use super::loss::{lost_with_random_successor, lost_writes};
 use super::{DivergentValues, ExperimentAnalysis, LatencySummary, MatchCause, Sourced, SummaryRow};
 use crate::metric::without;
 use crate::{
@@ -102,7 +102,7 @@ fn stale_reads(rounds: &[&RunAnalysis]) -> Sourced<Bounds<f64>> {
     for run in rounds {
         let at_ack = run.staleness().and_then(|staleness| staleness.at_ack.first());
         match at_ack.and_then(|read| read.returns_older.or(read.misses_write)) {
-            Some(probability) => total = sum(total, probability),
+            Some(probability) => total = total + probability,
             None => return Sourced::Unavailable(without(run, &[Need::Arrivals]).why_not.unwrap_or_default()),
         }
     }

@@ -145,10 +145,7 @@ impl Replay {
             return Losses { most_advanced: all, random: all };
         };
         let (count, lacking) = (reachable.clone().count(), reachable.clone().map(|follower| self.lacking[follower]));
-        let sum = Bounds::<u64> {
-            lower: lacking.clone().map(|bounds| bounds.lower).sum(),
-            upper: lacking.clone().map(|bounds| bounds.upper).sum(),
-        };
+        let sum: Bounds<u64> = lacking.clone().sum();
         let most_advanced = if !self.is_log {
             let is_certain = reachable.clone().all(|follower| self.newest[follower].exact().is_some());
             let candidates = reachable.filter(|follower| self.newest[*follower].upper >= best);

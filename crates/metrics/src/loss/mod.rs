@@ -2,5 +2,4 @@
 
 pub(crate) mod durability;
 pub(crate) mod failover;
-pub(crate) mod measured;
 pub(crate) mod survival;

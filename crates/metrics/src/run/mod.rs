@@ -9,6 +9,7 @@ pub(crate) mod excerpts;
 mod final_values;
 mod guarantee;
 mod listings;
+mod loss;
 mod messages;
 mod race;
 mod summary;
@@ -22,14 +23,15 @@ use self::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteS
 pub use self::final_values::{FinalValue, FinalValues};
 pub use self::guarantee::guaranteed_from;
 pub use self::listings::Listings;
+pub use self::loss::{LossScope, LostWrites};
 pub use self::messages::Messages;
 pub use self::race::{Race, RacingWrite};
 pub use self::summary::Summary;
 pub use self::traced_write::TracedWrite;
 use crate::{
     ArrivalFigures, ClientReads, Convergence, Distortion, Durability, Expected, FailoverFigures, FaultFigures,
-    FaultPeriod, Lag, LastWrites, Latency, LatencySamples, LeaderEvidence, Load, LossEvidence, Need, NothingWritten,
-    OpenLoop, Overhead, Pairable, PollingResults, Spacing, Staleness, Survival, Withheld, WriteFailures, WriteTimeline,
+    FaultPeriod, Lag, LastWrites, Latency, LatencySamples, LeaderEvidence, Load, Need, NothingWritten, OpenLoop,
+    Overhead, Pairable, PollingResults, Spacing, Staleness, Survival, Withheld, WriteFailures, WriteTimeline,
 };
 
 /// The results of one run.
@@ -205,19 +207,6 @@ impl RunAnalysis {
 
     pub fn fault_periods(&self) -> impl Iterator<Item = &FaultPeriod> {
         self.faults.iter().flat_map(|faults| &faults.figures.periods)
-    }
-
-    pub fn loss(&self) -> LossEvidence<'_> {
-        let faults = self.faults.as_ref().map(|faults| &faults.figures);
-        LossEvidence { survival: &self.survival, failover: self.failover.as_ref(), faults }
-    }
-
-    pub fn leader_failed(&self) -> bool {
-        self.loss().leader_failed()
-    }
-
-    pub fn lost_acknowledged_writes(&self) -> bool {
-        self.loss().dumps_prove_loss()
     }
 
     /// Returns whether the data show that writes were lost or unprotected, in which case no guarantee may be quoted.

@@ -1,5 +1,8 @@
 //! Values that are known only within bounds.
 
+use std::iter::Sum;
+use std::ops::Add;
+
 use serde::Serialize;
 
 /// A lower and an upper bound on a value. They are equal if the value is exact.
@@ -33,6 +36,20 @@ impl<T: Copy + PartialEq> Bounds<T> {
     /// Applies a non-decreasing function to both bounds.
     pub fn map<U>(self, change: impl Fn(T) -> U) -> Bounds<U> {
         Bounds { lower: change(self.lower), upper: change(self.upper) }
+    }
+}
+
+impl<T: Add<Output = T>> Add for Bounds<T> {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self { lower: self.lower + other.lower, upper: self.upper + other.upper }
+    }
+}
+
+impl<T: Add<Output = T> + Default> Sum for Bounds<T> {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), Add::add)
     }
 }
 

@@ -100,10 +100,7 @@ fn guarantee(scope: &Scope<'_>) -> String {
         };
         format!("Some writes were acknowledged before W followers had stored them: {breaches}.{unknown} {cause}.")
     };
-    let fewer: Bounds<u64> = Bounds {
-        lower: all.iter().map(|durability| durability.held_by_fewer.lower).sum(),
-        upper: all.iter().map(|durability| durability.held_by_fewer.upper).sum(),
-    };
+    let fewer: Bounds<u64> = all.iter().map(|durability| durability.held_by_fewer).sum();
     // Polling cannot detect a write that a follower had but did not return.
     if !is_polled && fewer.upper > 0 {
         let failures = if runs.iter().any(|run| run.faults.is_some()) { " or a follower had failed" } else { "" };

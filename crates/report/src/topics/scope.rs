@@ -52,7 +52,7 @@ pub(super) fn mean_of(
     value: impl Fn(&RunAnalysis) -> Option<Bounds<f64>>,
 ) -> Option<Bounds<f64>> {
     let values: Vec<Bounds<f64>> = rounds.iter().filter_map(|run| value(run)).collect();
-    let sum = values.iter().copied().reduce(|a, b| Bounds { lower: a.lower + b.lower, upper: a.upper + b.upper })?;
+    let sum = values.iter().copied().reduce(|a, b| a + b)?;
     Some(sum.map(|end| end / values.len() as f64))
 }
 
@@ -62,7 +62,7 @@ pub(super) fn total_of(
     count: impl Fn(&RunAnalysis) -> Option<(Bounds<u64>, u64)>,
 ) -> Option<(Bounds<u64>, u64)> {
     let counts = rounds.iter().filter_map(|run| count(run));
-    counts.reduce(|(a, of_a), (b, of_b)| (Bounds { lower: a.lower + b.lower, upper: a.upper + b.upper }, of_a + of_b))
+    counts.reduce(|(a, of_a), (b, of_b)| (a + b, of_a + of_b))
 }
 
 /// Words the result of [`total_of`], as in `37 of 100`.

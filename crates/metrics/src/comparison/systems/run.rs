@@ -191,7 +191,7 @@ fn fastest(run: &RunAnalysis, throughput: &[Throughput]) -> Option<f64> {
 
 /// The run's own loss if its leader failed, or else that of the first failover run with the same system, quorum and delays.
 fn lost_with_leader(run: &RunAnalysis, all: &[&RunAnalysis]) -> Known<LossAtLeaderDeath> {
-    if run.loss().leader_failed() {
+    if run.leader_failed() {
         return Known::or(own_loss(run), "the leader failed and no successor could be read");
     }
     let links = |run: &RunAnalysis| run.manifest.config.network.links(run.manifest.config.followers.get());
@@ -208,9 +208,13 @@ fn lost_with_leader(run: &RunAnalysis, all: &[&RunAnalysis]) -> Known<LossAtLead
 }
 
 fn own_loss(run: &RunAnalysis) -> Option<LossAtLeaderDeath> {
-    let loss = run.loss().measured()?;
+    let loss = run.measured_loss()?;
     let experiment = run.manifest.experiment.clone();
-    Some(LossAtLeaderDeath { experiment, lost: loss.writes, acknowledged: loss.acknowledged })
+    Some(LossAtLeaderDeath {
+        experiment,
+        lost: loss.writes.map(|writes| writes as u64),
+        acknowledged: loss.acknowledged,
+    })
 }
 
 /// The latency that a system adds to the network delay through processing and queueing.
