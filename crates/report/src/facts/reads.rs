@@ -8,6 +8,8 @@ use labctl_metrics::{ClientReads, ExperimentAnalysis};
 use labctl_text::{count, list_of_choices, listed};
 use serde::Serialize;
 
+use crate::prose::several_runs::listed_if_any;
+
 #[derive(Serialize)]
 pub(super) struct Reads {
     /// For example, "reads from the leader".
@@ -83,10 +85,7 @@ fn is_violated_despite_overlap(all: &[&ClientReads], guarantee: Guarantee, follo
 fn contradiction(all: &[&ClientReads], guarantee: Guarantee) -> Option<String> {
     let documented = violating(all, guarantee).filter(|reads| reads.is_documented(guarantee));
     let quorums: BTreeSet<u32> = documented.map(|reads| reads.quorum).collect_btree();
-    if quorums.is_empty() {
-        return None;
-    }
-    Some(format!("{} (W = {})", guarantee.noun(), listed(quorums)))
+    Some(format!("{} (W = {})", guarantee.noun(), listed_if_any(quorums)?))
 }
 
 fn read_count(reads: usize) -> String {

@@ -225,15 +225,12 @@ fn intervals(runs: &[RunAnalysis]) -> String {
             replicates."
             .to_owned(),
     };
-    let dependent = quorums_where(runs, |run| run.latency.dependence.is_dependent);
-    let withheld = if dependent.is_empty() {
-        String::new()
-    } else {
+    let withheld = quorums_where(runs, |run| run.latency.dependence.is_dependent).map_or_default(|dependent| {
         format!(
             " At {dependent} the latencies of consecutive writes are correlated, so no interval is given. Use \
              `--rounds` to measure the variation between runs."
         )
-    };
+    });
     format!(
         "The 95% confidence intervals describe sampling error within a run, not variation between \
          runs.{withheld}{shared}"
@@ -251,7 +248,7 @@ fn saturation(runs: &[RunAnalysis]) -> Option<String> {
     Some(format!(
         "At {} the cluster was saturated: {most} of the latency was overhead, mostly queueing behind other writes. \
          Latency there reflects the load more than the quorum.",
-        quorums_where(runs, |run| overhead_share_if_saturated(run).is_some())
+        quorums_where(runs, |run| overhead_share_if_saturated(run).is_some())?
     ))
 }
 

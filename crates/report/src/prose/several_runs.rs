@@ -1,11 +1,18 @@
 //! Helpers for describing several runs in one sentence.
 
+use std::fmt::Display;
+
 use labctl_metrics::RunAnalysis;
 use labctl_text::listed;
 
 /// Lists the quorums of the matching runs, as in `W = 1 and W = 3`.
-pub(crate) fn quorums_where(runs: &[RunAnalysis], matches: impl Fn(&RunAnalysis) -> bool) -> String {
-    listed(runs.iter().filter(|run| matches(run)).map(|run| format!("W = {}", run.quorum)))
+pub(crate) fn quorums_where(runs: &[RunAnalysis], matches: impl Fn(&RunAnalysis) -> bool) -> Option<String> {
+    listed_if_any(runs.iter().filter(|run| matches(run)).map(|run| format!("W = {}", run.quorum)))
+}
+
+/// Like [`listed`], but returns `None` if there are no items, so that the caller omits its sentence.
+pub(crate) fn listed_if_any(items: impl IntoIterator<Item = impl Display>) -> Option<String> {
+    Some(listed(items)).filter(|list| !list.is_empty())
 }
 
 /// Groups quorums by equal values, in order of first appearance.

@@ -11,6 +11,7 @@ use labctl_metrics::{
 };
 use labctl_text::{count, grouped, listed};
 
+use super::several_runs::listed_if_any;
 use crate::layout::number::{ms, percent, range};
 use crate::options::Presentation;
 use crate::prose::method::is_virtual;
@@ -275,17 +276,11 @@ fn changed_code(analysis: &ExperimentAnalysis) -> Option<String> {
 fn mixed(runs: &[RunAnalysis]) -> Option<String> {
     let conditions = [
         ("configuration", differs(runs, |m| format!("{:?} {:?}", Conditions::of(m), m.config.reads))),
-        (
-            "version of the system",
-            differs(runs, |m| m.system.as_ref().map_or_else(String::new, |field| field.version.clone())),
-        ),
+        ("version of the system", differs(runs, |m| m.system.as_ref().map_or_default(|it| it.version.clone()))),
         ("host", differs(runs, |m| format!("{:?}", m.host))),
         ("number of parallel runs", differs(runs, |m| format!("{:?}", m.jobs))),
     ];
-    let names = listed(conditions.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name));
-    if names.is_empty() {
-        return None;
-    }
+    let names = listed_if_any(conditions.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name))?;
     Some(format!("The runs were not made with the same {names}, so their results may not be comparable."))
 }
 

@@ -6,7 +6,7 @@ use labctl_text::{grouped, listed};
 
 use super::loss;
 use crate::layout::number::{bounds, compact_ms, maybe, range, share};
-use crate::prose::several_runs::group_quorums;
+use crate::prose::several_runs::{group_quorums, listed_if_any};
 use crate::prose::verdicts::{limits_notes, verdict_at};
 
 /// The formatted summary.
@@ -137,20 +137,17 @@ fn latency_notes(analysis: &ExperimentAnalysis, summary: &[SummaryRow]) -> Vec<S
     }
     let latencies = summary.iter().filter_map(|row| Some((row.quorum, row.latency.value()?)));
     let interrupted = latencies.clone().filter(|(_, latency)| latency.is_before_fault);
-    let interrupted = listed(interrupted.map(|(quorum, _)| quorum));
-    if !interrupted.is_empty() {
+    if let Some(interrupted) = listed_if_any(interrupted.map(|(quorum, _)| quorum)) {
         let mut note =
             format!("Latency at W = {interrupted} covers only the writes acknowledged before the first fault.");
-        let others =
-            listed(latencies.clone().filter(|(_, latency)| !latency.is_before_fault).map(|(quorum, _)| quorum));
-        if !others.is_empty() {
+        let whole = latencies.clone().filter(|(_, latency)| !latency.is_before_fault);
+        if let Some(others) = listed_if_any(whole.map(|(quorum, _)| quorum)) {
             note += &format!(" Latency at W = {others} covers the whole run.");
         }
         notes.push(note);
     }
     let mostly_failed = analysis.latencies.iter().filter(|latency| latency.exclusion == Some(Exclusion::MostFailed));
-    let mostly_failed = listed(mostly_failed.map(|latency| latency.quorum));
-    if !mostly_failed.is_empty() {
+    if let Some(mostly_failed) = listed_if_any(mostly_failed.map(|latency| latency.quorum)) {
         notes.push(format!(
             "Most writes failed at W = {mostly_failed}. Latency there covers only the others and is not used for trends."
         ));

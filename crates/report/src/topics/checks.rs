@@ -6,6 +6,7 @@ use labctl_text::{count, grouped, listed};
 use super::scope::{Scope, at_quorums};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, maybe, ms};
+use crate::prose::several_runs::listed_if_any;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
@@ -112,8 +113,7 @@ fn guarantee(scope: &Scope<'_>) -> String {
     }
     let mut overwritten = scope.by_quorum(overwritten_writes);
     overwritten.retain(|(quorum, _)| *quorum > 0 || is_only_zero);
-    let overwritten = listed(at_quorums(overwritten));
-    if !overwritten.is_empty() {
+    if let Some(overwritten) = listed_if_any(at_quorums(overwritten)) {
         text += &format!(
             " Over the whole run, the number of acknowledged writes that an older write overwrote on some follower \
              was {overwritten}."

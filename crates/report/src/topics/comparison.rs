@@ -14,6 +14,7 @@ use labctl_text::{capitalized, count, grouped, listed};
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::document::{Block, Noted, Table};
 use crate::layout::number::{fixed, maybe, ms};
+use crate::prose::several_runs::listed_if_any;
 use crate::topics::side_by_side::{HUES, NamedSystems};
 use crate::topics::throughput_table::{rate, throughput};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -102,11 +103,9 @@ fn systems_finding(systems: &[ComparedSystem]) -> Option<String> {
     let Some(quorum) = common(&compared).last().copied() else {
         return Some("These systems have no W in common".to_owned());
     };
-    let latencies = each(&compared, quorum, |run| Some(format!("{} ms", ms(run.mean_ms?))));
-    Some(if latencies.is_empty() {
-        format!("No latency to compare at W = {quorum}")
-    } else {
-        format!("Mean latency {network} at W = {quorum}: {latencies}")
+    Some(match each(&compared, quorum, |run| Some(format!("{} ms", ms(run.mean_ms?)))) {
+        Some(latencies) => format!("Mean latency {network} at W = {quorum}: {latencies}"),
+        None => format!("No latency to compare at W = {quorum}"),
     })
 }
 
@@ -115,14 +114,12 @@ fn diverged(systems: &[ComparedSystem]) -> String {
     let same = in_one_network(systems);
     let Some(quorum) = common(&same).first().copied() else { return String::new() };
     let divergent = each(&same, quorum, |run| Some(format!("{} of {}", grouped(run.diverged?), grouped(run.pairs))));
-    if divergent.is_empty() { String::new() } else { format!(" Divergent values at W = {quorum}: {divergent}.") }
+    divergent.map_or_default(|divergent| format!(" Divergent values at W = {quorum}: {divergent}."))
 }
 
 /// Lists one value per system, as in `24.1 ms with redis and 22.0 ms with etcd`.
-fn each(systems: &[&ComparedSystem], quorum: u32, describe: impl Fn(&SystemRun) -> Option<String>) -> String {
-    listed(
-        systems.iter().filter_map(|system| Some(format!("{} with {}", describe(system.at(quorum)?)?, system.system))),
-    )
+fn each(systems: &[&ComparedSystem], quorum: u32, describe: fn(&SystemRun) -> Option<String>) -> Option<String> {
+    listed_if_any(systems.iter().filter_map(|it| Some(format!("{} with {}", describe(it.at(quorum)?)?, it.system))))
 }
 
 /// Returns the quorums that were run on every system.

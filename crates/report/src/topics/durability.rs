@@ -15,6 +15,7 @@ use crate::charts::against_quorum::{Chart, Line, Measured, Whiskers};
 use crate::charts::rows::{self, StackedBar};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, fixed, maybe};
+use crate::prose::several_runs::listed_if_any;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 /// The label, colour and loss metric for each choice of new leader.
@@ -124,11 +125,9 @@ fn unprotected(scope: &Scope<'_>) -> String {
     if scope.runs.iter().all(|run| peak_unprotected(run).is_none()) {
         return "No acknowledged write has known arrival times at the followers".to_owned();
     }
-    let at_risk = listed(at_quorums(scope.by_quorum(writes_at_risk)));
-    if at_risk.is_empty() {
-        "Every acknowledged write was on some follower at every moment".to_owned()
-    } else {
-        format!("Peak number of acknowledged writes that were on no follower: {at_risk}")
+    match listed_if_any(at_quorums(scope.by_quorum(writes_at_risk))) {
+        Some(at_risk) => format!("Peak number of acknowledged writes that were on no follower: {at_risk}"),
+        None => "Every acknowledged write was on some follower at every moment".to_owned(),
     }
 }
 

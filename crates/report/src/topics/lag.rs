@@ -20,7 +20,7 @@ use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, fixed, maybe, ms, percent, range};
-use crate::prose::several_runs::evenly;
+use crate::prose::several_runs::{evenly, listed_if_any};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 /// Bounds wider than this are not plotted as a single value.
@@ -84,8 +84,7 @@ fn lag_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
 }
 
 fn lag_finding(scope: &Scope<'_>) -> String {
-    let never = listed(at_quorums(scope.by_quorum(never_received)));
-    if !never.is_empty() {
+    if let Some(never) = listed_if_any(at_quorums(scope.by_quorum(never_received))) {
         if scope.runs.iter().any(|run| run.is_append_log()) {
             return format!("Acknowledged writes that never became readable on at least one follower: {never}");
         }

@@ -12,7 +12,7 @@ use crate::charts::against_quorum::PHONE;
 use crate::layout::document::{Block, Table};
 use crate::layout::figures::with_phone_version;
 use crate::layout::number::{interval, maybe, ms};
-use crate::prose::several_runs::quorums_where;
+use crate::prose::several_runs::{listed_if_any, quorums_where};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 const CAPTION: &str = "Write latency by quorum";
@@ -96,10 +96,7 @@ fn unpredicted(runs: &[RunAnalysis]) -> String {
     let mut text = String::new();
     for reason in [NotPredicted::Faults, NotPredicted::AnotherLeader, NotPredicted::HeldUp, NotPredicted::HangsTogether]
     {
-        let quorums = quorums_where(runs, |run| run.latency.not_predicted == Some(reason));
-        if quorums.is_empty() {
-            continue;
-        }
+        let Some(quorums) = quorums_where(runs, |run| run.latency.not_predicted == Some(reason)) else { continue };
         let applies_to_all = runs.iter().all(|run| run.latency.not_predicted == Some(reason));
         let at = if applies_to_all { String::new() } else { format!(" at {quorums}") };
         text += &format!(" There is no prediction{at}: {reason}.");
@@ -114,12 +111,11 @@ const fn is_biased(run: &RunAnalysis) -> bool {
 
 /// Warns that the writes which succeeded during a fault are a biased sample.
 fn bias_note(runs: &[RunAnalysis]) -> String {
-    let bias_note = runs.iter().filter(|run| is_biased(run));
-    let missed = listed(bias_note.map(|run| format!("{} at W = {}", grouped(run.latency.missed_in_fault), run.quorum)));
-    if missed.is_empty() {
-        return String::new();
-    }
-    format!(" Some writes failed during a fault: {missed}. The remaining writes are not a random sample.")
+    let biased = runs.iter().filter(|run| is_biased(run));
+    listed_if_any(biased.map(|run| format!("{} at W = {}", grouped(run.latency.missed_in_fault), run.quorum)))
+        .map_or_default(|missed| {
+            format!(" Some writes failed during a fault: {missed}. The remaining writes are not a random sample.")
+        })
 }
 
 /// Tabulates the latency that one more acknowledgement added to the same writes.

@@ -3,7 +3,7 @@
 use labctl_metrics::metric::details::OVERHEAD_MAX;
 use labctl_metrics::metric::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
 use labctl_metrics::{DriverCost, ExperimentAnalysis, LATE_MS, Need, OpenLoop, RunAnalysis};
-use labctl_text::{capitalized, count, grouped, listed};
+use labctl_text::{capitalized, count, grouped};
 
 use super::metric_table::{Intervals, metric_table};
 use super::throughput_table::rate;
@@ -12,6 +12,7 @@ use crate::charts::rows::{self, Strip};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{fixed, maybe, percent, range, short_ms};
 use crate::prose::method::queueing;
+use crate::prose::several_runs::listed_if_any;
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 /// Half of the smallest displayed unit. A smaller overhead is displayed as zero.
@@ -104,13 +105,10 @@ fn warm_up(runs: &[RunAnalysis]) -> String {
             differences.push(format!("{first} versus {others} ms at W = {}", run.quorum));
         }
     }
-    if differences.is_empty() {
-        return String::new();
-    }
+    let Some(differences) = listed_if_any(differences) else { return String::new() };
+    let first = count(writes, "write");
     format!(
-        " Median overhead of the first {} (including connection setup) versus that of the later writes: {}.",
-        count(writes, "write"),
-        listed(differences)
+        " Median overhead of the first {first} (including connection setup) versus that of the later writes: {differences}."
     )
 }
 
@@ -143,11 +141,7 @@ fn load_finding(runs: &[&RunAnalysis]) -> Option<String> {
         .map(|range| format!("99% of the writes were sent within {range} ms of their scheduled time"));
     let cost = range(runs.iter().filter_map(|run| Some(driver(run)?.cpu_us_per_write)), |us| fixed(us, 0))
         .map(|range| format!("the load generator used {range} µs of CPU time per write"));
-    let sentence = listed(late.into_iter().chain(cost));
-    if sentence.is_empty() {
-        return None;
-    }
-    Some(capitalized(&sentence))
+    Some(capitalized(&listed_if_any(late.into_iter().chain(cost))?))
 }
 
 fn load(analysis: &ExperimentAnalysis, _: &mut Page<'_>) -> Blocks {

@@ -7,11 +7,12 @@ use labctl_core::data::{HostFacts, Manifest};
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
 use labctl_metrics::{ExperimentAnalysis, Need, RunAnalysis};
-use labctl_text::{count, grouped, listed};
+use labctl_text::{count, grouped};
 
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{fixed, maybe};
 use crate::prose::labels;
+use crate::prose::several_runs::listed_if_any;
 use crate::recipe::{RECIPE, Recipe};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
@@ -66,8 +67,7 @@ fn masked_values(recipe: &Recipe) -> String {
     if let Some(file) = &recipe.values_from {
         text += &format!(" The recipe reads its masked values from your own `{}`.", file.replace('`', "'"));
     }
-    if !recipe.variables.is_empty() {
-        let names = listed(recipe.variables.iter().map(|name| format!("`{name}`")));
+    if let Some(names) = listed_if_any(recipe.variables.iter().map(|name| format!("`{name}`"))) {
         text += &format!(" The report contains no credentials, so first set {names} in the environment.");
     }
     text
@@ -97,8 +97,7 @@ fn reproduces(analysis: &ExperimentAnalysis, manifest: &Manifest) -> Vec<String>
         );
         return items;
     }
-    let overheads = listed(analysis.runs.iter().filter_map(median_overhead));
-    if !overheads.is_empty() {
+    if let Some(overheads) = listed_if_any(analysis.runs.iter().filter_map(median_overhead)) {
         items.push(format!(
             "The overhead is reproducible within the machine's timing noise. The median overhead was {overheads}."
         ));

@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::metric::estimates;
 use labctl_metrics::{
-    Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, PredictedFigures, SideBySide, SystemLatency,
-    SystemRun,
+    Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, SideBySide, SystemLatency, SystemRun,
 };
-use labctl_text::{grouped, listed};
+use labctl_text::grouped;
 
 use super::scope::out_of;
 use crate::charts::against_quorum::{Line, Measured};
@@ -18,6 +17,7 @@ use crate::layout::document::Table;
 use crate::layout::figures::whiskers;
 use crate::layout::number::{NONE, bounds, fixed, interval, ms, share, short_ms};
 use crate::prose::labels;
+use crate::prose::several_runs::listed_if_any;
 use crate::topics::throughput_table::{rate, throughput};
 
 pub use crate::layout::document::Noted;
@@ -84,8 +84,7 @@ impl<'a> NamedSystems<'a> {
         let mut warnings = Vec::new();
         for (concern, text) in &DIFFERENCES {
             let differ = self.each().filter(|(system, _)| system.differs_in.contains(concern));
-            let these = listed(differ.map(|(_, name)| name));
-            if !these.is_empty() {
+            if let Some(these) = listed_if_any(differ.map(|(_, name)| name)) {
                 warnings.push(text.replace("{these}", &these).replace("{first}", first));
             }
         }

@@ -11,6 +11,7 @@ use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::layout::figures::whiskers;
 use crate::layout::number::fixed;
+use crate::prose::several_runs::listed_if_any;
 
 /// The basis of the predictions. A timeout can cap them, but a user's node may have none.
 pub(super) const BASIS: &str = "the injected delays and any timeouts";
@@ -110,9 +111,8 @@ fn unbounded(all: &[Statistics]) -> String {
 /// Explains why correlated writes have no confidence intervals.
 fn correlation_note(all: &[Statistics]) -> String {
     let dependent = all.iter().filter(|s| s.n > 0 && s.is_dependent);
-    let at = listed(dependent.map(|s| format!("W = {}", s.quorum)));
+    let Some(at) = listed_if_any(dependent.map(|s| format!("W = {}", s.quorum))) else { return String::new() };
     match simulated_runs(all) {
-        _ if at.is_empty() => String::new(),
         Some(runs) => format!(
             " At {at}, writes are correlated, so one run gives no confidence interval. The range shown is the \
              central 95% of {} with other seeds.",
@@ -134,8 +134,7 @@ pub(super) fn method(all: &[Statistics]) -> Option<String> {
     let simulated: Vec<Option<MonteCarlo>> = predictions(all).map(|predicted| predicted.simulated).collect();
     let draws = simulated.iter().flatten().map(|method| method.draws).max();
     let runs = predictions(all).filter_map(|predicted| Some(predicted.run_spread?.runs)).max();
-    let in_runs =
-        runs.map_or_else(String::new, |runs| format!(" in {} over ordered links", count(u64::from(runs), "run")));
+    let in_runs = runs.map_or_default(|runs| format!(" in {} over ordered links", count(u64::from(runs), "run")));
     match draws {
         Some(draws) => Some(format!("by simulation of {}{in_runs}", count(u64::from(draws), "write"))),
         None if simulated.is_empty() => None,
@@ -145,17 +144,10 @@ pub(super) fn method(all: &[Statistics]) -> Option<String> {
 
 /// Describes the method of prediction and its standard error, for a table caption.
 pub(super) fn method_sentence(all: &[Statistics]) -> String {
-    let Some(method) = method(all) else {
-        return String::new();
-    };
+    let Some(method) = method(all) else { return String::new() };
     let errors = predictions(all).filter_map(|predicted| Some(predicted.simulated?.mean_standard_error_ms));
-    let greatest = errors.max_by(f64::total_cmp);
-    let error = greatest.map_or_else(String::new, |error| {
-        format!(
-            "; the standard error of the predicted means is at most {} ms",
-            fixed((error * 1000.0).ceil() / 1000.0, 3)
-        )
-    });
+    let greatest = errors.max_by(f64::total_cmp).map(|error| fixed((error * 1000.0).ceil() / 1000.0, 3));
+    let error = greatest.map_or_default(|ms| format!("; the standard error of the predicted means is at most {ms} ms"));
     format!(" Predictions are computed from {BASIS}, {method}{error}.")
 }
 

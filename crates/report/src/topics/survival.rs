@@ -9,7 +9,7 @@ use super::metric_table::{Intervals, metric_table};
 use super::scope::{Scope, at_quorums, out_of, total_of};
 use crate::layout::document::{Block, Table};
 use crate::layout::number::{bounds, maybe, ms};
-use crate::prose::several_runs::quorums_where;
+use crate::prose::several_runs::{listed_if_any, quorums_where};
 use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 
 /// Maximum number of write numbers in a cell of the failover table.
@@ -78,12 +78,8 @@ fn failover_finding(scope: &Scope<'_>) -> Option<String> {
         FailoverKind::AnyNode => "every survivor",
     };
     let violations = scope.by_quorum(|rounds| rounds.iter().find(|run| violates_guarantee(run)).map(drop));
-    let broken = listed(violations.iter().map(|(quorum, ())| format!("W = {quorum}")));
-    let broken = if broken.is_empty() {
-        String::new()
-    } else {
-        format!("; the system is documented to lose none at {broken} if only the leader fails")
-    };
+    let broken = listed_if_any(violations.iter().map(|(quorum, ())| format!("W = {quorum}")))
+        .map_or_default(|at| format!("; the system is documented to lose none at {at} if only the leader fails"));
     let lost = listed(at_quorums(scope.by_quorum(lost_in_failover)));
     Some(format!("Acknowledged writes missing from {nodes} after the leader failure: {lost}{broken}"))
 }
@@ -190,8 +186,7 @@ fn survival_blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks
 
 fn survival_finding(scope: &Scope<'_>) -> String {
     let runs = &scope.runs;
-    let gone = listed(at_quorums(scope.by_quorum(lost_at_end)));
-    if !gone.is_empty() {
+    if let Some(gone) = listed_if_any(at_quorums(scope.by_quorum(lost_at_end))) {
         return format!("Acknowledged writes that no node held at the end: {gone}");
     }
     let unknown = runs.iter().filter(|run| run.survival.lost.is_none()).count();
@@ -215,11 +210,8 @@ fn lost_at_end(rounds: &[&RunAnalysis]) -> Option<String> {
 
 /// Attributes the loss to an empty restart of the leader, where the data show that.
 fn emptied(runs: &[RunAnalysis]) -> String {
-    let emptied = quorums_where(runs, |run| run.survival.was_leader_emptied && has_loss(&run.survival));
-    if emptied.is_empty() {
-        return String::new();
-    }
-    format!(" At {emptied} the leader restarted empty, and its followers copied the empty state.")
+    quorums_where(runs, |run| run.survival.was_leader_emptied && has_loss(&run.survival))
+        .map_or_default(|at| format!(" At {at} the leader restarted empty, and its followers copied the empty state."))
 }
 
 fn survival_table(runs: &[RunAnalysis]) -> Table {

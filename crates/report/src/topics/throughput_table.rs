@@ -1,11 +1,12 @@
 //! The table of throughput by system and round.
 
 use labctl_metrics::Throughput;
-use labctl_text::{grouped, listed};
+use labctl_text::grouped;
 
 use crate::layout::document::{Noted, Table};
 use crate::layout::number::{maybe, percent, short_ms};
 use crate::prose::labels;
+use crate::prose::several_runs::listed_if_any;
 
 /// Tabulates the throughput of each round. Returns `None` if `all` is empty.
 pub(crate) fn throughput(all: &[Throughput]) -> Option<Noted> {
@@ -45,31 +46,27 @@ pub(super) fn rate(per_s: f64) -> String {
 /// Returns caveats about how the rounds were run.
 fn remarks(all: &[Throughput]) -> Vec<String> {
     let mut remarks = Vec::new();
-    let single_round = listed(all.iter().filter(|entry| entry.rounds_per_s.len() == 1).map(system_at_quorum));
-    if !single_round.is_empty() {
-        remarks.push(format!("Only one round was run, so the variation between rounds is unknown: {single_round}."));
+    if let Some(systems) = listed_if_any(all.iter().filter(|it| it.rounds_per_s.len() == 1).map(system_at_quorum)) {
+        remarks.push(format!("Only one round was run, so the variation between rounds is unknown: {systems}."));
     }
 
-    let not_interleaved = listed(all.iter().filter(|entry| entry.in_turn == Some(false)).map(system_at_quorum));
-    if !not_interleaved.is_empty() {
+    if let Some(systems) = listed_if_any(all.iter().filter(|it| it.in_turn == Some(false)).map(system_at_quorum)) {
         let text =
             "The rounds were not interleaved, so changes in machine load may have affected the systems unequally";
-        remarks.push(format!("{text}: {not_interleaved}."));
+        remarks.push(format!("{text}: {systems}."));
     } else if all.iter().any(|entry| entry.in_turn == Some(true)) {
         let text = "The rounds were interleaved: every system finished a round before any system started the next.";
         remarks.push(text.to_owned());
     }
 
-    let stalled = listed(all.iter().filter(|entry| entry.rounds_with_gaps > 0).map(stalled_rounds));
-    if !stalled.is_empty() {
+    if let Some(stalled) = listed_if_any(all.iter().filter(|entry| entry.rounds_with_gaps > 0).map(stalled_rounds)) {
         let text = "The following rounds may have been slowed because labctl or the machine stalled";
         remarks.push(format!("{text}: {stalled}."));
     }
 
     let failed = all.iter().filter(|entry| entry.not_acknowledged > 0);
-    let failed =
-        listed(failed.map(|entry| format!("{} for {}", grouped(entry.not_acknowledged), system_at_quorum(entry))));
-    if !failed.is_empty() {
+    let failed = failed.map(|entry| format!("{} for {}", grouped(entry.not_acknowledged), system_at_quorum(entry)));
+    if let Some(failed) = listed_if_any(failed) {
         remarks.push(format!("Unacknowledged writes are excluded: {failed}."));
     }
     remarks

@@ -177,10 +177,7 @@ fn missing_evidence(need: Need, runs: &[RunAnalysis]) -> Option<Block> {
         // These are properties of the system, so an individual run cannot lack them.
         Need::Received | Need::IndependentWrites | Need::OwnDelays => return None,
     };
-    let quorums = quorums_where(runs, |run| !is_present(run));
-    if quorums.is_empty() {
-        return None;
-    }
+    let quorums = quorums_where(runs, |run| !is_present(run))?;
     let text = format!("There is no {evidence} at {quorums}, so the results that depend on it are omitted.");
     Some(Block::Paragraph { text })
 }
