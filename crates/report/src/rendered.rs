@@ -86,80 +86,6 @@ impl ReportFiles {
     }
 }
 
-fn render(analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<Rendered, ReportError> {
-    let run_warnings = warnings(&analysis);
-    let notes = data_warnings(&analysis);
-    let all_warnings = [notes.as_slice(), &run_warnings].concat();
-    let facts = Facts::new(&analysis, &client_reads(&analysis)).ok_or(ReportError::NoRuns)?;
-    let tera = presentation.templates.prose()?;
-    let context = facts.with_wording(&tera)?;
-    let hypotheses = hypotheses::render(&analysis, &tera, context.clone())?;
-    let prose = Prose::render(&tera, context)?;
-
-    let reads = client_reads(&analysis);
-    let recipe =
-        analysis.runs.first().and_then(|run| recipe(&run.manifest, analysis.configured.as_ref(), presentation).ok());
-    let mut figures = Figures::default();
-    let mut exhibits = Exhibits::new(
-        &analysis,
-        Inputs {
-            summary: &analysis.rows,
-            reads: &reads,
-            presentation,
-            recipe: recipe.as_ref(),
-            hypotheses: &hypotheses,
-        },
-        &mut figures,
-    )?;
-    let mut document = front_matter(&analysis, notes, presentation);
-    outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
-    let mut appendices = document.split_off_details();
-    let own_notes = notes_with_figures(presentation, &quotable_values(&analysis), &figures)?;
-    let mut own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
-    outline::number_figures([&mut document, &mut appendices], |text, last| own_text.number_figures(text, last));
-    let templates = &presentation.templates;
-    let html = page::render(templates, HTML, &document, Some(link("Details", "details.html")), own_text.style())?;
-    let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
-
-    let mut terminal_findings = prose.findings;
-    terminal_findings.extend(declaration_hint(&analysis, &analysis.rows));
-    terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
-    let table = SummaryTable::new(&analysis, &analysis.rows);
-    let terminal_summary = TerminalSummary {
-        headline: prose.headline.clone(),
-        reads: terminal_reads(&reads),
-        table: table.clone(),
-        findings: terminal_findings,
-    };
-    Ok(Rendered {
-        html: own_text.insert_html(html),
-        markdown: own_text.insert_markdown(markdown),
-        details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")), "")?,
-        details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")), "")?,
-        csv: summary_csv(&analysis),
-        json: summary_json::json(&analysis, &prose.headline, &hypotheses, &all_warnings, presentation, &reads)?,
-        metrics: metrics_csv(&analysis),
-        recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
-        terminal: terminal_summary.text(usize::MAX),
-        notes_warnings: own_notes.map(|notes| notes.warnings).unwrap_or_default(),
-        terminal_summary,
-        answer: Answer {
-            sentence: prose.headline,
-            columns: table.headings,
-            rows: table.rows,
-            notes: table.notes,
-            csv: answer_csv(&analysis.rows, &analysis.limits),
-            choice: analysis.limits.choice(),
-        },
-        summary: analysis.rows,
-        figures,
-    })
-}
-
-fn client_reads(analysis: &ExperimentAnalysis) -> Vec<&ClientReads> {
-    analysis.all_rounds().flat_map(|run| &run.reads).collect()
-}
-
 fn notes_with_figures(
     presentation: &Presentation,
     values: &[Quotable],
@@ -210,7 +136,66 @@ impl Rendered {
     /// # Errors
     /// If a template or a figure is broken.
     pub fn new(analysis: ExperimentAnalysis, presentation: &Presentation) -> Result<Self, ReportError> {
-        render(analysis, presentation)
+        let run_warnings = warnings(&analysis);
+        let notes = data_warnings(&analysis);
+        let all_warnings = [notes.as_slice(), &run_warnings].concat();
+        let reads: Vec<&ClientReads> = analysis.all_rounds().flat_map(|run| &run.reads).collect();
+        let facts = Facts::new(&analysis, &reads).ok_or(ReportError::NoRuns)?;
+        let tera = presentation.templates.prose()?;
+        let context = facts.with_wording(&tera)?;
+        let hypotheses = hypotheses::render(&analysis, &tera, context.clone())?;
+        let prose = Prose::render(&tera, context)?;
+
+        let recipe = analysis
+            .runs
+            .first()
+            .and_then(|run| recipe(&run.manifest, analysis.configured.as_ref(), presentation).ok());
+        let mut figures = Figures::default();
+        let inputs = Inputs { reads: &reads, presentation, recipe: recipe.as_ref(), hypotheses: &hypotheses };
+        let mut exhibits = Exhibits::new(&analysis, inputs, &mut figures)?;
+        let mut document = front_matter(&analysis, notes, presentation);
+        outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
+        let mut appendices = document.split_off_details();
+        let own_notes = notes_with_figures(presentation, &quotable_values(&analysis), &figures)?;
+        let mut own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
+        outline::number_figures([&mut document, &mut appendices], |text, last| own_text.number_figures(text, last));
+        let templates = &presentation.templates;
+        let html = page::render(templates, HTML, &document, Some(link("Details", "details.html")), own_text.style())?;
+        let markdown = page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")), "")?;
+
+        let mut terminal_findings = prose.findings;
+        terminal_findings.extend(declaration_hint(&analysis));
+        terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
+        let table = SummaryTable::new(&analysis);
+        let terminal_summary = TerminalSummary {
+            headline: prose.headline.clone(),
+            reads: terminal_reads(&reads),
+            table: table.clone(),
+            findings: terminal_findings,
+        };
+        Ok(Self {
+            html: own_text.insert_html(html),
+            markdown: own_text.insert_markdown(markdown),
+            details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")), "")?,
+            details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")), "")?,
+            csv: summary_csv(&analysis),
+            json: summary_json::json(&analysis, &prose.headline, &hypotheses, &all_warnings, presentation, &reads)?,
+            metrics: metrics_csv(&analysis),
+            recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
+            terminal: terminal_summary.text(usize::MAX),
+            notes_warnings: own_notes.map(|notes| notes.warnings).unwrap_or_default(),
+            terminal_summary,
+            answer: Answer {
+                sentence: prose.headline,
+                columns: table.headings,
+                rows: table.rows,
+                notes: table.notes,
+                csv: answer_csv(&analysis.rows, &analysis.limits),
+                choice: analysis.limits.choice(),
+            },
+            summary: analysis.rows,
+            figures,
+        })
     }
 
     /// Like [`Self::terminal`], for a terminal that may have fewer columns.
@@ -254,7 +239,7 @@ impl Rendered {
         all.extend(recipe.into_iter().chain(texts).map(|(name, text)| (name, text.as_bytes())));
         let optional = TOPICS.iter().filter_map(|topic| topic.file).chain([RECIPE]);
         let obsolete: Vec<&str> = optional.filter(|name| all.iter().all(|(written, _)| written != name)).collect();
-        let set_aside = files::write_report(folder, &all, &obsolete, &self.json)?;
+        let set_aside = files::replace(folder, &all, &obsolete, files::other_conditions(folder, &self.json))?;
         let [answer, metrics, csv, json, details_markdown, details_html, markdown, html] =
             texts.map(|(name, _)| folder.join(name));
         Ok(ReportFiles {

@@ -2,10 +2,9 @@
 
 use serde::Serialize;
 
-use super::loss::LostWrites;
 use super::match_cause::MatchCause;
 use super::sourced::Sourced;
-use crate::{Bounds, CauseCounts, Convergence, Mechanism, Spacing, WriteFailures, quantile_ranks};
+use crate::{Bounds, CauseCounts, Convergence, LostWrites, Mechanism, Spacing, WriteFailures, quantile_ranks};
 
 /// The results of one write quorum over all rounds.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

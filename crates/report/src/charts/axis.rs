@@ -9,7 +9,7 @@ pub(super) const TICK_SIZE: f64 = 13.0;
 /// The size of titles.
 const TITLE_SIZE: f64 = 19.0;
 
-/// The title and subtitle of a figure.
+/// Starts a scene with its title and subtitle, if it has them.
 pub(super) fn titled(width: u32, height: u32, title: Option<(&str, &str)>) -> Scene {
     let mut scene = Scene::new(width, height);
     if let Some((title, subtitle)) = title {

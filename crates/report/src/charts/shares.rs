@@ -182,11 +182,11 @@ mod tests {
     /// Returns the label positions for curves with these medians.
     fn labels(medians: &[f64]) -> Vec<Point> {
         let scene = chart(medians.iter().map(|median| curve(*median)).collect()).steps(None);
-        let label = |mark: Mark| match mark {
+        let label = |(primitive, _)| match primitive {
             Primitive::Text { at, text, .. } if text == "a curve" => Some(at),
             _ => None,
         };
-        scene.0.primitives.into_iter().map(|(primitive, _)| primitive).filter_map(label).collect()
+        scene.0.primitives.into_iter().filter_map(label).collect()
     }
 
     #[test]

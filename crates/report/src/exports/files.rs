@@ -61,22 +61,9 @@ pub fn write_pages(folder: &Path, files: &[(&str, &[u8])]) -> Result<Option<Path
     replace(folder, files, &[], None)
 }
 
-/// Writes a report and removes the files named in `absent`. `summary` is the new `summary.json`. Returns the archive
-/// directory if the previous report was edited or had other conditions.
-///
-/// # Errors
-/// As [`write_pages`].
-pub(crate) fn write_report(
-    folder: &Path,
-    files: &[(&str, &[u8])],
-    absent: &[&str],
-    summary: &str,
-) -> Result<Option<PathBuf>, ReportError> {
-    replace(folder, files, absent, other_conditions(folder, summary))
-}
-
-/// `archive_reason` forces an archive even if no file was edited.
-fn replace(
+/// Like [`write_pages`], but also removes the files named in `absent`. `archive_reason` forces an archive even if no file
+/// was edited.
+pub(crate) fn replace(
     folder: &Path,
     files: &[(&str, &[u8])],
     absent: &[&str],
@@ -195,7 +182,7 @@ impl SavedSummary {
 
 /// Describes the report in `folder` if its experiment or conditions differ from those in `summary`. Its data
 /// are elsewhere, or were archived without it.
-fn other_conditions(folder: &Path, summary: &str) -> Option<String> {
+pub(crate) fn other_conditions(folder: &Path, summary: &str) -> Option<String> {
     let earlier = SavedSummary::read(folder)?;
     let difference = earlier.difference(&serde_json::from_str(summary).ok()?)?;
     Some(format!("report on {}: {difference}", earlier.experiment))

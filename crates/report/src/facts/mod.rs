@@ -90,8 +90,8 @@ impl<'a> Facts<'a> {
 }
 
 /// Tells the user how to declare the mechanism that prevents the race, if the runs show that there is one.
-pub(crate) fn declaration_hint(analysis: &ExperimentAnalysis, rows: &[SummaryRow]) -> Option<String> {
-    rows.iter().find(|row| matches::outlook(analysis, row) == Some(Outlook::Prevented))?;
+pub(crate) fn declaration_hint(analysis: &ExperimentAnalysis) -> Option<String> {
+    analysis.rows.iter().find(|row| matches::outlook(analysis, row) == Some(Outlook::Prevented))?;
     Some(format!(
         "If your followers compare versions or timestamps, set `order = \"version\"` in `[experiment.{}.network]` of \
          experiments.toml, which `labctl init` creates. If your leader replicates in order, set `link = \"ordered\"` there. \

@@ -22,7 +22,8 @@ impl SummaryTable {
     pub(crate) const LATENCY_HEADING: &str = "Write latency (ms)";
     pub(crate) const STATISTICS: [&str; 4] = ["mean", "median", "p95", "p99"];
 
-    pub(crate) fn new(analysis: &ExperimentAnalysis, summary: &[SummaryRow]) -> Self {
+    pub(crate) fn new(analysis: &ExperimentAnalysis) -> Self {
+        let summary = &analysis.rows;
         let mut table = Self {
             headings: Vec::new(),
             rows: vec![Vec::new(); summary.len()],

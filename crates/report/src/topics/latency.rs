@@ -3,7 +3,7 @@
 use labctl_metrics::metric::details::{INTERRUPTED, MEAN_AT_LEAST};
 use labctl_metrics::metric::{ACKNOWLEDGED, FAILED, MEAN, MEDIAN, Metric, P95, P99, UNANSWERED};
 use labctl_metrics::{ExperimentAnalysis, Need, NotPredicted, Paired, PooledLatency, RunAnalysis};
-use labctl_text::{grouped, listed};
+use labctl_text::grouped;
 
 use super::metric_table::{Intervals, metric_table};
 use super::statistics::{BASIS, Statistics, method, method_sentence, omitted_writes, summary_chart, table_notes};
@@ -65,7 +65,7 @@ fn figure(analysis: &ExperimentAnalysis, statistics: &[Statistics], page: &mut P
         legend += " Dashed: predicted mean.";
         reading += &format!(" The dashed line is the mean predicted from {BASIS}, {method}.");
     }
-    if let Some(omitted) = omitted_writes(page.inputs.summary) {
+    if let Some(omitted) = omitted_writes(&analysis.rows) {
         subtitle = format!("{omitted} {legend}");
         reading = format!("{omitted} {reading}");
     }

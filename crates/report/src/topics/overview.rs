@@ -45,13 +45,13 @@ fn summary(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     // answer.png is a compact version of the latency plot, for slides and READMEs.
     let chart = summary_chart(analysis);
     page.set_caption("Write latency by quorum");
-    let subtitle = match omitted_writes(page.inputs.summary) {
+    let subtitle = match omitted_writes(&analysis.rows) {
         Some(omitted) => format!("{omitted} A dashed line is the predicted mean."),
         None => format!("Solid lines are {}; a dashed line is the predicted mean.", analysis.origin().solid()),
     };
     page.picture(&subtitle, |title, subtitle| chart.scene_of_width(NARROW, Some((title, subtitle))));
 
-    let SummaryTable { headings, rows, mut notes } = SummaryTable::new(analysis, page.inputs.summary);
+    let SummaryTable { headings, rows, mut notes } = SummaryTable::new(analysis);
     notes.extend(table_notes(analysis));
     let headings: Vec<String> = headings.iter().map(|heading| heading.replace('\n', " ")).collect();
     let group = ColumnGroup { name: SummaryTable::LATENCY_HEADING, unit: "ms", span: SummaryTable::STATISTICS.len() };
@@ -75,7 +75,7 @@ fn topology(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
 fn values(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     let mut runs = Vec::new();
     let mut ordinary = None;
-    for row in page.inputs.summary {
+    for row in &analysis.rows {
         let rounds = analysis.rounds_at(row.quorum);
         let with_values = rounds.filter(|run| !run.values.rows.is_empty());
         // A table without a divergent value must not represent a W at which some round diverged.

@@ -6,7 +6,7 @@
 //! A topic words its result once, as its [`Finding`]. That sentence is the caption of its figure, its entry in `summary.json`
 //! and its variable in the templates, so they cannot disagree.
 
-use labctl_metrics::{ClientReads, ExperimentAnalysis, Need, RunAnalysis, SummaryRow};
+use labctl_metrics::{ClientReads, ExperimentAnalysis, Need, RunAnalysis};
 
 use super::scope::Scope;
 use crate::ReportError;
@@ -78,7 +78,6 @@ impl Chapter {
 /// The data available to a topic in addition to the [`ExperimentAnalysis`].
 #[derive(Clone, Copy)]
 pub(crate) struct Inputs<'a> {
-    pub(crate) summary: &'a [SummaryRow],
     /// One entry per run and read quorum. Empty if the workload has no reads.
     pub(crate) reads: &'a [&'a ClientReads],
     pub(crate) presentation: &'a Presentation,
