@@ -4,6 +4,7 @@ use std::fmt;
 
 use labctl_core::data::{ReadOutcome, RunData, WriteOutcome};
 use labctl_core::model::{Capabilities, LinkOrder};
+use labctl_text::truncated;
 
 /// A kind of evidence that a metric requires in addition to client responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -139,14 +140,7 @@ impl NothingWritten {
 
 /// Truncates and sanitizes external text for display in a terminal or a Markdown code span.
 fn sanitize(text: &str) -> String {
-    let mut chars = text.trim().chars();
-    let shown = chars.by_ref().take(MAX_REASON_CHARS).map(|c| match c {
-        '`' => '\'',
-        c if c.is_control() => ' ',
-        c => c,
-    });
-    let shown: String = shown.collect();
-    if chars.next().is_some() { format!("{shown}...") } else { shown }
+    truncated(&text.trim().replace('`', "'").replace(char::is_control, " "), MAX_REASON_CHARS)
 }
 
 #[cfg(test)]

@@ -48,8 +48,8 @@ mod fixture;
 mod tests;
 
 pub use analysis::{
-    AnalyzedRuns, Attribution, Causes, ComparedExperiment, ComparedRun, DivergentValues, ExperimentAnalysis,
-    FollowerOrder, LatencySummary, MatchCause, MeasuredFacts, Origin, Outlook, Sourced, SummaryRow, decline,
+    AnalyzedRuns, Attribution, Causes, ComparedExperiment, ComparedRun, ExperimentAnalysis, FollowerOrder,
+    LatencySummary, MatchCause, MeasuredFacts, Origin, Outlook, Sourced, SummaryRow, decline,
 };
 pub use arrivals::ArrivalFigures;
 pub use claims::{
@@ -57,9 +57,7 @@ pub use claims::{
     QuorumDivergence, QuorumOutcome, TailObstacle, TailShape, tail_narrows,
 };
 pub use client_reads::{ClientReads, UnmetGuarantee};
-pub use comparison::before::{
-    BeforeAfter, DivergenceChange, QuorumChange, Significance, ValueCounts, lab_sample, sample_of,
-};
+pub use comparison::before::{BeforeAfter, DivergenceChange, QuorumChange, Significance, lab_sample, sample_of};
 pub use comparison::conditions::{Concern, ConditionDifference, DifferingCondition};
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};
@@ -78,9 +76,9 @@ pub use evidence::{Need, NothingWritten, Withheld};
 pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, RecoveredFollower, Spread, faults_left_out};
 pub use figures::{CostPerAck, ExperimentFigures};
 pub use findings::{
-    ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, FailureCause, FitVerdict, FullQuorumVerdict,
-    LastWrites, LatencyCause, LatencyFit, LatencyTrend, LatencyVerdict, MissingEvidence, Spacing, ThroughputLimit,
-    Verdicts, WriteFailures,
+    ConsistencyVerdict, Convergence, ConvergenceState, DivergenceFit, DivergentValues, FailureCause, FitVerdict,
+    FullQuorumVerdict, LastWrites, LatencyCause, LatencyFit, LatencyTrend, LatencyVerdict, MissingEvidence, Spacing,
+    ThroughputLimit, Verdicts, WriteFailures,
 };
 pub use labctl_core::data::{Correlation, Exclusion, Usability};
 pub use latency::change::{Direction, LatencyChange};

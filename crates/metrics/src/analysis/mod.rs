@@ -34,7 +34,7 @@ pub use self::limits::MeasuredFacts;
 pub use self::match_cause::MatchCause;
 pub use self::ordering::FollowerOrder;
 pub use self::origin::Origin;
-pub use self::row::{DivergentValues, LatencySummary, SummaryRow};
+pub use self::row::{LatencySummary, SummaryRow};
 pub use self::sourced::Sourced;
 pub use self::verdicts::Outlook;
 use crate::{

@@ -4,7 +4,9 @@ use serde::Serialize;
 
 use super::match_cause::MatchCause;
 use super::sourced::Sourced;
-use crate::{Bounds, CauseCounts, Convergence, LostWrites, Mechanism, Spacing, WriteFailures, quantile_ranks};
+use crate::{
+    Bounds, CauseCounts, Convergence, DivergentValues, LostWrites, Mechanism, Spacing, WriteFailures, quantile_ranks,
+};
 
 /// The results of one write quorum over all rounds.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -80,15 +82,6 @@ pub struct LatencySummary {
     pub samples: usize,
     /// Whether a fault interrupted writes, so that only the writes acknowledged before the first fault are included.
     pub is_before_fault: bool,
-}
-
-/// Follower values that differ from the leader's after replication has finished.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct DivergentValues {
-    pub divergent: u64,
-    /// The number of follower-key pairs compared.
-    pub compared: u64,
 }
 
 impl LatencySummary {

@@ -6,10 +6,11 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::Rules;
 
 use super::loss::{lost_with_random_successor, lost_writes};
-use super::{DivergentValues, ExperimentAnalysis, LatencySummary, MatchCause, Sourced, SummaryRow};
+use super::{ExperimentAnalysis, LatencySummary, MatchCause, Sourced, SummaryRow};
 use crate::metric::without;
 use crate::{
-    Bounds, CauseCounts, Convergence, Need, PooledLatency, RunAnalysis, Spacing, WriteFailures, can_be_replaced,
+    Bounds, CauseCounts, Convergence, DivergentValues, Need, PooledLatency, RunAnalysis, Spacing, WriteFailures,
+    can_be_replaced,
 };
 
 /// Returns one row per W.

@@ -64,7 +64,9 @@ const MAX_LOAD_FACTOR: f64 = 1.5;
 
 /// Checks an experiment for every known defect. `evidence` must be sorted by quorum.
 pub fn diagnose(experiment: &Experiment, evidence: &[LeaderEvidence]) -> Vec<Diagnosis> {
-    let experiment = ExperimentEvidence::new(experiment, evidence);
+    let is_saturated = evidence.iter().any(|run| run.is_machine_saturated);
+    let compared = evidence.iter().filter_map(|run| compare(run, is_saturated)).collect();
+    let experiment = ExperimentEvidence { experiment, evidence, compared };
     // Waiting for no follower also implies fewer than W, so report only the more specific defect.
     let responds_early = waits_for_none(&experiment).or_else(|| below_prediction(&experiment));
     [waits_for_all(&experiment), responds_early, cancels_at_quorum(&experiment)].into_iter().flatten().collect()
@@ -86,15 +88,11 @@ struct Compared {
 struct ExperimentEvidence<'a> {
     experiment: &'a Experiment,
     evidence: &'a [LeaderEvidence],
-    /// The runs with W from 1 to N, sorted by W.
+    /// The runs with W from 1 to N that have a measured and a predicted latency, sorted by W.
     compared: Vec<Compared>,
 }
 
-impl<'a> ExperimentEvidence<'a> {
-    fn new(experiment: &'a Experiment, evidence: &'a [LeaderEvidence]) -> Self {
-        Self { experiment, evidence, compared: compared(evidence) }
-    }
-
+impl ExperimentEvidence<'_> {
     fn followers(&self) -> u32 {
         self.experiment.followers.get()
     }
@@ -108,12 +106,6 @@ impl<'a> ExperimentEvidence<'a> {
             Some(Prediction::new(self.experiment, quorum).ok()?.mean_ms())
         })
     }
-}
-
-/// The runs with W above 0 that have a measured and a predicted latency.
-fn compared(evidence: &[LeaderEvidence]) -> Vec<Compared> {
-    let is_saturated = evidence.iter().any(|run| run.is_machine_saturated);
-    evidence.iter().filter_map(|run| compare(run, is_saturated)).collect()
 }
 
 fn compare(run: &LeaderEvidence, is_saturated: bool) -> Option<Compared> {

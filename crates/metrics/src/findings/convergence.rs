@@ -91,6 +91,15 @@ pub struct Convergence {
     pub allows_race: bool,
 }
 
+/// Follower values that differ from the leader's after replication has finished.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct DivergentValues {
+    pub divergent: u64,
+    /// The number of follower-key pairs compared.
+    pub compared: u64,
+}
+
 impl Convergence {
     /// The finding for one run, without the trace's overwrites or a simulation.
     pub(crate) fn of_run(run: &RunData, at_last_ack: &Consistency, settled: &Consistency) -> Self {

@@ -19,7 +19,7 @@ mod tests;
 mod trend;
 mod verdicts;
 
-pub use convergence::{Convergence, ConvergenceState, MissingEvidence};
+pub use convergence::{Convergence, ConvergenceState, DivergentValues, MissingEvidence};
 pub use divergence_fit::{DivergenceFit, LastWrites};
 pub use failures::{FailureCause, WriteFailures};
 pub use latency_fit::{FitVerdict, LatencyCause, LatencyFit, ThroughputLimit};

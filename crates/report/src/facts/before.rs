@@ -1,7 +1,7 @@
 //! The variables of the section that compares the lab with an earlier one.
 
 use labctl_core::data::{Marks, TestOutcome};
-use labctl_metrics::{BeforeAfter, Significance, ValueCounts};
+use labctl_metrics::{BeforeAfter, DivergentValues, Significance};
 use labctl_text::{count, grouped, listed};
 use serde::Serialize;
 
@@ -129,7 +129,7 @@ fn without_markup(description: &str) -> String {
     description.replace(char::is_control, " ").replace('`', "'")
 }
 
-fn share(counts: ValueCounts) -> String {
+fn share(counts: DivergentValues) -> String {
     format!("{} of {}", grouped(counts.divergent), grouped(counts.compared))
 }
 

@@ -1,6 +1,6 @@
 //! The table and the figure that compare the lab with an earlier one.
 
-use labctl_metrics::{ExperimentAnalysis, Interval, QuorumChange, ValueCounts};
+use labctl_metrics::{DivergentValues, ExperimentAnalysis, Interval, QuorumChange};
 use labctl_text::grouped;
 
 use crate::charts::Hue;
@@ -41,7 +41,7 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     Ok(vec![figure, Block::Table(table)])
 }
 
-fn percentage(counts: ValueCounts) -> f64 {
+fn percentage(counts: DivergentValues) -> f64 {
     100.0 * counts.divergent as f64 / counts.compared as f64
 }
 
@@ -56,7 +56,7 @@ fn panel(title: &str, rows: &[QuorumChange], quantity: Quantity) -> Panel {
     Panel { title: title.to_owned(), series }
 }
 
-fn fraction(counts: ValueCounts) -> String {
+fn fraction(counts: DivergentValues) -> String {
     format!("{}/{}", grouped(counts.divergent), grouped(counts.compared))
 }
 

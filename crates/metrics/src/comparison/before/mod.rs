@@ -18,6 +18,7 @@ use labctl_core::model::{Micros, Quorum, SystemName, TimeSpan};
 use statrs::distribution::{ContinuousCDF as _, Normal};
 
 use super::data_sets::{Shift, mean_shift};
+use crate::DivergentValues;
 use crate::consistency::{RunConsistency, pairs};
 use crate::latency::distribution::cut_off_us;
 use crate::latency::usability::{failed_writes, usability};
@@ -57,22 +58,15 @@ pub struct QuorumChange {
     /// The failed writes before and after.
     pub failed_writes: [Option<u64>; 2],
     /// `None` unless every round has a count.
-    pub before: Option<ValueCounts>,
-    pub after: Option<ValueCounts>,
+    pub before: Option<DivergentValues>,
+    pub after: Option<DivergentValues>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct DivergenceChange {
-    pub before: ValueCounts,
-    pub after: ValueCounts,
+    pub before: DivergentValues,
+    pub after: DivergentValues,
     pub change: Significance,
-}
-
-/// Follower values that were compared with the leader's after replication had finished.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ValueCounts {
-    pub divergent: u64,
-    pub compared: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -151,8 +145,8 @@ impl BeforeAfter {
                 latency: latency_change(&mean, critical),
                 usability,
                 failed_writes: findings.map(|found| Some(found?.failed_writes)),
-                before: ValueCounts::of(&left.keys),
-                after: ValueCounts::of(&right.keys),
+                before: DivergentValues::of(&left.keys),
+                after: DivergentValues::of(&right.keys),
             });
             if !left.keys.is_empty() && !right.keys.is_empty() {
                 keys_before.extend(left.keys);
@@ -235,7 +229,7 @@ fn latency_change(mean: &Shift, critical: f64) -> Significance {
     }
 }
 
-impl ValueCounts {
+impl DivergentValues {
     fn of(groups: &[KeyGroup]) -> Option<Self> {
         let compared = groups.iter().map(|group| u64::from(group.keys) * u64::from(group.compared)).sum();
         let divergent = groups.iter().map(|group| u64::from(group.keys) * u64::from(group.divergent)).sum();
@@ -247,7 +241,7 @@ impl DivergenceChange {
     /// A permutation test of the share of divergent followers per key, in its normal approximation. The keys are the
     /// samples, because one race can affect every follower's value of a key.
     fn new(before: &[KeyGroup], after: &[KeyGroup], critical: f64) -> Option<Self> {
-        let counts = (ValueCounts::of(before)?, ValueCounts::of(after)?);
+        let counts = (DivergentValues::of(before)?, DivergentValues::of(after)?);
         let all = [before, after].concat();
         let mean = mean_of(&all, |share| share);
         let variance = mean_of(&all, |share| (share - mean).powi(2));

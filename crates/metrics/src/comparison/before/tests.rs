@@ -31,7 +31,7 @@ fn version_checks_change_only_the_divergence() {
     let divergence = found.divergence.unwrap();
     assert_eq!(
         (divergence.change, divergence.after),
-        (Significance::Fell, ValueCounts { divergent: 0, compared: 250 })
+        (Significance::Fell, DivergentValues { divergent: 0, compared: 250 })
     );
     assert_eq!(changes(&after, &before).divergence.unwrap().change, Significance::Rose);
     assert_eq!(latency_changes(&found), [Significance::WithinChance; 5]);

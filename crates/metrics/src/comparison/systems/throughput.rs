@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use jiff::Timestamp;
 use serde::Serialize;
 
+use crate::latency::usability::failed_writes;
 use crate::run::RunAnalysis;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::HostFacts;
@@ -49,42 +50,21 @@ pub struct Throughput {
     under_test: SystemUnderTest,
 }
 
-struct Round {
-    started: Option<Timestamp>,
-    rate_per_s: f64,
-    latency_ms: f64,
-    not_acknowledged: u64,
-    has_gaps: bool,
-}
-
-impl Round {
-    /// The run must have no faults, so that its median latency covers all acknowledged writes.
-    fn from_run(run: &RunAnalysis) -> Option<Self> {
-        Some(Self {
-            started: run.manifest.started.as_deref().and_then(|started| started.parse().ok()),
-            rate_per_s: run.load?.rate_per_s,
-            latency_ms: run.latency.median?.value_ms,
-            not_acknowledged: run.latency.failed + run.latency.unknown,
-            has_gaps: !run.manifest.gaps.is_empty(),
-        })
-    }
-}
-
 /// Groups the eligible runs into rounds by experiment, system and W. The result is sorted by descending concurrency,
 /// then by workload, W and experiment.
 pub(super) fn throughputs(runs: &[&RunAnalysis]) -> Vec<Throughput> {
-    let mut series: Vec<(&RunAnalysis, Vec<Round>)> = Vec::new();
+    let mut series: Vec<Vec<&RunAnalysis>> = Vec::new();
     for run in runs.iter().filter(|run| measures_throughput(run)) {
-        let Some(round) = Round::from_run(run) else { continue };
-        match series.iter_mut().find(|(first, _)| are_rounds(first, run)) {
-            Some((_, rounds)) => rounds.push(round),
-            None => series.push((run, vec![round])),
+        match series.iter_mut().find(|rounds| are_rounds(rounds[0], run)) {
+            Some(rounds) => rounds.push(run),
+            None => series.push(vec![run]),
         }
     }
-    series.iter_mut().for_each(|(_, rounds)| rounds.sort_by_key(|round| round.started));
-    let in_turn = (0..series.len()).map(|index| is_interleaved(&series, index));
-    let mut all: Vec<Throughput> =
-        series.iter().zip(in_turn).map(|((run, rounds), in_turn)| Throughput::from_run(run, rounds, in_turn)).collect();
+    series.iter_mut().for_each(|rounds| rounds.sort_by_key(|run| started(run)));
+    let mut all = Vec::new();
+    for (index, rounds) in series.iter().enumerate() {
+        all.push(Throughput::from_rounds(rounds, is_interleaved(&series, index)));
+    }
     all.sort_by_key(|result| (Reverse(result.concurrency), result.load(), result.quorum, result.experiment.clone()));
     all
 }
@@ -94,7 +74,13 @@ fn measures_throughput(run: &RunAnalysis) -> bool {
     let is_baseline =
         !config.network.has_delays(config.followers.get()) && config.faults.is_empty() && run.faults.is_none();
     // In virtual time a write without delays takes no time.
-    is_baseline && config.workload.writes.get() >= MIN_WRITES && !run.manifest.backend.is_virtual_time()
+    // Without faults, the median latency covers all acknowledged writes.
+    let has_results = run.load.is_some() && run.latency.median.is_some();
+    is_baseline && has_results && config.workload.writes.get() >= MIN_WRITES && !run.manifest.backend.is_virtual_time()
+}
+
+fn started(run: &RunAnalysis) -> Option<Timestamp> {
+    run.manifest.started.as_deref()?.parse().ok()
 }
 
 /// Whether two runs are rounds of one experiment, system and W.
@@ -113,7 +99,9 @@ fn load(run: &RunAnalysis) -> (u32, u32, u32) {
 }
 
 impl Throughput {
-    fn from_run(run: &RunAnalysis, rounds: &[Round], in_turn: Option<bool>) -> Self {
+    fn from_rounds(rounds: &[&RunAnalysis], in_turn: Option<bool>) -> Self {
+        let run = rounds[0];
+        let rates_per_s = rounds.iter().filter_map(|run| Some(run.load?.rate_per_s));
         let (manifest, (concurrency, keys, writes)) = (&run.manifest, load(run));
         Self {
             experiment: manifest.experiment.clone(),
@@ -124,11 +112,11 @@ impl Throughput {
             concurrency,
             keys,
             writes,
-            rounds_per_s: rounds.iter().map(|round| round.rate_per_s).collect(),
-            median_per_s: median(rounds.iter().map(|round| round.rate_per_s)),
-            latency_ms: median(rounds.iter().map(|round| round.latency_ms)),
-            not_acknowledged: rounds.iter().map(|round| round.not_acknowledged).sum(),
-            rounds_with_gaps: rounds.iter().map(|round| u32::from(round.has_gaps)).sum(),
+            rounds_per_s: rates_per_s.clone().collect(),
+            median_per_s: median(rates_per_s),
+            latency_ms: median(rounds.iter().filter_map(|run| run.summary.median_ms)),
+            not_acknowledged: failed_writes(rounds),
+            rounds_with_gaps: rounds.iter().filter(|run| !run.manifest.gaps.is_empty()).count() as u32,
             in_turn,
             under_test: SystemUnderTest::from_run(run),
         }
@@ -146,28 +134,25 @@ impl Throughput {
 }
 
 /// Whether each round of a series began after the earlier rounds of all others with the same workload and W.
-fn is_interleaved(series: &[(&RunAnalysis, Vec<Round>)], index: usize) -> Option<bool> {
-    let (own, rounds) = series.get(index)?;
+fn is_interleaved(series: &[Vec<&RunAnalysis>], index: usize) -> Option<bool> {
+    let rounds = series.get(index)?;
+    let own = rounds[0];
     let is_comparable = |run: &RunAnalysis| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;
-    let others = series.iter().enumerate().filter(|(second, (run, _))| *second != index && is_comparable(run));
+    let others = series.iter().enumerate().filter(|(other, theirs)| *other != index && is_comparable(theirs[0]));
     let mut others = others.peekable();
     others.peek().filter(|_| rounds.len() > 1)?;
     let mut is_interleaved = true;
-    for (earlier, later) in others.flat_map(|(_, (_, theirs))| theirs.iter().zip(rounds.iter().skip(1))) {
-        is_interleaved &= earlier.started? < later.started?;
+    for (earlier, later) in others.flat_map(|(_, theirs)| theirs.iter().zip(rounds.iter().skip(1))) {
+        is_interleaved &= started(earlier)? < started(later)?;
     }
     Some(is_interleaved)
 }
 
-/// The median, or 0 if there are no values.
+/// There must be at least one value.
 fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut sorted: Vec<f64> = values.collect();
     sorted.sort_by(f64::total_cmp);
-    let middle = |index: usize| sorted.get(index).copied().unwrap_or_default();
-    match sorted.len() {
-        0 => 0.0,
-        n => f64::midpoint(middle((n - 1) / 2), middle(n / 2)),
-    }
+    f64::midpoint(sorted[(sorted.len() - 1) / 2], sorted[sorted.len() / 2])
 }
 
 /// A system's version, backend and host. Metrics from different runs can be combined only if all of these match.
