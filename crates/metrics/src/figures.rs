@@ -8,8 +8,6 @@ use crate::comparison::paired::{Pairable, Paired, paired, same_writes};
 use crate::run::RunAnalysis;
 use crate::statistics::descriptive::Interval;
 use labctl_core::config::{Experiment, ExperimentName};
-#[cfg(test)]
-use labctl_core::data::RunData;
 use labctl_core::model::{SystemFacts, SystemName};
 
 /// The runs of one experiment, by quorum.
@@ -103,26 +101,6 @@ fn take_pairable(first: &mut RunAnalysis, later: &mut [RunAnalysis]) -> Option<P
 }
 
 impl ExperimentFigures {
-    /// Analyzes runs given in any order, with the usual number of simulations. Returns `None` if
-    /// there are no runs.
-    #[cfg(test)]
-    pub(crate) fn of<'a>(runs: impl IntoIterator<Item = &'a RunData>) -> Option<Self> {
-        Self::with_trials(runs, crate::Expected::affordable_trials)
-    }
-
-    /// Like [`Self::of`], but `trials` chooses the number of simulation trials.
-    #[cfg(test)]
-    pub(crate) fn with_trials<'a>(
-        runs: impl IntoIterator<Item = &'a RunData>,
-        trials: impl Fn(&Experiment) -> Option<u32>,
-    ) -> Option<Self> {
-        Self::from_runs(
-            runs.into_iter()
-                .map(|run| RunAnalysis::of(run, crate::Depth::Totals, trials(&run.manifest.config)))
-                .collect(),
-        )
-    }
-
     /// Combines the analyzed runs of one round.
     pub fn from_runs(runs: Vec<RunAnalysis>) -> Option<Self> {
         Self::from_rounds(runs, &mut [])
@@ -158,11 +136,6 @@ impl ExperimentFigures {
         self.runs.array_windows().filter_map(|[lower, higher]| self.pair(lower.quorum, higher.quorum))
     }
 
-    /// The run at quorum W.
-    pub fn at(&self, quorum: u32) -> Option<&RunAnalysis> {
-        self.runs.iter().find(|run| run.quorum == quorum)
-    }
-
     /// The name of the measured system.
     pub fn system_name(&self) -> &str {
         self.system.as_ref().map_or(SystemName::LABNODE, |system| &system.name)
@@ -176,6 +149,8 @@ impl ExperimentFigures {
 
 #[cfg(test)]
 mod tests {
+    use labctl_core::data::RunData;
+
     use super::*;
     use crate::fixture::RunBuilder;
 

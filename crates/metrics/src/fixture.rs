@@ -13,6 +13,8 @@ use labctl_core::data::{
 };
 use labctl_core::model::{Micros, NodeId, ReplicationOrder, TimeSpan, Version, WriteId, as_uniform_ms, uniform_ms};
 
+use crate::{ExperimentFigures, RunAnalysis};
+
 pub(crate) use labctl_core::data::without_trace;
 
 /// The specification of one write.
@@ -293,4 +295,29 @@ fn dump(node: NodeId, applied: impl Iterator<Item = (String, String, Version)>) 
         dump.versions.insert(key.into(), version.get());
     }
     dump
+}
+
+impl ExperimentFigures {
+    /// Analyzes runs given in any order, with the usual number of simulations. Returns `None` if
+    /// there are no runs.
+    pub(crate) fn of<'a>(runs: impl IntoIterator<Item = &'a RunData>) -> Option<Self> {
+        Self::with_trials(runs, crate::Expected::affordable_trials)
+    }
+
+    /// Like [`Self::of`], but `trials` chooses the number of simulation trials.
+    pub(crate) fn with_trials<'a>(
+        runs: impl IntoIterator<Item = &'a RunData>,
+        trials: impl Fn(&Experiment) -> Option<u32>,
+    ) -> Option<Self> {
+        Self::from_runs(
+            runs.into_iter()
+                .map(|run| RunAnalysis::of(run, crate::Depth::Totals, trials(&run.manifest.config)))
+                .collect(),
+        )
+    }
+
+    /// The run at quorum W.
+    pub(crate) fn at(&self, quorum: u32) -> Option<&RunAnalysis> {
+        self.runs.iter().find(|run| run.quorum == quorum)
+    }
 }

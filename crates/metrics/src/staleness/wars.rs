@@ -170,13 +170,6 @@ impl Wars {
     }
 }
 
-#[cfg(test)]
-impl Trials {
-    pub(super) fn find(&self, kind: Kind) -> Option<&ReadTrials> {
-        self.reads.iter().find(|trials| trials.kind == kind)
-    }
-}
-
 impl ReadTrials {
     pub(super) fn latencies(&self) -> Sample {
         self.latencies_us.iter().copied().collect()

@@ -43,15 +43,6 @@ impl<T> Known<T> {
             Self::Withheld { .. } => None,
         }
     }
-
-    /// The reason that the value is unavailable.
-    #[cfg(test)]
-    pub(crate) fn withheld(&self) -> Option<&str> {
-        match self {
-            Self::Value(_) => None,
-            Self::Withheld { withheld } => Some(withheld),
-        }
-    }
 }
 
 /// The metrics of one run in a comparison of systems.

@@ -234,3 +234,13 @@ fn throughput_requires_real_time_no_delays_and_enough_writes() {
         assert_eq!(throughputs(&[&run]), [], "change {i}");
     }
 }
+
+impl<T> Known<T> {
+    /// The reason that the value is unavailable.
+    fn withheld(&self) -> Option<&str> {
+        match self {
+            Self::Value(_) => None,
+            Self::Withheld { withheld } => Some(withheld),
+        }
+    }
+}

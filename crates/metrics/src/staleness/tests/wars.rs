@@ -1,5 +1,5 @@
 use super::*;
-use crate::staleness::wars::{Trials, Wars};
+use crate::staleness::wars::{Kind, ReadTrials, Trials, Wars};
 use labctl_core::model::LinkDelays;
 
 /// A limit that no delay reaches.
@@ -139,4 +139,10 @@ fn a_timed_out_write_is_never_visible() {
     assert_eq!(trials.find((Reader::Random, 5)).unwrap().seen(TimeSpan::ZERO).unwrap().value, 1.0);
     let refused = Wars { quorum: 5, ..late };
     assert!(simulate(&refused, &[1], 2_000).writes.len() < 1_000);
+}
+
+impl Trials {
+    pub(super) fn find(&self, kind: Kind) -> Option<&ReadTrials> {
+        self.reads.iter().find(|trials| trials.kind == kind)
+    }
 }
