@@ -124,11 +124,7 @@ impl Assessment<'_> {
         current["findings"] = json!(self.findings());
         current["verified"] = json!(self.verified());
         current["unverified"] = json!(self.unverified());
-        current["verdict"] = json!(self.current.verdict().map(|verdict| match verdict {
-            LimitVerdict::Passes => "passes",
-            LimitVerdict::Fails(_) => "fails",
-            LimitVerdict::NotJudged(_) => "not judged",
-        }));
+        current["verdict"] = json!(self.current.verdict().map(|verdict| verdict.name()));
         let mut json = self.advice.to_json();
         json["sentence"] = json!(self.recommendation());
         json["action"] = json!(self.advice.quorum.map(|_| if self.current.passes() { "keep" } else { "change" }));

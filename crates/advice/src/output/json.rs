@@ -54,9 +54,10 @@ fn latency(latency: &WriteLatency) -> Value {
 
 fn limit(JudgedLimit { limit, verdict }: &JudgedLimit) -> Value {
     match verdict {
-        LimitVerdict::Passes => json!({ "limit": limit, "verdict": "passes" }),
-        LimitVerdict::Fails(why) => json!({ "limit": limit, "verdict": "fails", "why": why }),
-        LimitVerdict::NotJudged(why) => json!({ "limit": limit, "verdict": "not judged", "why": why }),
+        LimitVerdict::Passes => json!({ "limit": limit, "verdict": verdict.name() }),
+        LimitVerdict::Fails(why) | LimitVerdict::NotJudged(why) => {
+            json!({ "limit": limit, "verdict": verdict.name(), "why": why })
+        }
     }
 }
 

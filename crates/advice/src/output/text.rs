@@ -1,6 +1,7 @@
 //! The advice as terminal text.
 
 use labctl_metrics::{LimitVerdict, QuorumChoice};
+use labctl_report::group_quorums;
 use labctl_text::listed;
 
 use crate::evaluate::QuorumRow;
@@ -74,16 +75,8 @@ impl Advice {
 
     /// Why each W fails or is uncertain. Quorums with the same reason share a sentence.
     pub fn explanations(&self) -> Vec<String> {
-        let mut groups: Vec<((String, &str), Vec<u32>)> = Vec::new();
-        for row in &self.rows {
-            for finding in findings(row) {
-                match groups.iter_mut().find(|(other, _)| *other == finding) {
-                    Some((_, quorums)) => quorums.push(row.quorum),
-                    None => groups.push((finding, vec![row.quorum])),
-                }
-            }
-        }
-        let mut lines: Vec<String> = groups
+        let all = self.rows.iter().flat_map(|row| findings(row).into_iter().map(|finding| (row.quorum, finding)));
+        let mut lines: Vec<String> = group_quorums(all)
             .into_iter()
             .map(|((subject, reason), quorums)| format!("{subject} at W={}: {reason}.", listed(quorums)))
             .collect();

@@ -11,6 +11,15 @@ pub enum LimitVerdict {
 }
 
 impl LimitVerdict {
+    /// The verdict as JSON and CSV files spell it.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::Passes => "passes",
+            Self::Fails(_) => "fails",
+            Self::NotJudged(_) => "not judged",
+        }
+    }
+
     pub(super) fn unacknowledged(fraction: f64) -> Self {
         Self::Fails(format!("{:.0}% of writes were not acknowledged", fraction * 100.0))
     }

@@ -9,11 +9,7 @@ use crate::prose::several_runs::group_quorums;
 pub(crate) fn verdict_at(limits: &JudgedQuorums, quorum: u32) -> Option<&'static str> {
     limits.choice()?;
     let (_, results) = limits.rows.iter().find(|(w, _)| *w == quorum)?;
-    Some(match decisive(results).map(|limit| &limit.verdict) {
-        Some(LimitVerdict::Fails(_)) => "fails",
-        Some(LimitVerdict::NotJudged(_)) => "not judged",
-        Some(LimitVerdict::Passes) | None => "passes",
-    })
+    Some(decisive(results).map_or("passes", |limit| limit.verdict.name()))
 }
 
 /// Explains each failed or inconclusive limit. Quorums with the same explanation share a sentence.
@@ -36,18 +32,12 @@ pub(crate) fn limits_notes(limits: &JudgedQuorums) -> Vec<String> {
 pub(crate) fn limits_sentence(limits: &JudgedQuorums) -> Option<String> {
     Some(match limits.choice()? {
         QuorumChoice::Passing { least, .. } => {
-            let quorums = limits.rows.iter().map(|(quorum, _)| *quorum);
-            let passing = listed(quorums.filter(|quorum| meets_limits(limits, *quorum)));
+            let passing = listed(limits.rows.iter().filter(|(_, results)| decisive(results).is_none()).map(|(w, _)| w));
             format!("Recommended: W = {least}. Your limits are met at W = {passing}.")
         }
         QuorumChoice::NotJudged => "No W is known to meet your limits.".to_owned(),
         QuorumChoice::AllFail => "No W meets your limits.".to_owned(),
     })
-}
-
-fn meets_limits(limits: &JudgedQuorums, quorum: u32) -> bool {
-    let mut results = limits.rows.iter().filter(|(w, _)| *w == quorum).flat_map(|(_, results)| results);
-    results.all(|result| matches!(result.verdict, LimitVerdict::Passes))
 }
 
 #[cfg(test)]
