@@ -222,16 +222,18 @@ impl Table {
     }
 
     /// Removes the columns that have no value in any row.
-    fn drop_empty_columns(&mut self) {
-        let kept: Vec<bool> = (0..self.columns.len()).map(|column| self.has_value_in(column)).collect();
-        keep(&mut self.columns, &kept);
-        for row in &mut self.rows {
-            keep(row, &kept);
+    pub(crate) fn drop_empty_columns(&mut self) {
+        if self.rows.is_empty() {
+            return;
         }
-    }
-
-    fn has_value_in(&self, column: usize) -> bool {
-        self.rows.iter().any(|row| row.get(column).is_some_and(|cell| cell != NONE))
+        for column in (0..self.columns.len()).rev() {
+            if self.rows.iter().all(|row| row[column] == NONE) {
+                self.columns.remove(column);
+                for row in &mut self.rows {
+                    row.remove(column);
+                }
+            }
+        }
     }
 }
 
@@ -275,19 +277,6 @@ impl Block {
     pub(crate) const fn is_picture(&self) -> bool {
         matches!(self, Self::Figure(_) | Self::Maps(_))
     }
-
-    /// Removes the empty columns of this block's table, if it has one.
-    pub(crate) fn drop_empty_columns(&mut self) {
-        if let Self::Table(table) = self {
-            table.drop_empty_columns();
-        }
-    }
-}
-
-/// Retains the values whose flag in `kept` is true.
-fn keep<T>(values: &mut Vec<T>, kept: &[bool]) {
-    let mut kept = kept.iter();
-    values.retain(|_| kept.next().copied().unwrap_or(true));
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use labctl_history::{Guarantee, GuaranteeResult};
 use labctl_metrics::ClientReads;
 use labctl_text::grouped;
 
+use crate::layout::document::{Table, TableBuilder};
 use crate::layout::number::{maybe, ms};
 
 const LEGEND: &str = "Counts are violating reads / reads that could have shown a violation.\n\
@@ -13,20 +14,10 @@ const LEGEND: &str = "Counts are violating reads / reads that could have shown a
 pub(crate) const GUARANTEE_HEADINGS: [&str; 4] =
     ["Linearizable", "Stale reads", "Missed own writes", "Non-monotonic reads"];
 
-/// Builds a header and rows that start with W, R and, if there are several, the round.
-pub(crate) fn read_table(
-    all: &[&ClientReads],
-    headings: &[&str],
-    cells: impl Fn(&ClientReads) -> Vec<String>,
-) -> (Vec<String>, Vec<Vec<String>>) {
-    let labels = if all.iter().any(|reads| reads.round > 1) { 3 } else { 2 };
-    let header = ["W", "R", "Round"][..labels].iter().chain(headings).map(ToString::to_string).collect();
-    let mut rows = Vec::new();
-    for reads in all {
-        let numbers = [reads.quorum, reads.read_quorum, reads.round];
-        rows.push(numbers[..labels].iter().map(u32::to_string).chain(cells(reads)).collect());
-    }
-    (header, rows)
+/// Starts a table with one row per run and read quorum. It has a column for the round only if there are several.
+pub(crate) fn read_table<'a>(caption: &str, all: &[&'a ClientReads]) -> TableBuilder<&'a ClientReads> {
+    let table = Table::of(caption, all.iter().copied()).number("W", |it| it.quorum).number("R", |it| it.read_quorum);
+    if all.iter().any(|reads| reads.round > 1) { table.number("Round", |reads| reads.round) } else { table }
 }
 
 pub(crate) fn observation(result: &GuaranteeResult) -> String {
@@ -43,8 +34,15 @@ pub(crate) fn terminal_reads(all: &[&ClientReads]) -> String {
     if all.is_empty() {
         return String::new();
     }
-    let (header, rows) = read_table(all, &[&["median", "p99"][..], &GUARANTEE_HEADINGS].concat(), terminal_cells);
-    let table: Vec<_> = [header].into_iter().chain(rows).collect();
+    let mut table = read_table("", all)
+        .number("median", |reads| maybe(reads.median_ms, ms))
+        .number("p99", |reads| maybe(reads.p99_ms, ms));
+    for (heading, guarantee) in GUARANTEE_HEADINGS.into_iter().zip(Guarantee::ALL) {
+        table = table.number(heading, |reads| terminal_cell(reads, guarantee));
+    }
+    let Table { columns, rows, .. } = table.build();
+    let header = columns.into_iter().map(|column| column.name).collect();
+    let table: Vec<Vec<String>> = [header].into_iter().chain(rows).collect();
     let mut lines = vec![String::new(); table.len()];
     for column in 0..table[0].len() {
         let gap = if column == 0 { 1 } else { 3 };
@@ -57,11 +55,6 @@ pub(crate) fn terminal_reads(all: &[&ClientReads]) -> String {
     format!("Read latency (ms) and violations of each guarantee:\n\n{}\n\n{LEGEND}", grid.join("\n"))
 }
 
-fn terminal_cells(reads: &ClientReads) -> Vec<String> {
-    let mut cells = vec![maybe(reads.median_ms, ms), maybe(reads.p99_ms, ms)];
-    for result in &reads.observed {
-        let mark = if reads.is_documented(result.guarantee) { " *" } else { "  " };
-        cells.push(observation(result) + mark);
-    }
-    cells
+fn terminal_cell(reads: &ClientReads, guarantee: Guarantee) -> String {
+    observation(reads.result(guarantee)) + if reads.is_documented(guarantee) { " *" } else { "  " }
 }

@@ -8,7 +8,7 @@ use labctl_text::grouped;
 
 use crate::charts::heat_map::{Cell, HeatMap};
 use crate::charts::{Hue, intervals};
-use crate::layout::document::{Block, Table};
+use crate::layout::document::Block;
 use crate::layout::number::{maybe, ms, share};
 use crate::summary::{GUARANTEE_HEADINGS, observation, read_table};
 use crate::topics::topic::{Blocks, Chapter, Page, Topic};
@@ -24,33 +24,26 @@ pub(super) const COUNTEREXAMPLE: Topic = Topic {
     ..Topic::new("counterexample", "Counterexample", Chapter::Reads, counterexample)
 };
 
-fn table(caption: &str, (header, rows): (Vec<String>, Vec<Vec<String>>)) -> Vec<Block> {
-    vec![Block::Table(Table::new(caption).numbers(&header).rows(rows))]
-}
-
 fn guarantees(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let headings = [&["Reads"][..], &GUARANTEE_HEADINGS].concat();
-    Ok(table("Observed violations of each guarantee.", read_table(page.inputs.reads, &headings, guarantee_cells)))
-}
-
-fn guarantee_cells(reads: &ClientReads) -> Vec<String> {
-    let mut cells = vec![grouped(reads.reads as u64)];
-    for result in &reads.observed {
-        let note = if reads.is_documented(result.guarantee) { " (documented)" } else { "" };
-        cells.push(observation(result) + note);
+    let mut table = read_table("Observed violations of each guarantee.", page.inputs.reads)
+        .number("Reads", |reads| grouped(reads.reads as u64));
+    for (heading, guarantee) in GUARANTEE_HEADINGS.into_iter().zip(Guarantee::ALL) {
+        table = table.number(heading, |reads| {
+            let note = if reads.is_documented(guarantee) { " (documented)" } else { "" };
+            observation(reads.result(guarantee)) + note
+        });
     }
-    cells
+    Ok(vec![Block::Table(table.build())])
 }
 
 fn latency(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
-    let headings = ["Mean (ms)", "Median (ms)", "p99 (ms)", "Failed reads", "Behind by version"];
-    Ok(table("Latency of successful reads.", read_table(page.inputs.reads, &headings, latency_cells)))
-}
-
-fn latency_cells(reads: &ClientReads) -> Vec<String> {
-    let latencies = [reads.mean_ms, reads.median_ms, reads.p99_ms].map(|value| maybe(value, ms));
-    let counts = [Some(reads.failed), reads.behind_by_version].map(|count| maybe(count, |n| grouped(n as u64)));
-    latencies.into_iter().chain(counts).collect()
+    let table = read_table("Latency of successful reads.", page.inputs.reads)
+        .number("Mean (ms)", |reads| maybe(reads.mean_ms, ms))
+        .number("Median (ms)", |reads| maybe(reads.median_ms, ms))
+        .number("p99 (ms)", |reads| maybe(reads.p99_ms, ms))
+        .number("Failed reads", |reads| grouped(reads.failed as u64))
+        .number("Behind by version", |reads| maybe(reads.behind_by_version, |count| grouped(count as u64)));
+    Ok(vec![Block::Table(table.build())])
 }
 
 fn heat_map(_: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {

@@ -8,7 +8,7 @@ use labctl_metrics::{Bounds, Interval, RunAnalysis};
 use labctl_text::{capitalized, grouped, listed};
 
 use crate::layout::document::Table;
-use crate::layout::number::{NONE, bounds, fixed, interval, maybe, ms, share, short_ms};
+use crate::layout::number::{bounds, fixed, interval, maybe, ms, share, short_ms};
 use crate::prose::several_runs::group_quorums;
 
 /// The maximum number of columns for the breakdown of one metric.
@@ -44,17 +44,16 @@ pub(super) fn metric_table(caption: &str, runs: &[RunAnalysis], metrics: &[Metri
         }
         columns.extend(parts.into_iter().take(MAX_PARTS));
     }
-    let mut table = Table::new(caption + &notes(runs, &columns)).numbers(&["W"]);
-    table = table.rows(runs.iter().map(|run| vec![run.quorum.to_string()]));
-    let sizes = columns.first().map_or(&[][..], |first| &first.values);
-    table = with_column(table, "n", sizes.iter().map(|value| maybe(value.samples, grouped)).collect());
+    let mut table = Table::of(caption + &notes(runs, &columns), 0..runs.len()).number("W", |row| runs[row].quorum);
+    let sizes: Vec<Option<u64>> = (0..runs.len()).map(|row| columns.first()?.values[row].samples).collect();
+    table = table.number("n", |row| maybe(sizes[row], grouped));
     for column in &columns {
-        let measured =
-            column.values.iter().zip(sizes).map(|(value, first)| column.measured(value, first.samples, intervals));
-        table = with_column(table, &column.heading(), measured.collect());
-        let predicted = column.values.iter().map(|value| column.predicted(value));
-        table = with_column(table, &format!("{}, predicted", column.name()), predicted.collect());
+        table = table
+            .number(&column.heading(), |row| column.measured(&column.values[row], sizes[row], intervals))
+            .number(&format!("{}, predicted", column.name()), |row| column.predicted(&column.values[row]));
     }
+    let mut table = table.build();
+    table.drop_empty_columns();
     table
 }
 
@@ -70,17 +69,6 @@ fn columns_of<'a>(metric: &'a Metric, runs: &[RunAnalysis]) -> Vec<MetricColumn<
         }
     }
     columns
-}
-
-/// Adds a column unless it is empty.
-fn with_column(mut table: Table, heading: &str, cells: Vec<String>) -> Table {
-    if cells.iter().all(|cell| cell == NONE) {
-        return table;
-    }
-    for (row, cell) in table.rows.iter_mut().zip(cells) {
-        row.push(cell);
-    }
-    table.numbers(&[heading])
 }
 
 /// Explains the ranges beside predictions, and the missing values.

@@ -159,7 +159,11 @@ impl Topic {
         blocks.retain(|block| !matches!(block, Block::Table(table) if table.rows.is_empty()));
         // The summary table keeps its empty columns, because its notes explain the missing values.
         if self.chapter != Chapter::Overview && analysis.runs.iter().any(|run| !run.withheld.is_empty()) {
-            blocks.iter_mut().for_each(Block::drop_empty_columns);
+            for block in &mut blocks {
+                if let Block::Table(table) = block {
+                    table.drop_empty_columns();
+                }
+            }
         }
         Ok(blocks)
     }
