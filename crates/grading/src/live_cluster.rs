@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use async_trait::async_trait;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use labctl_clusters::{Backend, ClusterError};
@@ -177,35 +178,36 @@ struct KillRecorder<'a> {
     killed: &'a Mutex<BTreeSet<NodeId>>,
 }
 
+#[async_trait]
 impl NodeControl for KillRecorder<'_> {
-    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
+    async fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), String> {
         if act == NodeAction::Kill {
             ignore_poison(self.killed.lock()).insert(node);
         } else if act == NodeAction::Start {
             ignore_poison(self.killed.lock()).remove(&node);
         }
-        self.injector.apply(node, act)
+        self.injector.apply(node, act).await
     }
 
-    fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
-        self.injector.apply_all(nodes, act)
+    async fn apply_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), String> {
+        self.injector.apply_all(nodes, act).await
     }
 
-    fn has_leader_exited(&self, may_wait: bool) -> BoxFuture<'_, bool> {
+    async fn has_leader_exited(&self, may_wait: bool) -> bool {
         let FaultInjector { cluster, cancel, .. } = self.injector;
-        Box::pin(async move {
-            let crash = if may_wait {
-                await_exit(cluster, Some(NodeId::Leader), cancel).await
-            } else {
-                check_nodes(cluster, cancel).await
-            };
-            matches!(crash, Some(ClusterError::Node { node, .. }) if node == NodeId::Leader.to_string())
-        })
+
+        let crash = if may_wait {
+            await_exit(cluster, Some(NodeId::Leader), cancel).await
+        } else {
+            check_nodes(cluster, cancel).await
+        };
+        matches!(crash, Some(ClusterError::Node { node, .. }) if node == NodeId::Leader.to_string())
     }
 }
 
+#[async_trait]
 impl NodeControl for FaultInjector {
-    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
+    async fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), String> {
         let event = match act {
             NodeAction::Kill => FaultEvent::Kill,
             NodeAction::Freeze => FaultEvent::Pause,
@@ -213,10 +215,10 @@ impl NodeControl for FaultInjector {
             _ => FaultEvent::Restart,
         };
         let action = FaultAction { node, event, detail: None, acts: vec![act] };
-        async move { self.inject(&action).await.map_err(|error| error.to_string()) }.boxed()
+        self.inject(&action).await.map_err(|error| error.to_string())
     }
 
-    fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
-        async move { self.inject_all(nodes, act).await.map_err(|error| error.to_string()) }.boxed()
+    async fn apply_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), String> {
+        self.inject_all(nodes, act).await.map_err(|error| error.to_string())
     }
 }

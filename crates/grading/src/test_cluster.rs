@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
 use labctl_run::machine::CpuTicks;
@@ -45,23 +45,22 @@ pub(crate) enum End {
 }
 
 /// Injects faults into nodes and undoes them.
+#[async_trait]
 pub trait NodeControl: Sync {
     /// Applies `act` to a node. A resumed or restarted node responds by the time this returns.
-    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>>;
+    async fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), String>;
 
     /// Pauses or resumes several nodes.
-    fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
-        Box::pin(async move {
-            for node in nodes {
-                self.apply(*node, act).await?;
-            }
-            Ok(())
-        })
+    async fn apply_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), String> {
+        for node in nodes {
+            self.apply(*node, act).await?;
+        }
+        Ok(())
     }
 
     /// Whether the leader has exited by itself. Noticing an exit can take a second, for which `may_wait` allows.
-    fn has_leader_exited(&self, _may_wait: bool) -> BoxFuture<'_, bool> {
-        Box::pin(async { false })
+    async fn has_leader_exited(&self, _may_wait: bool) -> bool {
+        false
     }
 }
 

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
 
@@ -15,9 +16,6 @@ use labctl_core::model::{
     WriteOutcome,
 };
 use labctl_text::without_controls;
-
-/// The pending result of a request to a node.
-pub(super) type SessionFuture<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 
 /// A client for the nodes of one cluster. Requests to different nodes may run concurrently.
 ///
@@ -32,18 +30,19 @@ pub(super) type SessionFuture<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 /// | Traces | `trace`, `take_trace`, `compare_clock` |
 /// | Failover | `position`, `promote`, `leads`, `write_to`, `leader_changes` |
 /// | Probing and diagnosis | `write_at`, `explain`, `failure`, `version`, `notes` |
+#[async_trait]
 pub trait Session: Send + Sync {
     /// Sends one write to the leader and waits for the response or the session's timeout.
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer>;
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer;
 
     /// Sends one write to `node`, like a client that mistakes it for the leader. Returns `None` if the session can only
     /// address writes to the leader.
-    fn write_at<'a>(&'a self, _node: NodeId, _write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
-        async { None }.boxed()
+    async fn write_at(&self, _node: NodeId, _write: &PlannedWrite) -> Option<WriteAnswer> {
+        None
     }
 
     /// Reads a key from one node's local state. Returns `None` if the key is absent.
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>>;
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError>;
 
     /// Opens one client for a workload that includes reads. `None` if [`Self::write`] and [`Self::read`] are
     /// sufficient.
@@ -62,47 +61,47 @@ pub trait Session: Send + Sync {
     }
 
     /// Reads several keys from one node's local state. Results are in the order of `keys`, with `None` for absent keys.
-    fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
-        try_join_all(keys.iter().map(|key| self.read(node, key))).boxed()
+    async fn read_many(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
+        try_join_all(keys.iter().map(|key| self.read(node, key))).await
     }
 
     /// Returns all keys and values stored on one node.
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump>;
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError>;
 
     /// Succeeds if the node accepts requests.
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()>;
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError>;
 
     /// Succeeds if a node that is ready has also joined replication.
-    fn joined(&self, _node: NodeId) -> SessionFuture<'_, ()> {
-        async { Ok(()) }.boxed()
+    async fn joined(&self, _node: NodeId) -> Result<(), SessionError> {
+        Ok(())
     }
 
     /// Prepares the cluster for a run, for example by clearing old data or setting the quorum. Called after all nodes
     /// have joined and before the first write.
-    fn prepare(&self) -> SessionFuture<'_, ()> {
-        async { Ok(()) }.boxed()
+    async fn prepare(&self) -> Result<(), SessionError> {
+        Ok(())
     }
 
     /// Opens connections to the leader in advance, so that write latency excludes connection setup. The default sends
     /// `connections` concurrent readiness checks.
-    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        try_join_all((0..connections).map(|_| self.ready(NodeId::Leader))).map_ok(drop).boxed()
+    async fn warm_up(&self, connections: usize) -> Result<(), SessionError> {
+        try_join_all((0..connections).map(|_| self.ready(NodeId::Leader))).await.map(drop)
     }
 
     /// Fetches the completed records of a node's trace, so that a long run does not overflow the node's buffer.
     /// [`trace`](Self::trace) later returns them together with the remaining records.
-    fn take_trace(&self, _node: NodeId) -> SessionFuture<'_, ()> {
-        async { Ok(()) }.boxed()
+    async fn take_trace(&self, _node: NodeId) -> Result<(), SessionError> {
+        Ok(())
     }
 
     /// Measures the clock offset of a node on another machine, if its trace uses that machine's clock.
-    fn compare_clock(&self, _node: NodeId) -> SessionFuture<'_, ()> {
-        async { Ok(()) }.boxed()
+    async fn compare_clock(&self, _node: NodeId) -> Result<(), SessionError> {
+        Ok(())
     }
 
     /// Reapplies runtime settings to a node that has restarted and is ready.
-    fn restarted(&self, _node: NodeId) -> SessionFuture<'_, ()> {
-        async { Ok(()) }.boxed()
+    async fn restarted(&self, _node: NodeId) -> Result<(), SessionError> {
+        Ok(())
     }
 
     /// Whether the system supports [`Self::read`].
@@ -138,8 +137,8 @@ pub trait Session: Send + Sync {
     }
 
     /// Sends one request and returns its details for `labctl probe`. `None` if the system does not support this.
-    fn explain<'a>(&'a self, _step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
-        async { None }.boxed()
+    async fn explain(&self, _step: ProbeStep<'_>) -> Option<Explained> {
+        None
     }
 
     /// The fatal error that ended the session, if any. Nothing can be measured after such an error.
@@ -153,7 +152,7 @@ pub trait Session: Send + Sync {
     }
 
     /// Reports replication that has not yet reached the followers.
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies>;
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError>;
 
     /// How long newly started nodes may take to become ready.
     fn ready_limit(&self) -> Duration {
@@ -165,40 +164,38 @@ pub trait Session: Send + Sync {
 
     /// Returns one node's trace of the run that began at `start_us` on the session's clock, or `None` if the system
     /// records no trace.
-    fn trace(&self, _node: NodeId, _start_us: Micros) -> SessionFuture<'_, Option<Trace>> {
-        async { Ok(None) }.boxed()
+    async fn trace(&self, _node: NodeId, _start_us: Micros) -> Result<Option<Trace>, SessionError> {
+        Ok(None)
     }
 
     /// A follower's replication position after the leader has failed; higher is more up to date. The default is the
     /// highest version that the follower stores.
-    fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
-        let newest = async move { Ok(self.dump(node).await?.versions.into_values().max().unwrap_or(0).into()) };
-        newest.boxed()
+    async fn position(&self, node: NodeId) -> Result<LogPosition, SessionError> {
+        Ok(self.dump(node).await?.versions.into_values().max().unwrap_or(0).into())
     }
 
     /// Promotes a follower to leader. Supported only by systems whose failover labctl performs.
-    fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        async move { Err(SessionError::new(node, "promote", "this system does not support promoting a follower")) }
-            .boxed()
+    async fn promote(&self, node: NodeId) -> Result<(), SessionError> {
+        Err(SessionError::new(node, "promote", "this system does not support promoting a follower"))
     }
 
     /// Whether a node reports itself as the leader. Supported only by systems with leader election.
-    fn leads(&self, node: NodeId) -> SessionFuture<'_, bool> {
-        async move { Err(SessionError::new(node, "leader status", "this system has no leader election")) }.boxed()
+    async fn leads(&self, node: NodeId) -> Result<bool, SessionError> {
+        Err(SessionError::new(node, "leader status", "this system has no leader election"))
     }
 
     /// Sends one write to the new leader after a failover. The node applies its current quorum, so a leader without
     /// followers acknowledges the write alone.
-    fn write_to<'a>(&'a self, node: NodeId, _key: &'a str, _value: &'a str) -> SessionFuture<'a, ()> {
-        async move { Err(SessionError::new(node, "write", "this system does not support failover")) }.boxed()
+    async fn write_to(&self, node: NodeId, _key: &str, _value: &str) -> Result<(), SessionError> {
+        Err(SessionError::new(node, "write", "this system does not support failover"))
     }
 
     /// Updates the node addresses, which may change when a node restarts.
     fn redirect(&self, endpoints: &Endpoints);
 
     /// The server's version, or an empty string if it reports none. Called once the server is ready.
-    fn version(&self) -> SessionFuture<'_, String> {
-        async { Ok(String::new()) }.boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        Ok(String::new())
     }
 
     /// Leader changes observed since [`Self::prepare`]. Always empty for a system with a fixed leader.
@@ -207,24 +204,26 @@ pub trait Session: Send + Sync {
     }
 
     /// Diagnostic output to save at the end of a run, keyed by log name, such as `leader-info`.
-    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        async { BTreeMap::new() }.boxed()
+    async fn notes(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
     }
 }
 
 /// One sequential client. It reads at `clients.read_level` and may carry state, such as a causal token, between operations.
+#[async_trait]
 pub trait ClientSession: Send + Sync {
     /// Like [`Session::write`].
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer>;
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer;
 
     /// Sends a read to `node`, which may consult other nodes if the read level requires it.
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>>;
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError>;
 }
 
 /// Client-side read repair.
+#[async_trait]
 pub trait ReadRepair: Sync {
     /// Stores `newest` on a follower, unless the follower already has a later version.
-    fn repair<'a>(&'a self, node: NodeId, key: &'a str, newest: &'a Found) -> SessionFuture<'a, ()>;
+    async fn repair(&self, node: NodeId, key: &str, newest: &Found) -> Result<(), SessionError>;
 }
 
 /// A follower's position in the replication log. A greater position is more up to date.

@@ -5,6 +5,7 @@
 
 use std::num::NonZeroU32;
 
+use async_trait::async_trait;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, LocalBoxFuture, ready};
 use labctl_clusters::{Backend, ClusterError};
@@ -240,8 +241,9 @@ fn network(experiment: &Experiment, test: IntegrationTest) -> Network {
     Network { delay, order: *order, link: *link, ..defaults }
 }
 
+#[async_trait]
 impl NodeControl for SimulatedNodes {
-    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
-        ready(Self::apply(self, node, act).map_err(|error| error.to_string())).boxed()
+    async fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), String> {
+        Self::apply(self, node, act).map_err(|error| error.to_string())
     }
 }

@@ -4,16 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, pending, ready};
+use futures_util::future::pending;
 use labctl_core::model::{Endpoints, NodeAction, NodeId, StoreDump, WriteOutcome};
 use labctl_run::systems::{
     Clock, Explained, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits, WriteAnswer,
 };
 
 use crate::test_cluster::NodeControl;
-
-type Response<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 
 pub(super) const FOLLOWERS: u32 = 3;
 /// How long the client usually waits for a response.
@@ -235,7 +234,7 @@ impl Nodes {
         if self.design.has_second_store && node.is_leader() && self.state().reads_of_leader > 0 {
             return Ok(None);
         }
-        self.respond(node, self.value_on(node, key).map(|value| Found { value, version: None })).await
+        self.respond(node, self.value_on(node, key).map(|value| Found { value, version: None }))
     }
 
     async fn write_within(&self, write: &PlannedWrite, limit: Duration) -> WriteOutcome {
@@ -262,36 +261,36 @@ impl Nodes {
         }
     }
 
-    fn respond<T: Send + 'static>(&self, node: NodeId, response: T) -> Response<'_, T> {
-        ready(if self.is_running(node) { Ok(response) } else { Err(SessionError::new(node, "request", "no response")) })
-            .boxed()
+    fn respond<T>(&self, node: NodeId, response: T) -> Result<T, SessionError> {
+        if self.is_running(node) { Ok(response) } else { Err(SessionError::new(node, "request", "no response")) }
     }
 }
 
+#[async_trait]
 impl Session for Nodes {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.write_within(write, USUAL_LIMIT).map(|outcome| WriteAnswer { outcome, ..WriteAnswer::ok() }).boxed()
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.write_within(write, USUAL_LIMIT).map(|outcome| WriteAnswer { outcome, ..WriteAnswer::ok() }).await
     }
 
-    fn explain<'a>(&'a self, step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
-        let ProbeStep::PatientWrite(write, patience) = step else { return ready(None).boxed() };
-        self.explain_write(write, patience).map(Some).boxed()
+    async fn explain(&self, step: ProbeStep<'_>) -> Option<Explained> {
+        let ProbeStep::PatientWrite(write, patience) = step else { return None };
+        self.explain_write(write, patience).map(Some).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> Response<'a, Option<Found>> {
-        self.serve_read(node, key).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.serve_read(node, key).await
     }
 
-    fn dump(&self, node: NodeId) -> Response<'_, StoreDump> {
-        ready(Err(SessionError::new(node, "dump", "status 404"))).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        Err(SessionError::new(node, "dump", "status 404"))
     }
 
-    fn ready(&self, node: NodeId) -> Response<'_, ()> {
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
         self.respond(node, ())
     }
 
-    fn in_flight(&self) -> Response<'_, PendingCopies> {
-        ready(Ok(PendingCopies::default())).boxed()
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+        Ok(PendingCopies::default())
     }
 
     fn settle_limits(&self) -> SettleLimits {
@@ -301,23 +300,27 @@ impl Session for Nodes {
     fn redirect(&self, _: &Endpoints) {}
 }
 
+#[async_trait]
 impl NodeControl for Nodes {
-    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
+    async fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), String> {
+        let is_start = !matches!(act, NodeAction::Kill | NodeAction::Freeze | NodeAction::Thaw);
+        if is_start && self.design.needs_leader && self.state().killed.contains(&NodeId::Leader) {
+            return pending().await;
+        }
         let mut state = self.state();
         match act {
             NodeAction::Kill => state.killed.insert(node),
             NodeAction::Freeze => state.paused.insert(node),
             NodeAction::Thaw => state.paused.remove(&node),
-            _ if self.design.needs_leader && state.killed.contains(&NodeId::Leader) => return pending().boxed(),
             _ => {
                 state.avoided_until_us.insert(node, self.clock.now_us() + self.design.breaker_s * 1_000_000);
                 state.killed.remove(&node)
             }
         };
-        ready(Ok(())).boxed()
+        Ok(())
     }
 
-    fn has_leader_exited(&self, _: bool) -> BoxFuture<'_, bool> {
-        ready(self.state().has_exited).boxed()
+    async fn has_leader_exited(&self, _: bool) -> bool {
+        self.state().has_exited
     }
 }

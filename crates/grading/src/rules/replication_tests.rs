@@ -5,8 +5,9 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, pending, ready};
+use futures_util::future::pending;
 use labctl_core::config::{Config, Experiment, SystemConfig};
 use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId, Quorum, StoreDump, WriteOutcome};
 use labctl_run::systems::{
@@ -18,8 +19,6 @@ use super::leader::WRITES;
 use super::replication::sequential_writes;
 use crate::finding::Finding;
 use crate::test_cluster::{NodeControl, TestCluster};
-
-type Response<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 
 const INCONCLUSIVE: &str = "inconclusive";
 const NEVER: Duration = Duration::from_hours(1);
@@ -53,6 +52,7 @@ const SOUND: Script = Script {
 /// Loses the writes at positions 3 and 7.
 const LOSSY: Script = Script { lag: |position| if position % 4 == 3 { NEVER } else { Duration::ZERO }, ..SOUND };
 
+#[derive(Clone)]
 struct Received {
     value: String,
     position_in_batch: Option<usize>,
@@ -65,43 +65,44 @@ struct Nodes {
     received: Mutex<BTreeMap<String, Received>>,
 }
 
+#[async_trait]
 impl Session for Nodes {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        let mut received = self.received.lock().unwrap();
-        let position_in_batch = received.len().checked_sub(WRITES);
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        let position_in_batch = self.received.lock().unwrap().len().checked_sub(WRITES);
         let entry = Received { value: write.value.clone(), position_in_batch, at_us: self.clock.now_us() };
-        assert!(received.insert(write.key.to_string(), entry).is_none(), "{} is overwritten", write.key);
+        let is_new = self.received.lock().unwrap().insert(write.key.to_string(), entry).is_none();
+        assert!(is_new, "{} is overwritten", write.key);
         match position_in_batch.map(self.script.write) {
-            None => self.clock.sleep(self.script.sequential_latency).map(|()| WriteAnswer::ok()).boxed(),
-            Some(Request::Succeeds) => ready(WriteAnswer::ok()).boxed(),
-            Some(Request::Fails) => ready(WriteAnswer { outcome: WriteOutcome::Failed, ..WriteAnswer::ok() }).boxed(),
-            Some(Request::Hangs) => pending().boxed(),
+            None => self.clock.sleep(self.script.sequential_latency).map(|()| WriteAnswer::ok()).await,
+            Some(Request::Succeeds) => WriteAnswer::ok(),
+            Some(Request::Fails) => WriteAnswer { outcome: WriteOutcome::Failed, ..WriteAnswer::ok() },
+            Some(Request::Hangs) => pending().await,
         }
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> Response<'a, Option<Found>> {
-        let received = &self.received.lock().unwrap()[key];
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        let received = self.received.lock().unwrap()[key].clone();
         let found = Some(Found { value: received.value.clone(), version: None });
-        let Some(position) = received.position_in_batch else { return ready(Ok(found)).boxed() };
+        let Some(position) = received.position_in_batch else { return Ok(found) };
         let age = Duration::from_micros(self.clock.now_us() - received.at_us);
         let is_missing = node == NodeId::Follower(1) && age < (self.script.lag)(position);
         match (self.script.read)(node, position) {
-            Request::Succeeds => ready(Ok(if is_missing { None } else { found })).boxed(),
-            Request::Fails => ready(Err(SessionError::new(node, "read", "status 500"))).boxed(),
-            Request::Hangs => pending().boxed(),
+            Request::Succeeds => Ok(if is_missing { None } else { found }),
+            Request::Fails => Err(SessionError::new(node, "read", "status 500")),
+            Request::Hangs => pending().await,
         }
     }
 
-    fn dump(&self, node: NodeId) -> Response<'_, StoreDump> {
-        ready(Err(SessionError::new(node, "dump", "status 500"))).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        Err(SessionError::new(node, "dump", "status 500"))
     }
 
-    fn ready(&self, _: NodeId) -> Response<'_, ()> {
-        pending().boxed()
+    async fn ready(&self, _: NodeId) -> Result<(), SessionError> {
+        pending().await
     }
 
-    fn in_flight(&self) -> Response<'_, PendingCopies> {
-        pending().boxed()
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+        pending().await
     }
 
     fn settle_limits(&self) -> SettleLimits {
@@ -111,9 +112,10 @@ impl Session for Nodes {
     fn redirect(&self, _: &Endpoints) {}
 }
 
+#[async_trait]
 impl NodeControl for Nodes {
-    fn apply(&self, _: NodeId, _: NodeAction) -> BoxFuture<'_, Result<(), String>> {
-        pending().boxed()
+    async fn apply(&self, _: NodeId, _: NodeAction) -> Result<(), String> {
+        pending().await
     }
 }
 

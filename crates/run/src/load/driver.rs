@@ -203,6 +203,7 @@ mod tests {
     use std::sync::Mutex;
     use std::time::Duration;
 
+    use async_trait::async_trait;
     use futures_util::FutureExt;
     use futures_util::future::BoxFuture;
 
@@ -221,49 +222,47 @@ mod tests {
     const STALL_US: (u64, u64) = (1_000_000, 2_000_000);
     const WRITE: Duration = Duration::from_millis(10);
 
+    #[async_trait]
     impl Session for Stalling {
-        fn write<'a>(&'a self, _: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-            async {
-                let count = |change: fn(usize) -> usize| {
-                    let mut in_flight = self.in_flight.lock().unwrap();
-                    in_flight.0 = change(in_flight.0);
-                    in_flight.1 = in_flight.1.max(in_flight.0);
-                };
-                count(|n| n + 1);
-                let ends_us = self.clock.now_us() + WRITE.as_micros() as u64;
-                if (STALL_US.0..STALL_US.1).contains(&ends_us) {
-                    self.clock.sleep_until_us(STALL_US.1).await;
-                }
-                self.clock.sleep(WRITE).await;
-                count(|n| n - 1);
-                let (http_status, version, acks, error, answered_us) = (None, None, None, None, None);
-                WriteAnswer { outcome: WriteOutcome::Ok, http_status, version, acks, error, answered_us }
+        async fn write(&self, _: &PlannedWrite) -> WriteAnswer {
+            let count = |change: fn(usize) -> usize| {
+                let mut in_flight = self.in_flight.lock().unwrap();
+                in_flight.0 = change(in_flight.0);
+                in_flight.1 = in_flight.1.max(in_flight.0);
+            };
+            count(|n| n + 1);
+            let ends_us = self.clock.now_us() + WRITE.as_micros() as u64;
+            if (STALL_US.0..STALL_US.1).contains(&ends_us) {
+                self.clock.sleep_until_us(STALL_US.1).await;
             }
-            .boxed()
+            self.clock.sleep(WRITE).await;
+            count(|n| n - 1);
+            let (http_status, version, acks, error, answered_us) = (None, None, None, None, None);
+            WriteAnswer { outcome: WriteOutcome::Ok, http_status, version, acks, error, answered_us }
         }
 
-        fn read<'a>(&'a self, _: NodeId, _: &'a str) -> BoxFuture<'a, Result<Option<Found>, SessionError>> {
-            async { Ok(None) }.boxed()
+        async fn read(&self, _: NodeId, _: &str) -> Result<Option<Found>, SessionError> {
+            Ok(None)
         }
 
-        fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
-            async move { Err(SessionError::new(node, "dump", "it has none")) }.boxed()
+        async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+            Err(SessionError::new(node, "dump", "it has none"))
         }
 
-        fn ready(&self, _: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
-            async { Ok(()) }.boxed()
+        async fn ready(&self, _: NodeId) -> Result<(), SessionError> {
+            Ok(())
         }
 
-        fn in_flight(&self) -> BoxFuture<'_, Result<PendingCopies, SessionError>> {
-            async { Err(SessionError::new(NodeId::Leader, "in flight", "it does not say")) }.boxed()
+        async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+            Err(SessionError::new(NodeId::Leader, "in flight", "it does not say"))
         }
 
         fn settle_limits(&self) -> SettleLimits {
             SettleLimits { step: Duration::from_secs(1), notice: None }
         }
 
-        fn trace(&self, _: NodeId, _: Micros) -> BoxFuture<'_, Result<Option<Trace>, SessionError>> {
-            async { Ok(None) }.boxed()
+        async fn trace(&self, _: NodeId, _: Micros) -> Result<Option<Trace>, SessionError> {
+            Ok(None)
         }
 
         fn redirect(&self, _: &Endpoints) {}

@@ -122,8 +122,7 @@ pub(super) mod tests {
     use std::collections::{BTreeMap, BTreeSet};
     use std::sync::Mutex;
 
-    use futures_util::FutureExt;
-    use futures_util::future::BoxFuture;
+    use async_trait::async_trait;
 
     use super::*;
     use crate::load::NoFaults;
@@ -147,40 +146,41 @@ pub(super) mod tests {
         pub(in crate::load) write_time: Duration,
     }
 
+    #[async_trait]
     impl Session for OneStore {
-        fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
             self.held.lock().unwrap().insert(write.key.to_string(), write.value.clone());
-            tokio::time::sleep(self.write_time).map(|()| WriteAnswer::ok()).boxed()
+            tokio::time::sleep(self.write_time).await;
+            WriteAnswer::ok()
         }
 
-        fn read<'a>(&'a self, _: NodeId, key: &'a str) -> BoxFuture<'a, Result<Option<Found>, SessionError>> {
+        async fn read(&self, _: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
             let value = self.held.lock().unwrap().get(key).filter(|_| !self.is_blind).cloned();
-            async move { Ok(value.map(|value| Found { value, version: None })) }.boxed()
+            Ok(value.map(|value| Found { value, version: None }))
         }
 
-        fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
+        async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
             let store = self.held.lock().unwrap().iter().map(|(key, value)| (key.into(), value.into())).collect();
             let role = if node.is_leader() { Role::Leader } else { Role::Follower };
-            async move { Ok(StoreDump { node: node.to_string(), role, store, versions: BTreeMap::new() }) }.boxed()
+            Ok(StoreDump { node: node.to_string(), role, store, versions: BTreeMap::new() })
         }
 
-        fn ready(&self, node: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
+        async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
             let refusal = SessionError::new(node, "ping", "connection refused");
             let refusal = if self.fails_permanently { refusal.lasting() } else { refusal };
-            let answer = if self.is_down { Err(refusal) } else { Ok(()) };
-            async move { answer }.boxed()
+            if self.is_down { Err(refusal) } else { Ok(()) }
         }
 
-        fn in_flight(&self) -> BoxFuture<'_, Result<PendingCopies, SessionError>> {
-            async { Ok(PendingCopies { copies: 0, unreachable: BTreeSet::new() }) }.boxed()
+        async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+            Ok(PendingCopies { copies: 0, unreachable: BTreeSet::new() })
         }
 
         fn settle_limits(&self) -> SettleLimits {
             SettleLimits { step: Duration::from_secs(1), notice: None }
         }
 
-        fn trace(&self, _: NodeId, _: Micros) -> BoxFuture<'_, Result<Option<Trace>, SessionError>> {
-            async { Ok(None) }.boxed()
+        async fn trace(&self, _: NodeId, _: Micros) -> Result<Option<Trace>, SessionError> {
+            Ok(None)
         }
 
         fn redirect(&self, _: &Endpoints) {}

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
 
@@ -15,8 +16,8 @@ use crate::Clock;
 use crate::delays::Quiet;
 use crate::explained::Explained;
 use crate::session::{
-    ClientSession, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits,
-    WriteAnswer, store_dump,
+    ClientSession, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits, WriteAnswer,
+    store_dump,
 };
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
@@ -123,35 +124,11 @@ impl AdapterSession {
         Operation::Write { key: &write.key, value: &write.value, quorum: self.quorum }
     }
 
-    async fn send(&self, write: &PlannedWrite) -> WriteAnswer {
-        let operation = self.write_operation(write);
-        let AdapterSettings { versions, counts_leader, .. } = self.settings;
-        let began = self.now();
-        let answered = self.exchange(Purpose::Workload, &operation, Duration::ZERO).await.and_then(|response| {
-            let written = response.written(versions, counts_leader);
-            written.map_err(|why| self.session_error(&operation, &Failure::Broken(why)))
-        });
-        answered.unwrap_or_else(|error| WriteAnswer {
-            // Exclude the time spent starting a replacement process.
-            answered_us: Some(self.now().min(began + TimeSpan::from(self.timeout + RESPONSE_MARGIN))),
-            ..WriteAnswer::none(error.reason)
-        })
-    }
-
     async fn read_node(&self, purpose: Purpose, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
         if !self.settings.reads {
             return Err(SessionError::new(node, "read", "the system is configured with reads = false"));
         }
         self.request(purpose, Operation::Read { node, key }, |response| response.found(self.settings.versions)).await
-    }
-
-    async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let versions = self.settings.versions;
-        let entries =
-            self.request(Purpose::Control, Operation::Dump { node }, |response| response.entries(versions)).await?;
-        let version = |(key, found): (&String, &Found)| Some((key.clone(), found.version?.get()));
-        let versions = entries.iter().filter_map(version).collect_btree();
-        Ok(store_dump(node, entries.into_iter().map(|(key, found)| (key, found.value)).collect_btree(), versions))
     }
 
     /// Sends a request and returns its details for `labctl probe`.
@@ -220,23 +197,36 @@ impl Drop for AdapterSession {
 /// Sends reads to the processes that warm-up has started, so that read latency excludes process startup.
 struct WorkloadClient<'a>(&'a AdapterSession);
 
+#[async_trait]
 impl ClientSession for WorkloadClient<'_> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.0.write(write)
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.0.write(write).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.0.read_node(Purpose::Workload, node, key).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.0.read_node(Purpose::Workload, node, key).await
     }
 }
 
+#[async_trait]
 impl Session for AdapterSession {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.send(write).boxed()
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        let operation = self.write_operation(write);
+        let AdapterSettings { versions, counts_leader, .. } = self.settings;
+        let began = self.now();
+        let answered = self.exchange(Purpose::Workload, &operation, Duration::ZERO).await.and_then(|response| {
+            let written = response.written(versions, counts_leader);
+            written.map_err(|why| self.session_error(&operation, &Failure::Broken(why)))
+        });
+        answered.unwrap_or_else(|error| WriteAnswer {
+            // Exclude the time spent starting a replacement process.
+            answered_us: Some(self.now().min(began + TimeSpan::from(self.timeout + RESPONSE_MARGIN))),
+            ..WriteAnswer::none(error.reason)
+        })
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.read_node(Purpose::Reads, node, key).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.read_node(Purpose::Reads, node, key).await
     }
 
     fn can_read(&self) -> bool {
@@ -247,44 +237,43 @@ impl Session for AdapterSession {
         Some(Box::new(WorkloadClient(self)))
     }
 
-    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
+    async fn warm_up(&self, connections: usize) -> Result<(), SessionError> {
         let processes = connections * self.requests_per_client;
-        try_join_all((0..processes).map(|_| self.ready(NodeId::Leader))).map_ok(drop).boxed()
+        try_join_all((0..processes).map(|_| self.ready(NodeId::Leader))).await.map(drop)
     }
 
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.dump_node(node).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let versions = self.settings.versions;
+        let entries =
+            self.request(Purpose::Control, Operation::Dump { node }, |response| response.entries(versions)).await?;
+        let version = |(key, found): (&String, &Found)| Some((key.clone(), found.version?.get()));
+        let versions = entries.iter().filter_map(version).collect_btree();
+        Ok(store_dump(node, entries.into_iter().map(|(key, found)| (key, found.value)).collect_btree(), versions))
     }
 
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
         // Warm-up sends one readiness check per concurrent request, which starts the workload's processes in advance.
         let purpose = if node.is_leader() { Purpose::Workload } else { Purpose::Control };
-        self.request(purpose, Operation::Ready { node }, |_| Ok(())).boxed()
+        self.request(purpose, Operation::Ready { node }, |_| Ok(())).await
     }
 
-    fn prepare(&self) -> SessionFuture<'_, ()> {
-        let prepared = async move {
-            let operation = Operation::Prepare { quorum: self.quorum };
-            self.request(Purpose::Control, operation, |_| Ok(())).await?;
-            let started = self.adapters.start_control_processes().await;
-            started.map_err(|failure| self.session_error(&Operation::Ready { node: NodeId::Leader }, &failure))
-        };
-        prepared.boxed()
+    async fn prepare(&self) -> Result<(), SessionError> {
+        let operation = Operation::Prepare { quorum: self.quorum };
+        self.request(Purpose::Control, operation, |_| Ok(())).await?;
+        let started = self.adapters.start_control_processes().await;
+        started.map_err(|failure| self.session_error(&Operation::Ready { node: NodeId::Leader }, &failure))
     }
 
     fn ready_limit(&self) -> Duration {
         self.settings.start.start_limit()
     }
 
-    fn restarted(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        let reconfigure = async move {
-            if self.settings.quorum != QuorumControl::ByRequest {
-                return Ok(());
-            }
-            let operation = Operation::SetQuorum { node, quorum: self.quorum };
-            self.request(Purpose::Control, operation, |_| Ok(())).await
-        };
-        reconfigure.boxed()
+    async fn restarted(&self, node: NodeId) -> Result<(), SessionError> {
+        if self.settings.quorum != QuorumControl::ByRequest {
+            return Ok(());
+        }
+        let operation = Operation::SetQuorum { node, quorum: self.quorum };
+        self.request(Purpose::Control, operation, |_| Ok(())).await
     }
 
     fn failure(&self) -> Option<SessionError> {
@@ -299,8 +288,8 @@ impl Session for AdapterSession {
         (self.settings.settles == Settling::Quiet).then_some(self.quiet)
     }
 
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        self.request(Purpose::Control, Operation::InFlight, AdapterResponse::pending).boxed()
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+        self.request(Purpose::Control, Operation::InFlight, AdapterResponse::pending).await
     }
 
     fn settle_limits(&self) -> SettleLimits {
@@ -311,20 +300,20 @@ impl Session for AdapterSession {
         self.adapters.redirect(addresses(endpoints));
     }
 
-    fn explain<'a>(&'a self, step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
+    async fn explain(&self, step: ProbeStep<'_>) -> Option<Explained> {
         if matches!(step, ProbeStep::Read(..)) && !self.settings.reads {
-            return std::future::ready(None).boxed();
+            return None;
         }
-        self.explained(step).map(Some).boxed()
+        Some(self.explained(step).await)
     }
 
-    fn version(&self) -> SessionFuture<'_, String> {
-        std::future::ready(Ok(self.adapters.version())).boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        Ok(self.adapters.version())
     }
 
-    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
+    async fn notes(&self) -> BTreeMap<String, String> {
         let stderr = self.adapters.stderr();
         let notes = if stderr.is_empty() { BTreeMap::new() } else { BTreeMap::from([("adapter".to_owned(), stderr)]) };
-        std::future::ready(notes).boxed()
+        notes
     }
 }

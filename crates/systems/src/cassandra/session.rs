@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use async_trait::async_trait;
 use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
 
@@ -15,8 +16,7 @@ use super::settings::{CassandraSettings, ReadRepairMode};
 use crate::delays::Quiet;
 use crate::retry::retry;
 use crate::session::{
-    ClientSession, Found, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
-    store_dump,
+    ClientSession, Found, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, NodeId, StoreDump, Version, ignore_poison};
@@ -156,27 +156,6 @@ impl CassandraSession {
         retry(READY_TIMEOUT, || self.query_at(node, text, &[], level)).await.map(drop)
     }
 
-    /// Creates the tables and waits until every node can write to all replicas.
-    async fn make_tables(&self) -> Result<(), SessionError> {
-        let (replicas, Statements { keyspace, ping, .. }) = (self.followers.get() + 1, &self.statements);
-        let replication = format!("{{'class': 'SimpleStrategy', 'replication_factor': {replicas}}}");
-        // Without speculative retries, a read at ONE never consults another replica.
-        let options =
-            format!("speculative_retry = 'NEVER' AND read_repair = '{}'", self.read_repair.to_string().to_uppercase());
-        let table = |columns: &str| format!("CREATE TABLE IF NOT EXISTS {keyspace}.{columns} WITH {options}");
-        let steps = [
-            format!("CREATE KEYSPACE IF NOT EXISTS {keyspace} WITH replication = {replication}"),
-            table("store (key text PRIMARY KEY, value text)"),
-            table("ready (key text PRIMARY KEY)"),
-        ];
-        for text in &steps {
-            self.retry(NodeId::Leader, text, Level::One).await?;
-        }
-        let pings = NodeId::all(self.followers).map(|node| self.retry(node, ping, Level::All));
-        try_join_all(pings).await?;
-        self.warm_up_jit().await
-    }
-
     /// Writes and reads until latency stops improving. The JIT compiler needs about a thousand requests.
     async fn warm_up_jit(&self) -> Result<(), SessionError> {
         const MAX_ROUNDS: usize = 12;
@@ -208,18 +187,6 @@ impl CassandraSession {
             [None, _] => None,
         };
         Ok(rows.into_iter().find_map(found))
-    }
-
-    async fn store(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let (mut store, mut versions) = (BTreeMap::new(), BTreeMap::new());
-        for row in self.query(node, &self.statements.dump, &[]).await? {
-            if let Ok([Some(key), Some(value), time]) = <[_; 3]>::try_from(row) {
-                let key = text(key);
-                versions.extend(time.and_then(time_of).map(|time| (key.clone(), time.get())));
-                store.insert(key, text(value));
-            }
-        }
-        Ok(store_dump(node, store, versions))
     }
 }
 
@@ -258,45 +225,71 @@ fn session_error(node: NodeId, request: &str, error: &CqlError) -> SessionError 
 /// `ONE`.
 struct WorkloadClient<'a>(&'a CassandraSession);
 
+#[async_trait]
 impl ClientSession for WorkloadClient<'_> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.0.write(write)
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.0.write(write).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.0.select(node, key, self.0.read_level).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.0.select(node, key, self.0.read_level).await
     }
 }
 
+#[async_trait]
 impl Session for CassandraSession {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.insert(write).boxed()
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.insert(write).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.select(node, key, Level::One).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.select(node, key, Level::One).await
     }
 
     fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
         Some(Box::new(WorkloadClient(self)))
     }
 
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.store(node).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let (mut store, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        for row in self.query(node, &self.statements.dump, &[]).await? {
+            if let Ok([Some(key), Some(value), time]) = <[_; 3]>::try_from(row) {
+                let key = text(key);
+                versions.extend(time.and_then(time_of).map(|time| (key.clone(), time.get())));
+                store.insert(key, text(value));
+            }
+        }
+        Ok(store_dump(node, store, versions))
     }
 
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.query(node, VERSION, &[]).map_ok(drop).boxed()
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
+        self.query(node, VERSION, &[]).await.map(drop)
     }
 
-    fn prepare(&self) -> SessionFuture<'_, ()> {
-        self.make_tables().boxed()
+    /// Creates the tables and waits until every node can write to all replicas.
+    async fn prepare(&self) -> Result<(), SessionError> {
+        let (replicas, Statements { keyspace, ping, .. }) = (self.followers.get() + 1, &self.statements);
+        let replication = format!("{{'class': 'SimpleStrategy', 'replication_factor': {replicas}}}");
+        // Without speculative retries, a read at ONE never consults another replica.
+        let options =
+            format!("speculative_retry = 'NEVER' AND read_repair = '{}'", self.read_repair.to_string().to_uppercase());
+        let table = |columns: &str| format!("CREATE TABLE IF NOT EXISTS {keyspace}.{columns} WITH {options}");
+        let steps = [
+            format!("CREATE KEYSPACE IF NOT EXISTS {keyspace} WITH replication = {replication}"),
+            table("store (key text PRIMARY KEY, value text)"),
+            table("ready (key text PRIMARY KEY)"),
+        ];
+        for text in &steps {
+            self.retry(NodeId::Leader, text, Level::One).await?;
+        }
+        let pings = NodeId::all(self.followers).map(|node| self.retry(node, ping, Level::All));
+        try_join_all(pings).await?;
+        self.warm_up_jit().await
     }
 
-    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        let open = |_| self.client.open(NodeId::Leader);
-        let session_error = |error| session_error(NodeId::Leader, "connect", &error);
-        try_join_all((0..connections).map(open)).map_ok(drop).map_err(session_error).boxed()
+    async fn warm_up(&self, connections: usize) -> Result<(), SessionError> {
+        let opened = try_join_all((0..connections).map(|_| self.client.open(NodeId::Leader))).await;
+        opened.map(drop).map_err(|error| session_error(NodeId::Leader, "connect", &error))
     }
 
     fn ready_limit(&self) -> Duration {
@@ -307,46 +300,40 @@ impl Session for CassandraSession {
         Some(self.quiet)
     }
 
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
         // Cassandra does not report replication progress; see `quiet`.
-        std::future::ready(Ok(PendingCopies::default())).boxed()
+        Ok(PendingCopies::default())
     }
 
     fn settle_limits(&self) -> SettleLimits {
         SettleLimits { step: self.quiet.differing, notice: None }
     }
 
-    fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
+    async fn promote(&self, node: NodeId) -> Result<(), SessionError> {
         *ignore_poison(self.coordinator.lock()) = node;
-        std::future::ready(Ok(())).boxed()
+        Ok(())
     }
 
-    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
-        let write = async move {
-            let text = self.statements.write.as_str();
-            let statement = Statement { text, values: &[key, value], level: self.level, written_us: None };
-            match self.client.execute(node, &statement, QUERY_TIMEOUT).await {
-                Ok(_) => Ok(()),
-                // The failed coordinator is one of the required replicas and will not return.
-                Err(CqlError::Refused(refusal)) if refusal.is_unavailable() => {
-                    Err(SessionError::new(node, text, refusal.to_string()).lasting())
-                }
-                Err(error) => Err(session_error(node, text, &error)),
+    async fn write_to(&self, node: NodeId, key: &str, value: &str) -> Result<(), SessionError> {
+        let text = self.statements.write.as_str();
+        let statement = Statement { text, values: &[key, value], level: self.level, written_us: None };
+        match self.client.execute(node, &statement, QUERY_TIMEOUT).await {
+            Ok(_) => Ok(()),
+            // The failed coordinator is one of the required replicas and will not return.
+            Err(CqlError::Refused(refusal)) if refusal.is_unavailable() => {
+                Err(SessionError::new(node, text, refusal.to_string()).lasting())
             }
-        };
-        write.boxed()
+            Err(error) => Err(session_error(node, text, &error)),
+        }
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
         self.client.redirect(endpoints);
     }
 
-    fn version(&self) -> SessionFuture<'_, String> {
-        let version = async move {
-            let rows = self.query(NodeId::Leader, VERSION, &[]).await?;
-            let version = rows.into_iter().flatten().flatten().next().map(text);
-            version.ok_or_else(|| SessionError::new(NodeId::Leader, VERSION, "the response has no version"))
-        };
-        version.boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        let rows = self.query(NodeId::Leader, VERSION, &[]).await?;
+        let version = rows.into_iter().flatten().flatten().next().map(text);
+        version.ok_or_else(|| SessionError::new(NodeId::Leader, VERSION, "the response has no version"))
     }
 }

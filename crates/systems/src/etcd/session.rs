@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
 use serde_json::json;
@@ -14,8 +15,8 @@ use super::wire::{Bytes, PutReply, PutRequest, RangeReply, RangeRequest, StatusR
 use crate::Clock;
 use crate::leadership::Leadership;
 use crate::session::{
-    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture,
-    SettleLimits, WriteAnswer,
+    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits,
+    WriteAnswer,
 };
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
@@ -85,36 +86,6 @@ impl EtcdSession {
     fn remaining(&self, deadline: Micros) -> Option<Duration> {
         let now = self.now();
         (now < deadline).then(|| Duration::from_micros(deadline.since(now).get()))
-    }
-
-    /// Sends a write to the leader at most once. If the connection fails before sending, rediscovers the leader and
-    /// tries again.
-    async fn put(&self, write: &PlannedWrite) -> WriteAnswer {
-        let deadline = self.now() + TimeSpan::from(self.limit);
-        let request = PutRequest { key: write.key.as_str().into(), value: write.value.as_str().into() };
-        let mut last = "no member reports being the leader".to_owned();
-        while let (Some(leader), Some(remaining)) = (self.leader_by(deadline).await, self.remaining(deadline)) {
-            self.sent_us.store(self.clock.now_us(), Ordering::Relaxed);
-            let error = match self.gateway.post::<PutReply>(leader, PUT, &request, remaining).await {
-                Ok(PutReply { header }) => {
-                    self.leadership.observe_term(header.raft_term);
-                    let version = Some(Version::new(header.revision));
-                    return WriteAnswer { http_status: Some(200), version, ..WriteAnswer::ok() };
-                }
-                Err(error) => error,
-            };
-            self.leadership.invalidate();
-            match error {
-                GatewayError::Unreachable(reason) => last = reason,
-                GatewayError::Unanswered(_) if self.remaining(deadline).is_none() => {
-                    return WriteAnswer::none(format!("no response within {} s", self.limit.as_secs_f64()));
-                }
-                GatewayError::Unanswered(reason) => return WriteAnswer::none(reason),
-                GatewayError::Refused { status, text } => return refused(status, text),
-            }
-            self.clock.sleep(RETRY_DELAY).await;
-        }
-        WriteAnswer::none(format!("{last} (retried for {} s)", self.limit.as_secs_f64()))
     }
 
     /// Returns the leader, polling the members until `deadline` if it is unknown.
@@ -234,14 +205,6 @@ impl EtcdSession {
         }
         known
     }
-
-    /// Succeeds once the member knows a leader.
-    async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
-        match self.status(node).await?.leader {
-            0 => Err(SessionError::new(node, format!("POST {STATUS}"), "the member has no leader")),
-            _ => Ok(()),
-        }
-    }
 }
 
 /// Classifies an error response to a write.
@@ -254,93 +217,122 @@ fn refused(status: u16, text: String) -> WriteAnswer {
 /// A client whose reads confirm the commit index with the leader first.
 struct LinearizableClient<'a>(&'a EtcdSession);
 
+#[async_trait]
 impl ClientSession for LinearizableClient<'_> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.0.write(write)
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.0.write(write).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.0.gateway.value(node, RangeRequest { serializable: false, ..RangeRequest::local(key) }).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.0.gateway.value(node, RangeRequest { serializable: false, ..RangeRequest::local(key) }).await
     }
 }
 
+#[async_trait]
 impl Session for EtcdSession {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.put(write).boxed()
+    /// Sends a write to the leader at most once. If the connection fails before sending, rediscovers the leader and
+    /// tries again.
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        let deadline = self.now() + TimeSpan::from(self.limit);
+        let request = PutRequest { key: write.key.as_str().into(), value: write.value.as_str().into() };
+        let mut last = "no member reports being the leader".to_owned();
+        while let (Some(leader), Some(remaining)) = (self.leader_by(deadline).await, self.remaining(deadline)) {
+            self.sent_us.store(self.clock.now_us(), Ordering::Relaxed);
+            let error = match self.gateway.post::<PutReply>(leader, PUT, &request, remaining).await {
+                Ok(PutReply { header }) => {
+                    self.leadership.observe_term(header.raft_term);
+                    let version = Some(Version::new(header.revision));
+                    return WriteAnswer { http_status: Some(200), version, ..WriteAnswer::ok() };
+                }
+                Err(error) => error,
+            };
+            self.leadership.invalidate();
+            match error {
+                GatewayError::Unreachable(reason) => last = reason,
+                GatewayError::Unanswered(_) if self.remaining(deadline).is_none() => {
+                    return WriteAnswer::none(format!("no response within {} s", self.limit.as_secs_f64()));
+                }
+                GatewayError::Unanswered(reason) => return WriteAnswer::none(reason),
+                GatewayError::Refused { status, text } => return refused(status, text),
+            }
+            self.clock.sleep(RETRY_DELAY).await;
+        }
+        WriteAnswer::none(format!("{last} (retried for {} s)", self.limit.as_secs_f64()))
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.gateway.value(node, RangeRequest::local(key)).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.gateway.value(node, RangeRequest::local(key)).await
     }
 
     fn reads_many(&self) -> bool {
         true
     }
 
-    fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
-        self.gateway.values(node, keys).boxed()
+    async fn read_many(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
+        self.gateway.values(node, keys).await
     }
 
     fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
         if self.reads_linearizably { Some(Box::new(LinearizableClient(self))) } else { None }
     }
 
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.gateway.store(node).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        self.gateway.store(node).await
     }
 
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.status(node).map(|status| status.map(drop)).boxed()
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
+        self.status(node).await.map(drop)
     }
 
-    fn joined(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.is_joined(node).boxed()
-    }
-
-    fn prepare(&self) -> SessionFuture<'_, ()> {
-        async {
-            self.transfer_leadership().await?;
-            self.await_delayed_links().await
+    /// Succeeds once the member knows a leader.
+    async fn joined(&self, node: NodeId) -> Result<(), SessionError> {
+        match self.status(node).await?.leader {
+            0 => Err(SessionError::new(node, format!("POST {STATUS}"), "the member has no leader")),
+            _ => Ok(()),
         }
-        .boxed()
     }
 
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        self.pending().map(Ok).boxed()
+    async fn prepare(&self) -> Result<(), SessionError> {
+        self.transfer_leadership().await?;
+        self.await_delayed_links().await
+    }
+
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+        Ok(self.pending().await)
     }
 
     fn settle_limits(&self) -> SettleLimits {
         SettleLimits { step: self.limit + 2 * (self.timing.delay + self.timing.election), notice: None }
     }
 
-    fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
-        self.status(node).map(|status| Ok(status?.committed.into())).boxed()
+    async fn position(&self, node: NodeId) -> Result<LogPosition, SessionError> {
+        Ok(self.status(node).await?.committed.into())
     }
 
-    fn leads(&self, node: NodeId) -> SessionFuture<'_, bool> {
-        self.status(node).map(|status| Ok(status?.leads())).boxed()
+    async fn leads(&self, node: NodeId) -> Result<bool, SessionError> {
+        Ok(self.status(node).await?.leads())
     }
 
-    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
+    async fn write_to(&self, node: NodeId, key: &str, value: &str) -> Result<(), SessionError> {
         // Any member forwards writes to the leader.
         let request = PutRequest { key: key.into(), value: value.into() };
-        async move { self.gateway.query::<PutReply>(node, PUT, &request, self.limit).await.map(drop) }.boxed()
+        self.gateway.query::<PutReply>(node, PUT, &request, self.limit).await.map(drop)
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
         self.gateway.redirect(endpoints);
     }
 
-    fn version(&self) -> SessionFuture<'_, String> {
-        async { Ok(format!("etcd {}", self.status(NodeId::Leader).await?.version)) }.boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        Ok(format!("etcd {}", self.status(NodeId::Leader).await?.version))
     }
 
     fn leader_changes(&self) -> Vec<LeaderChange> {
         self.leadership.changes()
     }
 
-    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        async { BTreeMap::from([("members".to_owned(), self.statuses().await.lines())]) }.boxed()
+    async fn notes(&self) -> BTreeMap<String, String> {
+        BTreeMap::from([("members".to_owned(), self.statuses().await.lines())])
     }
 }
 

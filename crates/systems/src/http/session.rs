@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
 use super::client::Limits;
@@ -15,8 +14,7 @@ use super::settings::{DumpOf, DumpRules, ReadRules, State};
 use crate::delays::Quiet;
 use crate::explained::Explained;
 use crate::session::{
-    Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
-    store_dump,
+    Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::data::RequestKind;
 use labctl_core::model::{Endpoints, NodeId, StoreDump, Version, WriteOutcome, ignore_poison};
@@ -106,21 +104,6 @@ impl HttpSession {
         let result = explained.result.and_then(|description| if is_ok { Ok(description) } else { Err(description) });
         Explained { result, ..explained }
     }
-
-    async fn explain_step(&self, step: ProbeStep<'_>) -> Option<Explained> {
-        match step {
-            ProbeStep::Ready(node) => Some(self.send_ready(node).await.explained),
-            ProbeStep::Write(write) => Some(self.explain_write(write, Duration::ZERO).await),
-            ProbeStep::PatientWrite(write, patience) => Some(self.explain_write(write, patience).await),
-            ProbeStep::Read(node, key) if node.is_leader() || !self.reads_from_dumps() => {
-                Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained)
-            }
-            ProbeStep::Read(node, _) | ProbeStep::Dump(node) => {
-                let (rules, exchange) = self.dump_rules(node)?;
-                Some(self.send_dump(rules, exchange?, node, DUMP).await.explained)
-            }
-        }
-    }
 }
 
 /// Whether followers serve the read request, if a follower's dump and its read of the same key show that.
@@ -136,46 +119,35 @@ fn serves_reads(dumped: &Result<Option<Found>, SessionError>, read: &Done<Option
     if is_confirmed { Some(true) } else { None }
 }
 
+#[async_trait]
 impl Session for HttpSession {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        let send = async move {
-            let (response, explained) = self.send_write(NodeId::Leader, write, Duration::ZERO).await;
-            if response.outcome == WriteOutcome::Ok {
-                self.listings.record_write(&explained);
-            }
-            response
-        };
-        send.boxed()
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        let (response, explained) = self.send_write(NodeId::Leader, write, Duration::ZERO).await;
+        if response.outcome == WriteOutcome::Ok {
+            self.listings.record_write(&explained);
+        }
+        response
     }
 
-    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        let notes = async {
-            self.try_health_check().await;
-            self.listings.logs()
-        };
-        notes.boxed()
+    async fn notes(&self) -> BTreeMap<String, String> {
+        self.try_health_check().await;
+        self.listings.logs()
     }
 
-    fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
-        async move { Some(self.send_write(node, write, Duration::ZERO).await.0) }.boxed()
+    async fn write_at(&self, node: NodeId, write: &PlannedWrite) -> Option<WriteAnswer> {
+        Some(self.send_write(node, write, Duration::ZERO).await.0)
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        let read = async move {
-            match &self.settings.read {
-                Some(rules) => self.read_key(rules, node, key).await,
-                None => Err(SessionError::new(node, "read", "the system's settings have no `read` table")),
-            }
-        };
-        read.boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        match &self.settings.read {
+            Some(rules) => self.read_key(rules, node, key).await,
+            None => Err(SessionError::new(node, "read", "the system's settings have no `read` table")),
+        }
     }
 
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        let dump = async move {
-            let Entries { store, versions } = self.entries(node).await?;
-            Ok(store_dump(node, store, versions))
-        };
-        dump.boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let Entries { store, versions } = self.entries(node).await?;
+        Ok(store_dump(node, store, versions))
     }
 
     fn can_read(&self) -> bool {
@@ -194,23 +166,21 @@ impl Session for HttpSession {
         self.followers_serve_reads.get() == Some(&false)
     }
 
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        async move { self.send_ready(node).await.into_result() }.boxed()
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
+        self.send_ready(node).await.into_result()
     }
 
-    fn prepare(&self) -> SessionFuture<'_, ()> {
+    async fn prepare(&self) -> Result<(), SessionError> {
         let nodes = || NodeId::followers(self.followers).chain([NodeId::Leader]);
-        let prepare = async move {
-            if let Some(reset) = &self.settings.reset {
-                self.send_preparation(reset, RequestKind::Reset, "reset.status", nodes()).await?;
-            }
-            self.send_quorum(nodes()).await
-        };
-        prepare.boxed()
+
+        if let Some(reset) = &self.settings.reset {
+            self.send_preparation(reset, RequestKind::Reset, "reset.status", nodes()).await?;
+        }
+        self.send_quorum(nodes()).await
     }
 
-    fn restarted(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.send_quorum(std::iter::once(node)).boxed()
+    async fn restarted(&self, node: NodeId) -> Result<(), SessionError> {
+        self.send_quorum(std::iter::once(node)).await
     }
 
     fn failure(&self) -> Option<SessionError> {
@@ -221,9 +191,9 @@ impl Session for HttpSession {
         self.client.failing_node()
     }
 
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
         // The system does not report replication progress; see `quiet`.
-        async { Ok(PendingCopies::default()) }.boxed()
+        Ok(PendingCopies::default())
     }
 
     fn ready_limit(&self) -> Duration {
@@ -234,8 +204,8 @@ impl Session for HttpSession {
         SettleLimits { step: self.quiet.differing, notice: None }
     }
 
-    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        self.open_connections(connections).boxed()
+    async fn warm_up(&self, connections: usize) -> Result<(), SessionError> {
+        self.open_connections(connections).await
     }
 
     fn may_hold_earlier_data(&self) -> bool {
@@ -250,7 +220,18 @@ impl Session for HttpSession {
         self.client.redirect(endpoints);
     }
 
-    fn explain<'a>(&'a self, step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
-        self.explain_step(step).boxed()
+    async fn explain(&self, step: ProbeStep<'_>) -> Option<Explained> {
+        match step {
+            ProbeStep::Ready(node) => Some(self.send_ready(node).await.explained),
+            ProbeStep::Write(write) => Some(self.explain_write(write, Duration::ZERO).await),
+            ProbeStep::PatientWrite(write, patience) => Some(self.explain_write(write, patience).await),
+            ProbeStep::Read(node, key) if node.is_leader() || !self.reads_from_dumps() => {
+                Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained)
+            }
+            ProbeStep::Read(node, _) | ProbeStep::Dump(node) => {
+                let (rules, exchange) = self.dump_rules(node)?;
+                Some(self.send_dump(rules, exchange?, node, DUMP).await.explained)
+            }
+        }
     }
 }

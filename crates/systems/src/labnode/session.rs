@@ -1,7 +1,6 @@
 //! The [`Session`] implementation for labnode.
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use labctl_network::clock::Clock;
 use labnode::leader::{CATCH_UP_ATTEMPTS, CATCH_UP_POLL_INTERVAL};
 use labnode::wire::{Health, Replicate};
@@ -9,7 +8,7 @@ use labnode::wire::{Health, Replicate};
 use super::client::Client;
 use super::traces::{TakenTraces, Timeline};
 use crate::session::{
-    Found, PendingCopies, PlannedWrite, ReadRepair, Session, SessionFuture, SettleLimits, Trace, WriteAnswer,
+    Found, PendingCopies, PlannedWrite, ReadRepair, Session, SessionError, SettleLimits, Trace, WriteAnswer,
 };
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
@@ -69,73 +68,72 @@ fn in_flight(health: &Health) -> PendingCopies {
     PendingCopies { copies: health.in_flight, unreachable: health.unreachable.iter().map(name).collect_btree() }
 }
 
+#[async_trait]
 impl<C: Client> Session for LabSession<C> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.client.put(write).boxed()
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.client.put(write).await
     }
 
-    fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
-        self.client.put_at(node, write).boxed()
+    async fn write_at(&self, node: NodeId, write: &PlannedWrite) -> Option<WriteAnswer> {
+        self.client.put_at(node, write).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        let found = async move {
-            let value = self.client.value(node, key).await?;
-            Ok(value.map(|found| Found { value: found.value, version: Some(Version::new(found.version)) }))
-        };
-        found.boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        let value = self.client.value(node, key).await?;
+        Ok(value.map(|found| Found { value: found.value, version: Some(Version::new(found.version)) }))
     }
 
     fn read_repair(&self) -> Option<&dyn ReadRepair> {
         Some(self)
     }
 
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.client.store(node).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        self.client.store(node).await
     }
 
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        async move { self.client.health(node).await.map(drop) }.boxed()
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
+        self.client.health(node).await.map(drop)
     }
 
-    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        self.client.open_for_writes(connections).boxed()
+    async fn warm_up(&self, connections: usize) -> Result<(), SessionError> {
+        self.client.open_for_writes(connections).await
     }
 
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        async move { Ok(in_flight(&self.client.health(NodeId::Leader).await?)) }.boxed()
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+        Ok(in_flight(&self.client.health(NodeId::Leader).await?))
     }
 
     fn settle_limits(&self) -> SettleLimits {
         self.settle_limits
     }
 
-    fn compare_clock(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.taken.compare_clock(&self.client, node, &self.clock).boxed()
+    async fn compare_clock(&self, node: NodeId) -> Result<(), SessionError> {
+        self.taken.compare_clock(&self.client, node, &self.clock).await
     }
 
-    fn take_trace(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.taken.take(&self.client, node).boxed()
+    async fn take_trace(&self, node: NodeId) -> Result<(), SessionError> {
+        self.taken.take(&self.client, node).await
     }
 
-    fn trace(&self, node: NodeId, start_us: Micros) -> SessionFuture<'_, Option<Trace>> {
+    async fn trace(&self, node: NodeId, start_us: Micros) -> Result<Option<Trace>, SessionError> {
         let timeline = Timeline { clock: &self.clock, start_us, followers: self.followers };
-        async move { timeline.trace(&self.client, node, &self.taken).await.map(Some) }.boxed()
+        timeline.trace(&self.client, node, &self.taken).await.map(Some)
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
         self.client.redirect(endpoints);
     }
 
-    fn version(&self) -> SessionFuture<'_, String> {
-        async { Ok(VERSION.to_owned()) }.boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        Ok(VERSION.to_owned())
     }
 }
 
+#[async_trait]
 impl<C: Client> ReadRepair for LabSession<C> {
-    fn repair<'a>(&'a self, node: NodeId, key: &'a str, newest: &'a Found) -> SessionFuture<'a, ()> {
+    async fn repair(&self, node: NodeId, key: &str, newest: &Found) -> Result<(), SessionError> {
         let body = Replicate { value: newest.value.clone(), version: newest.version.map(Version::get), catch_up: true };
-        async move { self.client.replicate(node, key, &body).await }.boxed()
+        self.client.replicate(node, key, &body).await
     }
 }
 

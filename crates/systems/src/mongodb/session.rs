@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use serde_json::{Value, json};
@@ -21,8 +22,8 @@ use crate::Clock;
 use crate::leadership::Leadership;
 use crate::retry::retry;
 use crate::session::{
-    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture,
-    SettleLimits, WriteAnswer, store_dump,
+    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits,
+    WriteAnswer, store_dump,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, NodeId, Quorum, StoreDump};
@@ -151,86 +152,78 @@ struct WorkloadClient<'a> {
     reader: Reader,
 }
 
+#[async_trait]
 impl ClientSession for WorkloadClient<'_> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        Box::pin(async {
-            let reply = self.session.send_to_primary(&self.session.upsert(write)).await;
-            reply.inspect(|reply| self.reader.observe(reply)).err().unwrap_or_else(WriteAnswer::ok)
-        })
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        let reply = self.session.send_to_primary(&self.session.upsert(write)).await;
+        reply.inspect(|reply| self.reader.observe(reply)).err().unwrap_or_else(WriteAnswer::ok)
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        Box::pin(async move {
-            let command = self.reader.find(key).within(self.session.concern.timeout);
-            let reply = self.session.client.query(node, &command).await?;
-            self.reader.observe(&reply);
-            let value = collection::first_value(reply).map_err(|error| error.for_request(node, "find"))?;
-            Ok(value.map(|value| Found { value, version: None }))
-        })
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        let command = self.reader.find(key).within(self.session.concern.timeout);
+        let reply = self.session.client.query(node, &command).await?;
+        self.reader.observe(&reply);
+        let value = collection::first_value(reply).map_err(|error| error.for_request(node, "find"))?;
+        Ok(value.map(|value| Found { value, version: None }))
     }
 }
 
+#[async_trait]
 impl Session for MongoSession {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        async { self.send_to_primary(&self.upsert(write)).await.err().unwrap_or_else(WriteAnswer::ok) }.boxed()
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.send_to_primary(&self.upsert(write)).await.err().unwrap_or_else(WriteAnswer::ok)
     }
 
-    fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
-        Box::pin(async move {
-            let reply = self.client.send(node, &self.upsert(write)).await;
-            Some(reply.map_or_else(|error| write_error(&error), |_| WriteAnswer::ok()))
-        })
+    async fn write_at(&self, node: NodeId, write: &PlannedWrite) -> Option<WriteAnswer> {
+        let reply = self.client.send(node, &self.upsert(write)).await;
+        Some(reply.map_or_else(|error| write_error(&error), |_| WriteAnswer::ok()))
     }
 
-    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
+    async fn write_to(&self, node: NodeId, key: &str, value: &str) -> Result<(), SessionError> {
         // This write only proves that the new primary works. The run's own concern may include the failed member.
         let concern = WriteConcern { w: "majority".into(), ..self.concern.clone() };
-        async move { self.client.execute(node, &collection::upsert(key, value, &concern)).await }.boxed()
+        self.client.execute(node, &collection::upsert(key, value, &concern)).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        async move { Ok(self.read_many(node, &[key]).await?.pop().flatten()) }.boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        Ok(self.read_many(node, &[key]).await?.pop().flatten())
     }
 
     fn reads_many(&self) -> bool {
         true
     }
 
-    fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
-        Box::pin(async move {
-            let entries = collection::scan(&self.client, node, json!({ "_id": { "$in": keys } })).await?;
-            Ok(keys.iter().map(|key| Some(Found { value: entries.get(*key)?.clone(), version: None })).collect())
-        })
+    async fn read_many(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
+        let entries = collection::scan(&self.client, node, json!({ "_id": { "$in": keys } })).await?;
+        Ok(keys.iter().map(|key| Some(Found { value: entries.get(*key)?.clone(), version: None })).collect())
     }
 
     fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
         Some(Box::new(WorkloadClient { session: self, reader: Reader::new(self.read_level) }))
     }
 
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        let entries = retry(RECOVERY_TIMEOUT, move || collection::scan(&self.client, node, json!({})));
-        entries.map_ok(move |entries| store_dump(node, entries, BTreeMap::new())).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let entries = retry(RECOVERY_TIMEOUT, move || collection::scan(&self.client, node, json!({}))).await?;
+        Ok(store_dump(node, entries, BTreeMap::new()))
     }
 
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        async move { self.client.execute(node, &Command::admin("ping")).await }.boxed()
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
+        self.client.execute(node, &Command::admin("ping")).await
     }
 
-    fn prepare(&self) -> SessionFuture<'_, ()> {
-        Box::pin(async {
-            // The version in an image is not known until the server runs.
-            self.server_version().await?;
-            self.set.prepare(&self.client).await?;
-            self.status().await.map(drop)
-        })
+    async fn prepare(&self) -> Result<(), SessionError> {
+        // The version in an image is not known until the server runs.
+        self.server_version().await?;
+        self.set.prepare(&self.client).await?;
+        self.status().await.map(drop)
     }
 
     fn failure(&self) -> Option<SessionError> {
         self.failure.get().cloned()
     }
 
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        self.status().map_ok(|status| status.pending()).boxed()
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+        Ok(self.status().await?.pending())
     }
 
     fn ready_limit(&self) -> Duration {
@@ -241,36 +234,32 @@ impl Session for MongoSession {
         SettleLimits { step: RECOVERY_TIMEOUT + 2 * self.set.election_timeout, notice: None }
     }
 
-    fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
-        Box::pin(async move {
-            let applied = MemberStatus::fetch(&self.client, node).await?.applied();
-            Ok(LogPosition { log: applied.term.try_into().unwrap_or(0), position: applied.ts.value })
-        })
+    async fn position(&self, node: NodeId) -> Result<LogPosition, SessionError> {
+        let applied = MemberStatus::fetch(&self.client, node).await?.applied();
+        Ok(LogPosition { log: applied.term.try_into().unwrap_or(0), position: applied.ts.value })
     }
 
-    fn leads(&self, node: NodeId) -> SessionFuture<'_, bool> {
-        MemberStatus::fetch(&self.client, node).map_ok(|status| status.is_primary()).boxed()
+    async fn leads(&self, node: NodeId) -> Result<bool, SessionError> {
+        Ok(MemberStatus::fetch(&self.client, node).await?.is_primary())
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
         self.client.redirect(endpoints);
     }
 
-    fn version(&self) -> SessionFuture<'_, String> {
-        self.server_version().boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        self.server_version().await
     }
 
     fn leader_changes(&self) -> Vec<LeaderChange> {
         self.leadership.changes()
     }
 
-    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        Box::pin(async {
-            let primary = self.leadership.leader().unwrap_or(NodeId::Leader);
-            let reply = self.client.send(primary, &Command::admin("replSetGetStatus")).await;
-            let text = reply.map_or_else(|error| error.to_string(), |status| format!("{status:#}\n"));
-            BTreeMap::from([("members".to_owned(), text)])
-        })
+    async fn notes(&self) -> BTreeMap<String, String> {
+        let primary = self.leadership.leader().unwrap_or(NodeId::Leader);
+        let reply = self.client.send(primary, &Command::admin("replSetGetStatus")).await;
+        let text = reply.map_or_else(|error| error.to_string(), |status| format!("{status:#}\n"));
+        BTreeMap::from([("members".to_owned(), text)])
     }
 }
 

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, try_join_all};
-use futures_util::{FutureExt, TryFutureExt};
+use async_trait::async_trait;
+use futures_util::future::try_join_all;
 use tokio::time::{sleep, timeout};
 use tokio_postgres::types::{PgLsn, ToSql, Type};
 use tokio_postgres::{Row, SimpleQueryMessage};
@@ -16,8 +16,7 @@ use super::pending::{LogEnd, STANDBYS, Writers, pending, standbys, writers_query
 use crate::connections::ConnectionPool;
 use crate::delays::longest_delay;
 use crate::session::{
-    Found, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
-    store_dump,
+    Found, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, StoreDump, ignore_poison};
@@ -108,21 +107,6 @@ impl PostgresSession {
         }
     }
 
-    /// Opens the write connections and commits once on each. The first commits of a new cluster are slow, and would
-    /// otherwise determine p95 and p99.
-    async fn warm_up_writers(&self, count: usize) -> Result<(), SessionError> {
-        let writers = try_join_all((0..count).map(|_| self.connections.writer_with_retry())).await;
-        let writers = writers.map_err(|error| SessionError::new(NodeId::Leader, "connect", error.to_string()))?;
-        let commits = writers.iter().enumerate().map(|(number, writer)| writer.commit_without_a_row(number));
-        try_join_all(commits).await.map_err(|error| SessionError::new(NodeId::Leader, "warm-up", error.to_string()))?;
-        for writer in writers {
-            self.connections.keep(writer);
-        }
-        // A fault may keep a standby from receiving the commits, so a timeout is not an error.
-        let limit = QUERY_TIMEOUT.min(SILENT + 2 * self.link);
-        timeout(limit, self.await_standbys()).await.unwrap_or(Ok(()))
-    }
-
     /// Waits until every connected standby has replayed the WAL.
     async fn await_standbys(&self) -> Result<(), SessionError> {
         while self.in_flight_now().await?.copies > 0 {
@@ -155,19 +139,6 @@ impl PostgresSession {
         if error.is_lasting() { query_error.lasting() } else { query_error }
     }
 
-    async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let sql = format!("SELECT key, value FROM store WHERE key > $1 ORDER BY key LIMIT {PAGE_ROWS}");
-        let (mut store, mut after) = (BTreeMap::new(), String::new());
-        loop {
-            let rows = self.query(node, &sql, &[(&after, Type::TEXT)]).await?;
-            store.extend(rows.iter().map(|row| (row.get(0), row.get(1))));
-            match rows.get(PAGE_ROWS - 1) {
-                Some(last) => after = last.get(0),
-                None => return Ok(store_dump(node, store, BTreeMap::new())),
-            }
-        }
-    }
-
     /// Reads several keys from one node, preserving their order.
     async fn values_of(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
         let sql = "SELECT key, value FROM store WHERE key = ANY($1)";
@@ -175,35 +146,6 @@ impl PostgresSession {
         let mut values: HashMap<&str, &str> = rows.iter().map(|row| (row.get(0), row.get(1))).collect();
         let found = |value: &str| Found { value: value.to_owned(), version: None };
         Ok(keys.iter().map(|key| values.remove(key).map(found)).collect())
-    }
-
-    /// Checks that a node responds. On the primary this uses a write connection, which then stays in the pool.
-    async fn is_ready(&self, node: NodeId) -> Result<(), SessionError> {
-        const PING: &str = "SELECT 1";
-        if !node.is_leader() {
-            return self.query(node, PING, &[]).await.map(drop);
-        }
-        let request = async {
-            let writer = self.connections.writer().await?;
-            within(QUERY_TIMEOUT, writer.client.simple_query(PING)).await?;
-            Ok(writer)
-        };
-        let writer = request.await.map_err(|error| self.query_error(node, PING, &error))?;
-        self.connections.keep(writer);
-        Ok(())
-    }
-
-    /// Succeeds once the primary streams WAL to the node.
-    async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
-        if node.is_leader() {
-            return Ok(());
-        }
-        let rows = self.query(NodeId::Leader, STANDBYS, &[(&PgLsn::from(0), Type::PG_LSN)]).await?;
-        if standbys(&rows).contains_key(&node.to_string()) {
-            return Ok(());
-        }
-        let reason = "the leader does not list this node among its standbys; see the node's log";
-        Err(SessionError::new(node, "pg_stat_replication", reason))
     }
 
     /// Counts the standbys and writes that have not finished replicating.
@@ -251,41 +193,83 @@ fn refused(error: &PostgresError) -> WriteAnswer {
     WriteAnswer::failed(format!("the leader refused the write: {error}"))
 }
 
+#[async_trait]
 impl Session for PostgresSession {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.upsert(write).boxed()
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.upsert(write).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        async move { Ok(self.values_of(node, &[key]).await?.pop().flatten()) }.boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        Ok(self.values_of(node, &[key]).await?.pop().flatten())
     }
 
     fn reads_many(&self) -> bool {
         true
     }
 
-    fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
-        self.values_of(node, keys).boxed()
+    async fn read_many(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
+        self.values_of(node, keys).await
     }
 
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.dump_node(node).boxed()
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let sql = format!("SELECT key, value FROM store WHERE key > $1 ORDER BY key LIMIT {PAGE_ROWS}");
+        let (mut store, mut after) = (BTreeMap::new(), String::new());
+        loop {
+            let rows = self.query(node, &sql, &[(&after, Type::TEXT)]).await?;
+            store.extend(rows.iter().map(|row| (row.get(0), row.get(1))));
+            match rows.get(PAGE_ROWS - 1) {
+                Some(last) => after = last.get(0),
+                None => return Ok(store_dump(node, store, BTreeMap::new())),
+            }
+        }
     }
 
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.is_ready(node).boxed()
+    /// Checks that a node responds. On the primary this uses a write connection, which then stays in the pool.
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
+        const PING: &str = "SELECT 1";
+        if !node.is_leader() {
+            return self.query(node, PING, &[]).await.map(drop);
+        }
+        let request = async {
+            let writer = self.connections.writer().await?;
+            within(QUERY_TIMEOUT, writer.client.simple_query(PING)).await?;
+            Ok(writer)
+        };
+        let writer = request.await.map_err(|error| self.query_error(node, PING, &error))?;
+        self.connections.keep(writer);
+        Ok(())
     }
 
-    fn joined(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.is_joined(node).boxed()
+    /// Succeeds once the primary streams WAL to the node.
+    async fn joined(&self, node: NodeId) -> Result<(), SessionError> {
+        if node.is_leader() {
+            return Ok(());
+        }
+        let rows = self.query(NodeId::Leader, STANDBYS, &[(&PgLsn::from(0), Type::PG_LSN)]).await?;
+        if standbys(&rows).contains_key(&node.to_string()) {
+            return Ok(());
+        }
+        let reason = "the leader does not list this node among its standbys; see the node's log";
+        Err(SessionError::new(node, "pg_stat_replication", reason))
     }
 
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        self.in_flight_now().boxed()
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
+        self.in_flight_now().await
     }
 
-    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        self.warm_up_writers(connections).boxed()
+    /// Opens the write connections and commits once on each. The first commits of a new cluster are slow, and would
+    /// otherwise determine p95 and p99.
+    async fn warm_up(&self, count: usize) -> Result<(), SessionError> {
+        let writers = try_join_all((0..count).map(|_| self.connections.writer_with_retry())).await;
+        let writers = writers.map_err(|error| SessionError::new(NodeId::Leader, "connect", error.to_string()))?;
+        let commits = writers.iter().enumerate().map(|(number, writer)| writer.commit_without_a_row(number));
+        try_join_all(commits).await.map_err(|error| SessionError::new(NodeId::Leader, "warm-up", error.to_string()))?;
+        for writer in writers {
+            self.connections.keep(writer);
+        }
+        // A fault may keep a standby from receiving the commits, so a timeout is not an error.
+        let limit = QUERY_TIMEOUT.min(SILENT + 2 * self.link);
+        timeout(limit, self.await_standbys()).await.unwrap_or(Ok(()))
     }
 
     fn ready_limit(&self) -> Duration {
@@ -296,45 +280,35 @@ impl Session for PostgresSession {
         SettleLimits { step: self.wait + 2 * self.link + SILENT, notice: None }
     }
 
-    fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
-        let position = async move { Ok(u64::from(self.query_one(node, POSITION).await?.get::<_, PgLsn>(0)).into()) };
-        position.boxed()
+    async fn position(&self, node: NodeId) -> Result<LogPosition, SessionError> {
+        Ok(u64::from(self.query_one(node, POSITION).await?.get::<_, PgLsn>(0)).into())
     }
 
-    fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        let promote = async move {
-            let is_done: bool = self.query_one(node, PROMOTE).await?.get(0);
-            is_done.then_some(()).ok_or_else(|| SessionError::new(node, PROMOTE, "the node is still a standby"))
-        };
-        promote.boxed()
+    async fn promote(&self, node: NodeId) -> Result<(), SessionError> {
+        let is_done: bool = self.query_one(node, PROMOTE).await?.get(0);
+        is_done.then_some(()).ok_or_else(|| SessionError::new(node, PROMOTE, "the node is still a standby"))
     }
 
-    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
+    async fn write_to(&self, node: NodeId, key: &str, value: &str) -> Result<(), SessionError> {
         let write = async move { self.connections.to(node).await?.upsert(key, value, QUERY_TIMEOUT).await };
-        write.map_err(move |error| self.query_error(node, UPSERT, &error)).boxed()
+        write.await.map_err(|error| self.query_error(node, UPSERT, &error))
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
         self.connections.redirect(endpoints);
     }
 
-    fn version(&self) -> SessionFuture<'_, String> {
-        let version = async move {
-            let version: String = self.query_one(NodeId::Leader, "SHOW server_version").await?.get(0);
-            // For example, `15.18 (Debian 15.18-0+deb12u1)`.
-            Ok(format!("PostgreSQL {}", version.split_whitespace().next().unwrap_or_default()))
-        };
-        version.boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        let version: String = self.query_one(NodeId::Leader, "SHOW server_version").await?.get(0);
+        // For example, `15.18 (Debian 15.18-0+deb12u1)`.
+        Ok(format!("PostgreSQL {}", version.split_whitespace().next().unwrap_or_default()))
     }
 
-    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        let notes = async move {
-            let mut text = String::new();
-            for sql in NOTES {
-                text.push_str(&self.describe(sql).await);
-            }
-            BTreeMap::from([("leader-info".to_owned(), text)])
-        };
-        notes.boxed()
+    async fn notes(&self) -> BTreeMap<String, String> {
+        let mut text = String::new();
+        for sql in NOTES {
+            text.push_str(&self.describe(sql).await);
+        }
+        BTreeMap::from([("leader-info".to_owned(), text)])
     }
 }

@@ -5,8 +5,8 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, join_all};
-use futures_util::{FutureExt, TryFutureExt};
+use async_trait::async_trait;
+use futures_util::future::join_all;
 use redis::{FromRedisValue, RedisError, cmd};
 use tokio::time::timeout;
 
@@ -15,8 +15,7 @@ use super::info::{Info, LeaderLogs};
 use crate::connections::ConnectionPool;
 use crate::delays::longest_delay;
 use crate::session::{
-    Found, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
-    store_dump,
+    Found, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::config::{AfterLeaderDeath, Experiment};
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, StoreDump, ignore_poison};
@@ -69,36 +68,6 @@ impl RedisSession {
         }
     }
 
-    /// Pipelines `SET` and `WAIT` on one connection, because `WAIT` covers only that connection's writes. Their responses
-    /// are awaited separately, because `WAIT` blocks even after the server has refused `SET`.
-    async fn set(&self, write: &PlannedWrite) -> WriteAnswer {
-        self.sent.fetch_add(1, Ordering::Relaxed);
-        let connection = match self.connections.writer_with_retry().await {
-            Ok(connection) => connection,
-            Err(error) => return WriteAnswer::none(text(&error)),
-        };
-        let wait_ms = self.wait.as_millis().max(1).to_string();
-        let set = async {
-            cmd("SET").arg(write.key.as_str()).arg(&write.value).exec_async(&mut connection.client.clone()).await
-        };
-        let wait =
-            async { cmd("WAIT").arg(self.quorum.get()).arg(wait_ms).query_async(&mut connection.client.clone()).await };
-        // `biased` sends `SET` first. After any error, the connection is dropped, because `WAIT` may still block it.
-        match tokio::try_join!(biased; set, wait) {
-            Ok(((), acks)) => {
-                self.connections.keep(connection);
-                self.write_result(acks)
-            }
-            Err(error) if is_server_error(&error) => {
-                WriteAnswer::failed(format!("the leader refused the write: {}", text(&error)))
-            }
-            Err(error) if error.is_timeout() => {
-                WriteAnswer::none(format!("no response within {} s", (self.wait + RESPONSE_MARGIN).as_secs_f64()))
-            }
-            Err(error) => WriteAnswer::none(format!("the connection broke: {}", text(&error))),
-        }
-    }
-
     /// The result of a write that `acks` replicas acknowledged.
     fn write_result(&self, acks: u32) -> WriteAnswer {
         let missed = || format!("{acks} of {} acknowledgements within {} s", self.quorum, self.wait.as_secs_f64());
@@ -124,50 +93,6 @@ impl RedisSession {
 
     async fn info(&self, node: NodeId) -> Result<Info, SessionError> {
         Ok(Info(self.query::<String>(node, &cmd("INFO")).await?))
-    }
-
-    async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let (mut store, mut cursor) = (BTreeMap::new(), 0);
-        loop {
-            let (next, keys, values): (u64, Vec<String>, Vec<String>) =
-                self.query(node, cmd("EVAL").arg(DUMP_PAGE).arg(0).arg(cursor)).await?;
-            store.extend(keys.into_iter().zip(values));
-            if next == 0 {
-                return Ok(store_dump(node, store, BTreeMap::new()));
-            }
-            cursor = next;
-        }
-    }
-
-    /// Checks that a node responds, and disables its shutdown delay.
-    async fn is_ready(&self, node: NodeId) -> Result<(), SessionError> {
-        self.query::<String>(node, &cmd("PING")).await?;
-        // By default, a leader waits for lagging replicas when it shuts down. Versions before 7.0 do not wait and
-        // reject this setting.
-        let _: Result<String, _> = self.query(node, cmd("CONFIG").arg("SET").arg("shutdown-timeout").arg(0)).await;
-        Ok(())
-    }
-
-    /// Succeeds once the follower receives the leader's stream, and the leader lists it as a replica.
-    async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
-        if node.is_leader() {
-            return Ok(());
-        }
-        let fail = |reason: &str| SessionError::new(node, "INFO replication", reason);
-        let replica_info = self.info(node).await?;
-        if !replica_info.is_linked() {
-            return Err(fail("the replica has not finished its initial synchronization; see its log"));
-        }
-        let leader = self.info(NodeId::Leader).await?;
-        leader.log_id().into_iter().for_each(|id| self.logs.note(id));
-        if !replica_info.is_streaming() && replica_info.replica_position() == leader.log_end() {
-            self.extend_log().await?;
-        }
-        match leader.replicas().get(&node.to_string()) {
-            Some(replica) if replica.has(1) && replica_info.is_streaming() => Ok(()),
-            Some(_) => Err(fail("the leader is still synchronizing this replica")),
-            None => Err(fail("the leader does not list this node among its replicas")),
-        }
     }
 
     /// Fetches the leader's `INFO`. If its log is empty, also publishes a message for the replicas to acknowledge,
@@ -201,8 +126,98 @@ impl RedisSession {
         }
     }
 
+    /// The offset of the last write, unless more writes were sent since it was recorded.
+    fn target(&self) -> Option<u64> {
+        let (after, target) = (*ignore_poison(self.target.lock()))?;
+        (after == self.sent.load(Ordering::Relaxed)).then_some(target)
+    }
+
+    fn set_target(&self, target: u64) -> u64 {
+        *ignore_poison(self.target.lock()) = Some((self.sent.load(Ordering::Relaxed), target));
+        target
+    }
+}
+
+fn log_end(info: &Info) -> Result<u64, SessionError> {
+    let fail = || SessionError::new(NodeId::Leader, "INFO replication", "the response has no master_repl_offset");
+    info.log_end().ok_or_else(fail)
+}
+
+#[async_trait]
+impl Session for RedisSession {
+    /// Pipelines `SET` and `WAIT` on one connection, because `WAIT` covers only that connection's writes. Their responses
+    /// are awaited separately, because `WAIT` blocks even after the server has refused `SET`.
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.sent.fetch_add(1, Ordering::Relaxed);
+        let connection = match self.connections.writer_with_retry().await {
+            Ok(connection) => connection,
+            Err(error) => return WriteAnswer::none(text(&error)),
+        };
+        let wait_ms = self.wait.as_millis().max(1).to_string();
+        let set = async {
+            cmd("SET").arg(write.key.as_str()).arg(&write.value).exec_async(&mut connection.client.clone()).await
+        };
+        let wait =
+            async { cmd("WAIT").arg(self.quorum.get()).arg(wait_ms).query_async(&mut connection.client.clone()).await };
+        // `biased` sends `SET` first. After any error, the connection is dropped, because `WAIT` may still block it.
+        match tokio::try_join!(biased; set, wait) {
+            Ok(((), acks)) => {
+                self.connections.keep(connection);
+                self.write_result(acks)
+            }
+            Err(error) if is_server_error(&error) => {
+                WriteAnswer::failed(format!("the leader refused the write: {}", text(&error)))
+            }
+            Err(error) if error.is_timeout() => {
+                WriteAnswer::none(format!("no response within {} s", (self.wait + RESPONSE_MARGIN).as_secs_f64()))
+            }
+            Err(error) => WriteAnswer::none(format!("the connection broke: {}", text(&error))),
+        }
+    }
+
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        let value: Option<String> = self.query(node, cmd("GET").arg(key)).await?;
+        Ok(value.map(|value| Found { value, version: None }))
+    }
+
+    fn reads_many(&self) -> bool {
+        true
+    }
+
+    async fn read_many(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
+        let values: Vec<Option<String>> = self.query(node, cmd("MGET").arg(keys)).await?;
+        Ok(values.into_iter().map(|value| value.map(|value| Found { value, version: None })).collect())
+    }
+
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let (mut store, mut cursor) = (BTreeMap::new(), 0);
+        loop {
+            let (next, keys, values): (u64, Vec<String>, Vec<String>) =
+                self.query(node, cmd("EVAL").arg(DUMP_PAGE).arg(0).arg(cursor)).await?;
+            store.extend(keys.into_iter().zip(values));
+            if next == 0 {
+                return Ok(store_dump(node, store, BTreeMap::new()));
+            }
+            cursor = next;
+        }
+    }
+
+    /// Checks that a node responds, and disables its shutdown delay.
+    async fn ready(&self, node: NodeId) -> Result<(), SessionError> {
+        self.query::<String>(node, &cmd("PING")).await?;
+        // By default, a leader waits for lagging replicas when it shuts down. Versions before 7.0 do not wait and
+        // reject this setting.
+        let _: Result<String, _> = self.query(node, cmd("CONFIG").arg("SET").arg("shutdown-timeout").arg(0)).await;
+        Ok(())
+    }
+
+    async fn warm_up(&self, connections: usize) -> Result<(), SessionError> {
+        let fail = |error| SessionError::new(NodeId::Leader, "connect", text(&error));
+        self.connections.open(connections).await.map_err(fail)
+    }
+
     /// Counts the replicas that have not reached the offset of the last write.
-    async fn pending(&self) -> Result<PendingCopies, SessionError> {
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
         let target = match self.target() {
             Some(target) => target,
             // Read the offset first, because a request for acknowledgements also advances it.
@@ -237,121 +252,69 @@ impl RedisSession {
         Ok(pending)
     }
 
-    /// The offset of the last write, unless more writes were sent since it was recorded.
-    fn target(&self) -> Option<u64> {
-        let (after, target) = (*ignore_poison(self.target.lock()))?;
-        (after == self.sent.load(Ordering::Relaxed)).then_some(target)
-    }
-
-    fn set_target(&self, target: u64) -> u64 {
-        *ignore_poison(self.target.lock()) = Some((self.sent.load(Ordering::Relaxed), target));
-        target
-    }
-}
-
-fn log_end(info: &Info) -> Result<u64, SessionError> {
-    let fail = || SessionError::new(NodeId::Leader, "INFO replication", "the response has no master_repl_offset");
-    info.log_end().ok_or_else(fail)
-}
-
-impl Session for RedisSession {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.set(write).boxed()
-    }
-
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        let found = async move {
-            let value: Option<String> = self.query(node, cmd("GET").arg(key)).await?;
-            Ok(value.map(|value| Found { value, version: None }))
-        };
-        found.boxed()
-    }
-
-    fn reads_many(&self) -> bool {
-        true
-    }
-
-    fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
-        let found = async move {
-            let values: Vec<Option<String>> = self.query(node, cmd("MGET").arg(keys)).await?;
-            Ok(values.into_iter().map(|value| value.map(|value| Found { value, version: None })).collect())
-        };
-        found.boxed()
-    }
-
-    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.dump_node(node).boxed()
-    }
-
-    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.is_ready(node).boxed()
-    }
-
-    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        let fail = |error| SessionError::new(NodeId::Leader, "connect", text(&error));
-        self.connections.open(connections).map_err(fail).boxed()
-    }
-
-    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        self.pending().boxed()
-    }
-
     fn settle_limits(&self) -> SettleLimits {
         SettleLimits { step: self.wait + 2 * self.link + Duration::from_secs(SILENT_S), notice: None }
     }
 
-    fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
-        self.replica_position(node).boxed()
+    async fn position(&self, node: NodeId) -> Result<LogPosition, SessionError> {
+        self.replica_position(node).await
     }
 
-    fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        let promote = async move { self.query::<()>(node, cmd("REPLICAOF").arg("NO").arg("ONE")).await };
-        promote.boxed()
+    async fn promote(&self, node: NodeId) -> Result<(), SessionError> {
+        self.query::<()>(node, cmd("REPLICAOF").arg("NO").arg("ONE")).await
     }
 
-    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
-        let write = async move { self.query::<()>(node, cmd("SET").arg(key).arg(value)).await };
-        write.boxed()
+    async fn write_to(&self, node: NodeId, key: &str, value: &str) -> Result<(), SessionError> {
+        self.query::<()>(node, cmd("SET").arg(key).arg(value)).await
     }
 
-    fn restarted(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        let noted = async move {
-            if self.promotes && node.is_leader() {
-                self.note_earlier_logs().await;
-            }
-            Ok(())
-        };
-        noted.boxed()
+    async fn restarted(&self, node: NodeId) -> Result<(), SessionError> {
+        if self.promotes && node.is_leader() {
+            self.note_earlier_logs().await;
+        }
+        Ok(())
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
         self.connections.redirect(endpoints);
     }
 
-    fn joined(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        self.is_joined(node).boxed()
+    /// Succeeds once the follower receives the leader's stream, and the leader lists it as a replica.
+    async fn joined(&self, node: NodeId) -> Result<(), SessionError> {
+        if node.is_leader() {
+            return Ok(());
+        }
+        let fail = |reason: &str| SessionError::new(node, "INFO replication", reason);
+        let replica_info = self.info(node).await?;
+        if !replica_info.is_linked() {
+            return Err(fail("the replica has not finished its initial synchronization; see its log"));
+        }
+        let leader = self.info(NodeId::Leader).await?;
+        leader.log_id().into_iter().for_each(|id| self.logs.note(id));
+        if !replica_info.is_streaming() && replica_info.replica_position() == leader.log_end() {
+            self.extend_log().await?;
+        }
+        match leader.replicas().get(&node.to_string()) {
+            Some(replica) if replica.has(1) && replica_info.is_streaming() => Ok(()),
+            Some(_) => Err(fail("the leader is still synchronizing this replica")),
+            None => Err(fail("the leader does not list this node among its replicas")),
+        }
     }
 
-    fn version(&self) -> SessionFuture<'_, String> {
-        let version = async move {
-            let version = self.info(NodeId::Leader).await?.version();
-            version.ok_or_else(|| SessionError::new(NodeId::Leader, "INFO server", "the response has no version"))
-        };
-        version.boxed()
+    async fn version(&self) -> Result<String, SessionError> {
+        let version = self.info(NodeId::Leader).await?.version();
+        version.ok_or_else(|| SessionError::new(NodeId::Leader, "INFO server", "the response has no version"))
     }
 
-    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        let notes = async move {
-            let mut text = String::new();
-            for section in ["server", "replication"] {
-                match self.query::<String>(NodeId::Leader, cmd("INFO").arg(section)).await {
-                    Ok(answer) => text.push_str(&answer.replace("\r\n", "\n")),
-                    Err(error) => text.push_str(&format!("{error}\n")),
-                }
+    async fn notes(&self) -> BTreeMap<String, String> {
+        let mut text = String::new();
+        for section in ["server", "replication"] {
+            match self.query::<String>(NodeId::Leader, cmd("INFO").arg(section)).await {
+                Ok(answer) => text.push_str(&answer.replace("\r\n", "\n")),
+                Err(error) => text.push_str(&format!("{error}\n")),
             }
-            BTreeMap::from([("leader-info".to_owned(), text)])
-        };
-        notes.boxed()
+        }
+        BTreeMap::from([("leader-info".to_owned(), text)])
     }
 }
 

@@ -11,6 +11,7 @@ mod tests;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use async_trait::async_trait;
 use futures_util::future::{BoxFuture, join_all};
 use labctl_history::{Kind, Outcome};
 use rand::RngExt;
@@ -154,12 +155,13 @@ pub(super) fn documented_guarantees(experiment: &Experiment, write_quorum: Quoru
 /// The client of a system that has neither read levels nor per-client state.
 struct Stateless<'a>(&'a dyn Session);
 
+#[async_trait]
 impl ClientSession for Stateless<'_> {
-    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        self.0.write(write)
+    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.0.write(write).await
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> BoxFuture<'a, Result<Option<Found>, SessionError>> {
-        self.0.read(node, key)
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.0.read(node, key).await
     }
 }

@@ -1,8 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use tokio::join;
 
 use super::*;
@@ -69,29 +68,26 @@ impl Followers {
     }
 }
 
+#[async_trait]
 impl Session for Followers {
-    fn write<'a>(&'a self, _: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+    async fn write(&self, _: &PlannedWrite) -> WriteAnswer {
         panic!("readers only read")
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> BoxFuture<'a, Result<Option<Found>, SessionError>> {
-        self.request(move || self.found(node, key)).boxed()
+    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.request(move || self.found(node, key)).await
     }
 
     fn reads_many(&self) -> bool {
         self.reads_many
     }
 
-    fn read_many<'a>(
-        &'a self,
-        node: NodeId,
-        keys: &'a [&'a str],
-    ) -> BoxFuture<'a, Result<Vec<Option<Found>>, SessionError>> {
-        self.request(move || keys.iter().map(|key| self.found(node, key)).collect()).boxed()
+    async fn read_many(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
+        self.request(move || keys.iter().map(|key| self.found(node, key)).collect()).await
     }
 
     /// Returns the follower's values as a log, in arrival order.
-    fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
         let list = move || {
             let delay_ms = self.delays_ms[node.follower_index().unwrap()]
                 .ok_or_else(|| SessionError::new(node, "GET /", "refused"))?;
@@ -102,14 +98,14 @@ impl Session for Followers {
                 (1..).zip(arrived).map(|(place, (value, _))| (format!("#{place:04}").into(), value.into())).collect();
             Ok(StoreDump { node: node.to_string(), role: Role::Follower, store, versions: BTreeMap::new() })
         };
-        self.request(list).boxed()
+        self.request(list).await
     }
 
-    fn ready(&self, _: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
+    async fn ready(&self, _: NodeId) -> Result<(), SessionError> {
         panic!("readers only read")
     }
 
-    fn in_flight(&self) -> BoxFuture<'_, Result<PendingCopies, SessionError>> {
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
         panic!("readers only read")
     }
 
@@ -117,7 +113,7 @@ impl Session for Followers {
         panic!("readers only read")
     }
 
-    fn trace(&self, _: NodeId, _: Micros) -> BoxFuture<'_, Result<Option<Trace>, SessionError>> {
+    async fn trace(&self, _: NodeId, _: Micros) -> Result<Option<Trace>, SessionError> {
         panic!("readers only read")
     }
 

@@ -1,7 +1,6 @@
 use std::collections::BTreeMap;
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 
 use super::*;
 use crate::load::plan::Plan;
@@ -73,16 +72,17 @@ impl Slow {
     }
 }
 
+#[async_trait]
 impl Session for Slow {
-    fn write<'a>(&'a self, _: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        std::future::ready(WriteAnswer::none("it only has dumps")).boxed()
+    async fn write(&self, _: &PlannedWrite) -> WriteAnswer {
+        WriteAnswer::none("it only has dumps")
     }
 
-    fn read<'a>(&'a self, _: NodeId, _: &'a str) -> BoxFuture<'a, Result<Option<Found>, SessionError>> {
-        std::future::ready(Ok(None)).boxed()
+    async fn read(&self, _: NodeId, _: &str) -> Result<Option<Found>, SessionError> {
+        Ok(None)
     }
 
-    fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
+    async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {
         let periods = self.clock.now_us() / u64::try_from(self.every.as_micros()).unwrap();
         let arrived = periods.saturating_sub(self.delayed_by).min(self.keys - u64::from(self.loses_one));
         let (role, has) = if node.is_leader() { (Role::Leader, self.keys) } else { (Role::Follower, arrived) };
@@ -92,25 +92,25 @@ impl Session for Slow {
         }
         let store = store.into_iter().map(|(key, value)| (key.into(), value.into())).collect();
         let dump = StoreDump { node: node.to_string(), role, store, versions: BTreeMap::new() };
-        std::future::ready(Ok(dump)).boxed()
+        Ok(dump)
     }
 
-    fn ready(&self, _: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
-        std::future::ready(Ok(())).boxed()
+    async fn ready(&self, _: NodeId) -> Result<(), SessionError> {
+        Ok(())
     }
 
-    fn in_flight(&self) -> BoxFuture<'_, Result<PendingCopies, SessionError>> {
+    async fn in_flight(&self) -> Result<PendingCopies, SessionError> {
         let is_stalled = Duration::from_micros(self.clock.now_us()) < self.every;
         let error = SessionError::new(NodeId::Leader, "GET /health", "timed out");
-        std::future::ready(if is_stalled { Err(error) } else { Ok(PendingCopies::default()) }).boxed()
+        if is_stalled { Err(error) } else { Ok(PendingCopies::default()) }
     }
 
     fn settle_limits(&self) -> SettleLimits {
         SettleLimits { step: Duration::ZERO, notice: None }
     }
 
-    fn trace(&self, _: NodeId, _: Micros) -> BoxFuture<'_, Result<Option<Trace>, SessionError>> {
-        std::future::ready(Ok(None)).boxed()
+    async fn trace(&self, _: NodeId, _: Micros) -> Result<Option<Trace>, SessionError> {
+        Ok(None)
     }
 
     fn redirect(&self, _: &Endpoints) {}
