@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::{BoxFuture, try_join_all};
-use futures_util::{FutureExt, TryFutureExt};
+use futures_util::FutureExt;
+use futures_util::future::try_join_all;
 
 use super::delays::Quiet;
 use super::explained::Explained;
@@ -25,7 +25,7 @@ use labctl_text::without_controls;
 /// |---|---|
 /// | Any run | `write`, `read`, `dump`, `ready`, `in_flight`, `settle_limits`, `redirect` |
 /// | Starts and restarts | `ready_limit`, `joined`, `prepare`, `warm_up`, `restarted`, `may_hold_earlier_data` |
-/// | Reads | `reads_many`, `read_many`, `open_client`, `read_repair` |
+/// | Reads | `reads_many`, `read_many`, `client_read`, `open_client`, `read_repair` |
 /// | Limited access to the nodes | `can_read`, `can_dump`, `dumps_by_reads`, `quiet` |
 /// | Traces | `trace`, `take_trace`, `compare_clock` |
 /// | Failover | `position`, `promote`, `leads`, `write_to`, `leader_changes` |
@@ -44,8 +44,13 @@ pub trait Session: Send + Sync {
     /// Reads a key from one node's local state. Returns `None` if the key is absent.
     async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError>;
 
-    /// Opens one client for a workload that includes reads. `None` if [`Self::write`] and [`Self::read`] are
-    /// sufficient.
+    /// Reads as a client of the workload does, at `clients.read_level`.
+    async fn client_read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.read(node, key).await
+    }
+
+    /// Opens one client for a workload that includes reads. `None` if clients have no state, so that [`Self::write`] and
+    /// [`Self::client_read`] are sufficient.
     fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
         None
     }

@@ -98,10 +98,7 @@ pub(super) async fn check_dumps(session: &dyn Session, plan: &Plan, record: &Run
     let Some(key) = omitted_key(record) else { return Ok(()) };
     let Some(explained) = session.explain(ProbeStep::Dump(leader)).await else { return Ok(()) };
     // An adapter's client uses the processes of the workload, whereas its session may have to start another.
-    let read = match session.open_client() {
-        Some(client) => client.read(leader, &key).await,
-        None => session.read(leader, &key).await,
-    };
+    let read = session.client_read(leader, &key).await;
     let Some(found) = read.ok().flatten().filter(|found| is_planned(plan, &found.value)) else { return Ok(()) };
     // The write may have been applied after the final dump.
     if session.dump(leader).await?.store.contains_key(key.as_str()) {

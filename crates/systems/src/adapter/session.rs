@@ -194,20 +194,6 @@ impl Drop for AdapterSession {
     }
 }
 
-/// Sends reads to the processes that warm-up has started, so that read latency excludes process startup.
-struct WorkloadClient<'a>(&'a AdapterSession);
-
-#[async_trait]
-impl ClientSession for WorkloadClient<'_> {
-    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
-        self.0.write(write).await
-    }
-
-    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        self.0.read_node(Purpose::Workload, node, key).await
-    }
-}
-
 #[async_trait]
 impl Session for AdapterSession {
     async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
@@ -233,8 +219,9 @@ impl Session for AdapterSession {
         self.settings.reads
     }
 
-    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
-        Some(Box::new(WorkloadClient(self)))
+    /// Sends reads to the processes that warm-up has started, so that read latency excludes process startup.
+    async fn client_read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.read_node(Purpose::Workload, node, key).await
     }
 
     async fn warm_up(&self, connections: usize) -> Result<(), SessionError> {

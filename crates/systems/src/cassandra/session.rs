@@ -5,8 +5,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
-use futures_util::future::{BoxFuture, try_join_all};
-use futures_util::{FutureExt, TryFutureExt};
+use futures_util::future::try_join_all;
 
 use super::client::{CqlClient, CqlError};
 use super::frame::{CqlRefusal, Row, Statement};
@@ -16,7 +15,7 @@ use super::settings::{CassandraSettings, ReadRepairMode};
 use crate::delays::Quiet;
 use crate::retry::retry;
 use crate::session::{
-    ClientSession, Found, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer, store_dump,
+    Found, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, NodeId, StoreDump, Version, ignore_poison};
@@ -221,21 +220,6 @@ fn session_error(node: NodeId, request: &str, error: &CqlError) -> SessionError 
     if matches!(error, CqlError::WantsPassword | CqlError::Unreadable) { refusal.lasting() } else { refusal }
 }
 
-/// A workload client, which reads at the configured level. Dumps and the reads that measure replication lag always use
-/// `ONE`.
-struct WorkloadClient<'a>(&'a CassandraSession);
-
-#[async_trait]
-impl ClientSession for WorkloadClient<'_> {
-    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
-        self.0.write(write).await
-    }
-
-    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        self.0.select(node, key, self.0.read_level).await
-    }
-}
-
 #[async_trait]
 impl Session for CassandraSession {
     async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
@@ -246,8 +230,9 @@ impl Session for CassandraSession {
         self.select(node, key, Level::One).await
     }
 
-    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
-        Some(Box::new(WorkloadClient(self)))
+    /// Reads at the configured level. Dumps and the reads that measure replication lag always use `ONE`.
+    async fn client_read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        self.select(node, key, self.read_level).await
     }
 
     async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {

@@ -5,8 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::join_all;
 use serde_json::json;
 
 use super::gateway::{Gateway, GatewayError, RANGE};
@@ -15,8 +14,7 @@ use super::wire::{Bytes, PutReply, PutRequest, RangeReply, RangeRequest, StatusR
 use crate::Clock;
 use crate::leadership::Leadership;
 use crate::session::{
-    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits,
-    WriteAnswer,
+    Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, WriteAnswer,
 };
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
@@ -214,20 +212,6 @@ fn refused(status: u16, text: String) -> WriteAnswer {
     WriteAnswer { outcome, http_status: Some(status), ..WriteAnswer::none(text) }
 }
 
-/// A client whose reads confirm the commit index with the leader first.
-struct LinearizableClient<'a>(&'a EtcdSession);
-
-#[async_trait]
-impl ClientSession for LinearizableClient<'_> {
-    async fn write(&self, write: &PlannedWrite) -> WriteAnswer {
-        self.0.write(write).await
-    }
-
-    async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        self.0.gateway.value(node, RangeRequest { serializable: false, ..RangeRequest::local(key) }).await
-    }
-}
-
 #[async_trait]
 impl Session for EtcdSession {
     /// Sends a write to the leader at most once. If the connection fails before sending, rediscovers the leader and
@@ -272,8 +256,10 @@ impl Session for EtcdSession {
         self.gateway.values(node, keys).await
     }
 
-    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
-        if self.reads_linearizably { Some(Box::new(LinearizableClient(self))) } else { None }
+    /// A linearizable read confirms the commit index with the leader first.
+    async fn client_read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        let request = RangeRequest { serializable: !self.reads_linearizably, ..RangeRequest::local(key) };
+        self.gateway.value(node, request).await
     }
 
     async fn dump(&self, node: NodeId) -> Result<StoreDump, SessionError> {

@@ -12,7 +12,7 @@ mod tests;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_trait::async_trait;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::join_all;
 use labctl_history::{Kind, Outcome};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -152,7 +152,7 @@ pub(super) fn documented_guarantees(experiment: &Experiment, write_quorum: Quoru
     experiment.clients.read_quorums.iter().map(documented).collect()
 }
 
-/// The client of a system that has neither read levels nor per-client state.
+/// The client of a system that has no per-client state.
 struct Stateless<'a>(&'a dyn Session);
 
 #[async_trait]
@@ -162,6 +162,6 @@ impl ClientSession for Stateless<'_> {
     }
 
     async fn read(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        self.0.read(node, key).await
+        self.0.client_read(node, key).await
     }
 }
