@@ -6,7 +6,9 @@ use labctl_core::model::{Quorum, ReadQuorum};
 /// The read levels of a system and the guarantees that it documents for them.
 pub trait ReadLevels {
     /// The accepted values of `clients.read_level`, the default first. Empty if the system has only one kind of read.
-    fn names(&self) -> &'static [&'static str];
+    fn names(&self) -> &'static [&'static str] {
+        &[]
+    }
 
     /// The guarantees that follow from the system's documentation for reads on `path`.
     fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee>;

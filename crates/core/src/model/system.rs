@@ -61,6 +61,9 @@ pub const fn yes() -> bool {
 }
 
 impl Capabilities {
+    /// A store that can be read, and has no other capability. A driver declares only its differences from this.
+    pub const BASIC: Self = Self { trace: false, versions: false, own_delays: false, ..Self::LABNODE };
+
     /// The capabilities of labnode, the reference implementation.
     pub const LABNODE: Self = Self {
         trace: true,

@@ -151,7 +151,6 @@ impl System for Adapter {
 
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            trace: false,
             versions: self.settings.versions,
             reads: self.settings.reads,
             own_delays: self.settings.delays == DelaysBy::Own,
@@ -160,9 +159,7 @@ impl System for Adapter {
             settles: self.settings.settles,
             restart: self.settings.restart,
             ordered_log: self.settings.ordered_log,
-            append_log: false,
-            acks_unseen: false,
-            ignores_quorum: false,
+            ..Capabilities::BASIC
         }
     }
 

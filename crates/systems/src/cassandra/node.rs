@@ -240,18 +240,12 @@ impl System for Cassandra {
 
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            trace: false,
             versions: true,
-            reads: true,
-            own_delays: false,
             quorum: QuorumControl::PerWrite,
             counts_leader: true,
             settles: Settling::Quiet,
             restart: RestartState::Durable,
-            ordered_log: false,
-            append_log: false,
-            acks_unseen: false,
-            ignores_quorum: false,
+            ..Capabilities::BASIC
         }
     }
 

@@ -217,18 +217,14 @@ impl System for Etcd {
 
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            reads: true,
-            trace: false,
             versions: true,
-            own_delays: false,
             quorum: QuorumControl::Majority,
             counts_leader: true,
             settles: Settling::Reported,
             restart: RestartState::Durable,
             ordered_log: true,
-            append_log: false,
             acks_unseen: true,
-            ignores_quorum: false,
+            ..Capabilities::BASIC
         }
     }
 

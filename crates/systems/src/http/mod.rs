@@ -87,7 +87,6 @@ impl System for Http {
 
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            trace: false,
             versions: self.settings.write.version.is_some(),
             reads: match self.settings.state {
                 State::Keys => self.settings.read.is_some(),
@@ -98,10 +97,8 @@ impl System for Http {
             counts_leader: self.settings.counts_leader,
             settles: Settling::Quiet,
             restart: self.settings.restart,
-            ordered_log: false,
             append_log: self.settings.state == State::Log,
-            acks_unseen: false,
-            ignores_quorum: false,
+            ..Capabilities::BASIC
         }
     }
 

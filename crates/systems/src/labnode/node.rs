@@ -68,10 +68,6 @@ impl LabNode {
 }
 
 impl ReadLevels for LabNode {
-    fn names(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee> {
         let Experiment { network, clients, faults, .. } = path.experiment;
         // Catch-up messages bypass an ordered link, and a fault can make the leader replace its connection.

@@ -128,18 +128,13 @@ impl System for Mongo {
     fn capabilities(&self) -> Capabilities {
         let is_majority = self.settings.w == WriteMode::Majority;
         Capabilities {
-            trace: false,
-            versions: false,
-            reads: true,
-            own_delays: false,
             quorum: if is_majority { QuorumControl::Majority } else { QuorumControl::PerWrite },
             counts_leader: true,
             settles: Settling::Reported,
             restart: RestartState::Durable,
             ordered_log: true,
-            append_log: false,
             acks_unseen: is_majority,
-            ignores_quorum: false,
+            ..Capabilities::BASIC
         }
     }
 

@@ -63,10 +63,6 @@ struct Postgres {
 }
 
 impl ReadLevels for Postgres {
-    fn names(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee> {
         path.local_guarantees(self.settings.synchronous_commit == SynchronousCommit::RemoteApply)
     }
@@ -79,18 +75,13 @@ impl System for Postgres {
 
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            trace: false,
-            versions: false,
-            reads: true,
-            own_delays: false,
             quorum: QuorumControl::PerStart,
-            counts_leader: false,
             settles: Settling::Reported,
             restart: RestartState::Durable,
             ordered_log: true,
-            append_log: false,
             acks_unseen: self.settings.synchronous_commit != SynchronousCommit::RemoteApply,
             ignores_quorum: !self.settings.synchronous_commit.waits_for_standbys(),
+            ..Capabilities::BASIC
         }
     }
 

@@ -137,10 +137,6 @@ impl Redis {
 }
 
 impl ReadLevels for Redis {
-    fn names(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee> {
         path.local_guarantees(true)
     }
@@ -153,18 +149,11 @@ impl System for Redis {
 
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            trace: false,
-            versions: false,
-            reads: true,
-            own_delays: false,
             quorum: QuorumControl::PerWrite,
-            counts_leader: false,
             settles: Settling::Reported,
             restart: if self.settings.appendonly { RestartState::Durable } else { RestartState::Resync },
             ordered_log: true,
-            append_log: false,
-            acks_unseen: false,
-            ignores_quorum: false,
+            ..Capabilities::BASIC
         }
     }
 
