@@ -76,6 +76,19 @@ pub(crate) fn version_output(program: &str, argument: &str, limit: Duration) -> 
     version_and_status(program, argument, limit).map(|(_, output)| output)
 }
 
+/// The leading numbers of a version: 3 and 6 for `3.6.0-rc.1`.
+pub(super) fn version_numbers(version: &str) -> Vec<u64> {
+    version.split('.').map_while(|number| number.parse().ok()).collect()
+}
+
+/// Returns the program's name and version, or an error if the version is below `minimum`.
+pub(super) fn check_version(program: &str, version: &str, minimum: &str) -> Result<String, String> {
+    if version_numbers(version) < version_numbers(minimum) {
+        return Err(format!("{program} is version {version}, but labctl requires {minimum} or later"));
+    }
+    Ok(format!("{program} {version}"))
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Instant;
@@ -120,6 +133,16 @@ mod tests {
             assert!(begun.elapsed() < Duration::from_mins(1), "{}", state());
             thread::sleep(Duration::from_millis(5));
         }
+    }
+
+    #[test]
+    fn versions_are_compared_as_numbers() {
+        for version in ["3.4.23", "3.6.0-rc.1", "10.0"] {
+            assert_eq!(check_version("etcd", version, "3.4"), Ok(format!("etcd {version}")));
+        }
+        let error = check_version("etcd", "3.3.9", "3.4").unwrap_err();
+        assert_eq!(error, "etcd is version 3.3.9, but labctl requires 3.4 or later");
+        assert!(check_version("mongod", "unknown", "7.0").is_err());
     }
 
     #[test]

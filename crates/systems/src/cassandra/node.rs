@@ -11,9 +11,9 @@ use super::session::CassandraSession;
 use super::settings::{CassandraSettings, CommitlogSync};
 use crate::Clock;
 use crate::reads::ReadLevels;
-use crate::server_program::{line_with, version_output};
+use crate::server_program::{check_version, line_with, server_image, server_node, version_numbers, version_output};
 use crate::session::{Session, SessionError};
-use crate::traits::{Presence, System, SystemKind};
+use crate::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, ImageSpec,
@@ -23,7 +23,7 @@ use labctl_core::model::{
 
 const NAME: &str = "cassandra";
 /// The first version that accepts settings with units, such as `1000ms`.
-const MIN_VERSION: (u64, u64) = (4, 1);
+const MIN_VERSION: &str = "4.1";
 /// This timeout is long because printing the version starts a JVM.
 const VERSION_TIMEOUT: Duration = Duration::from_secs(30);
 /// This timeout allows for several nodes starting concurrently on two CPU cores.
@@ -63,37 +63,20 @@ impl SystemKind for CassandraKind {
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
         let settings: CassandraSettings = settings.parse().unwrap_or_default();
-        let program = settings.program.as_str();
-        let missing = |what: String| Presence::Missing {
-            what,
-            advice: "install Cassandra and Java, or set program in [system.cassandra] to the path of bin/cassandra"
-                .to_owned(),
-        };
-        let output = match version_output(program, "-v", VERSION_TIMEOUT) {
-            Ok(output) => output,
-            Err(why) => return missing(why),
-        };
-        match output.lines().find_map(parse_version) {
-            Some((number, version)) if number >= MIN_VERSION => Presence::Found(format!("{program} {version}")),
-            Some((_, version)) => {
-                let (major, minor) = MIN_VERSION;
-                missing(format!("{program} is version {version}, but labctl requires {major}.{minor} or later"))
-            }
-            None => {
-                let first = output.lines().next().unwrap_or_default();
-                missing(format!(
-                    "{program} -v printed {first:?} instead of a version; check that a supported Java is installed"
-                ))
-            }
-        }
+        let advice = "install Cassandra and Java, or set program in [system.cassandra] to the path of bin/cassandra";
+        Presence::new(find_server(settings.program.as_str()), advice)
     }
 }
 
-/// Parses a line such as `5.0.6` into the major and minor numbers and the full version.
-fn parse_version(line: &str) -> Option<((u64, u64), String)> {
-    let line = line.trim();
-    let mut numbers = line.split('.').map_while(|number| number.parse().ok());
-    Some(((numbers.next()?, numbers.next()?), line.to_owned()))
+fn find_server(program: &str) -> Result<String, String> {
+    let output = version_output(program, "-v", VERSION_TIMEOUT)?;
+    let Some(version) = output.lines().map(str::trim).find(|line| version_numbers(line).len() >= 2) else {
+        let first = output.lines().next().unwrap_or_default();
+        return Err(format!(
+            "{program} -v printed {first:?} instead of a version; check that a supported Java is installed"
+        ));
+    };
+    check_version(program, version, MIN_VERSION)
 }
 
 /// Rejects each W that has no matching consistency level.
@@ -163,14 +146,9 @@ impl Cassandra {
             ("JVM_EXTRA_OPTS", Text::from(java.join(" "))),
         ];
         NodeSpec {
-            node,
-            program: NodeProgram::Executable(self.settings.program.as_str().into()),
             arguments,
             environment: environment.map(|(name, value)| (name.to_owned(), value)).into(),
             files: BTreeMap::from([("cassandra.yaml".to_owned(), configuration(node, experiment, &self.settings))]),
-            start_in: None,
-            readiness: Readiness::Accepts,
-            start_limit: START_TIMEOUT,
             lifecycle: Lifecycle {
                 storage: Some(Storage::Disk),
                 stop: StopRequest { limit: STOP_TIMEOUT, ..StopRequest::default() },
@@ -178,6 +156,7 @@ impl Cassandra {
                 starts_beside_others: true,
                 ..Lifecycle::default()
             },
+            ..server_node(node, self.settings.program.as_str(), START_TIMEOUT)
         }
     }
 }
@@ -262,24 +241,10 @@ impl System for Cassandra {
     }
 
     fn hosting(&self, _: &Experiment) -> Hosting {
-        ContainerSpec::Image(ImageSpec {
-            image: self.settings.image.as_str().to_owned(),
-            source: ImageSource::Engine,
-            command: vec![NAME.to_owned()],
-            port: PORT,
-            storage: STORAGE,
-            setting: format!("[system.{}] image", self.name),
-        })
-        .into()
+        ContainerSpec::Image(server_image(&self.name, &self.settings.image, NAME, PORT, STORAGE)).into()
     }
 
-    fn connect(
-        &self,
-        endpoints: &Endpoints,
-        experiment: &Experiment,
-        quorum: Quorum,
-        _: Clock,
-    ) -> Result<Arc<dyn Session>, SessionError> {
+    fn connect(&self, endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum, _: Clock) -> ConnectResult {
         // If W exceeds the number of followers, ALL is the closest level.
         let level = Level::for_quorum(quorum, experiment.followers).unwrap_or(Level::All);
         let session = CassandraSession::new(endpoints, experiment, level, &self.settings);

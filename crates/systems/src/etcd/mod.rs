@@ -17,7 +17,7 @@ use self::raft::Timing;
 use self::session::{EtcdSession, LINEARIZABLE};
 use crate::Clock;
 use crate::reads::{ReadLevels, ReadPath};
-use crate::server_program::{line_with, server_image, server_node, version_output};
+use crate::server_program::{check_version, line_with, server_image, server_node, version_output};
 use crate::settings::{Named, StorageMedium};
 use crate::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::collections::CollectBTree as _;
@@ -28,7 +28,7 @@ use labctl_core::model::{
 };
 
 /// The first version that reports a member's applied index.
-const MIN_VERSION: (u64, u64) = (3, 4);
+const MIN_VERSION: &str = "3.4";
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// The client port inside a container.
@@ -93,17 +93,11 @@ impl SystemKind for EtcdKind {
 /// Checks the server's version and returns a description of the program.
 fn find_server(program: &str) -> Result<String, String> {
     let output = version_output(program, "--version", VERSION_TIMEOUT)?;
-    let (major, minor) = MIN_VERSION;
-    match parse_version(&output) {
-        Some((number, version)) if number >= MIN_VERSION => Ok(format!("{program} {version}")),
-        Some((_, version)) => {
-            Err(format!("{program} is version {version}, but labctl requires {major}.{minor} or later"))
-        }
-        None => {
-            let first = output.lines().next().unwrap_or_default();
-            Err(format!("{program} is not etcd: --version printed {first:?}"))
-        }
-    }
+    let Some(version) = output.lines().find_map(|line| line.strip_prefix("etcd Version: ")) else {
+        let first = output.lines().next().unwrap_or_default();
+        return Err(format!("{program} is not etcd: --version printed {first:?}"));
+    };
+    check_version(program, version.trim(), MIN_VERSION)
 }
 
 /// An error entry in etcd's JSON log.
@@ -111,13 +105,6 @@ fn find_server(program: &str) -> Result<String, String> {
 struct LogLine {
     msg: String,
     error: String,
-}
-
-/// Parses `etcd Version: 3.4.23` into the major and minor numbers and the full version.
-fn parse_version(output: &str) -> Option<((u64, u64), String)> {
-    let version = output.lines().find_map(|line| line.strip_prefix("etcd Version: "))?.trim();
-    let mut numbers = version.split('.').map_while(|number| number.parse().ok());
-    Some(((numbers.next()?, numbers.next()?), version.to_owned()))
 }
 
 /// Rejects an even number of members.
@@ -298,16 +285,6 @@ mod tests {
 
     fn etcd() -> Etcd {
         Etcd { name: SystemName::default(), settings: EtcdSettings::default(), environment: BTreeMap::new() }
-    }
-
-    #[test]
-    fn version_output_is_parsed() {
-        let output =
-            "etcd Version: 3.4.23\nGit SHA: Not provided (use ./build instead of go build)\nGo Version: go1.19.8\n";
-        assert_eq!(parse_version(output), Some(((3, 4), "3.4.23".to_owned())));
-        assert_eq!(parse_version("etcd Version: 3.6.0-rc.1\n"), Some(((3, 6), "3.6.0-rc.1".to_owned())));
-        assert_eq!(parse_version("bash: 1.0"), None);
-        assert!((3, 3) < MIN_VERSION && (10, 0) > MIN_VERSION);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::settings::MongoSettings;
-use crate::server_program::{server_node, version_output};
+use crate::server_program::{check_version, server_node, version_output};
 use labctl_core::model::{Lifecycle, NodeId, NodeSpec, Place, Text};
 
 pub(super) const SET_NAME: &str = "labctl";
@@ -13,7 +13,7 @@ pub(super) const SET_NAME: &str = "labctl";
 /// for a server's external name, and has no effect while authentication is off.
 pub(super) const ADVERTISED_ADDRESS: &str = "saslHostName";
 /// The oldest major version that labctl is tested with.
-const MIN_VERSION: u64 = 7;
+pub(super) const MIN_VERSION: &str = "7.0";
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// The resident memory of one member with a small data set.
@@ -26,15 +26,7 @@ pub(super) fn find(program: &str) -> Result<String, String> {
         let first = output.lines().next().unwrap_or_default();
         return Err(format!("{program} is not a MongoDB server: --version printed {first:?}"));
     };
-    check_version(version).map_err(|problem| format!("{program} {problem}"))?;
-    Ok(format!("{program} {version}"))
-}
-
-pub(super) fn check_version(version: &str) -> Result<(), String> {
-    match version.split('.').next().map(str::parse) {
-        Some(Ok(MIN_VERSION..)) => Ok(()),
-        _ => Err(format!("is version {version}, but labctl requires {MIN_VERSION}.0 or later")),
-    }
+    check_version(program, version, MIN_VERSION)
 }
 
 /// Whether MongoDB 8 fails on a Linux kernel with this release, such as `7.0.0-14-generic`.

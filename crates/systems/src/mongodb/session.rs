@@ -5,8 +5,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, TryFutureExt};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -14,13 +12,14 @@ use super::client::{Client, Command};
 use super::collection::{self, WriteConcern};
 use super::error::MongoError;
 use super::reads::{ReadLevel, Reader};
-use super::server::check_version;
+use super::server::MIN_VERSION;
 use super::settings::{MongoSettings, expects_election};
 use super::setup::ReplicaSet;
 use super::status::{MemberStatus, SetStatus};
 use crate::Clock;
 use crate::leadership::Leadership;
 use crate::retry::retry;
+use crate::server_program::check_version;
 use crate::session::{
     ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits,
     WriteAnswer, store_dump,
@@ -136,8 +135,8 @@ impl MongoSession {
     async fn server_version(&self) -> Result<String, SessionError> {
         let reply: Value = self.client.query(NodeId::Leader, &Command::admin("buildInfo")).await?;
         let version = reply["version"].as_str().unwrap_or("unknown");
-        let unsupported = |problem| SessionError::new(NodeId::Leader, "buildInfo", format!("the server {problem}"));
-        check_version(version).map_err(unsupported)?;
+        let supported = check_version("the server", version, MIN_VERSION);
+        supported.map_err(|problem| SessionError::new(NodeId::Leader, "buildInfo", problem))?;
         Ok(format!("MongoDB {version}"))
     }
 }

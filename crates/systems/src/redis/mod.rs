@@ -14,7 +14,7 @@ use self::settings::{AppendFsync, RedisSettings};
 use crate::Clock;
 use crate::delays::link_timeout_s;
 use crate::reads::{ReadLevels, ReadPath};
-use crate::server_program::{line_with, server_image, server_node, version_and_status};
+use crate::server_program::{check_version, line_with, server_image, server_node, version_and_status};
 use crate::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Fault, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings};
@@ -24,7 +24,7 @@ use labctl_core::model::{
 };
 
 /// The first major version in which replicas can announce a name.
-const MIN_VERSION: u64 = 5;
+const MIN_VERSION: &str = "5";
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// The server's port inside a container.
@@ -69,11 +69,8 @@ impl SystemKind for RedisKind {
 /// Checks the server's version and returns a description of the program.
 fn find_server(program: &str) -> Result<String, String> {
     let (is_success, output) = version_and_status(program, "--version", VERSION_TIMEOUT)?;
-    match parse_version(&output) {
-        Some((major, version)) if major >= MIN_VERSION => Ok(format!("{program} {version}")),
-        Some((_, version)) => {
-            Err(format!("{program} is version {version}, but labctl requires {MIN_VERSION} or later"))
-        }
+    match output.split_whitespace().find_map(|word| word.strip_prefix("v=")) {
+        Some(version) => check_version(program, version, MIN_VERSION),
         // If a wrapper script adds arguments, Redis treats `--version` as an unknown setting and fails.
         None if !is_success => Ok(format!("{program}, which does not report its version")),
         None => {
@@ -81,12 +78,6 @@ fn find_server(program: &str) -> Result<String, String> {
             Err(format!("{program} is not a Redis server: --version printed {first:?}"))
         }
     }
-}
-
-/// Parses `Redis server v=7.0.15 sha=...` into the major number and the full version.
-fn parse_version(output: &str) -> Option<(u64, String)> {
-    let version = output.split_whitespace().find_map(|word| word.strip_prefix("v="))?;
-    Some((version.split('.').next()?.parse().ok()?, version.to_owned()))
 }
 
 /// A leader and its replicas. Data survives a restart only with `appendonly`.
@@ -273,14 +264,6 @@ mod tests {
         assert_eq!(kept(false, AppendFsync::Everysec, true), None);
         assert_eq!(kept(true, AppendFsync::Everysec, true), None);
         assert_eq!(kept(true, AppendFsync::Always, true), Some(1));
-    }
-
-    #[test]
-    fn version_output_is_parsed() {
-        let output = "Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64 build=ae4d7c971a948f0\n";
-        assert_eq!(parse_version(output), Some((7, "7.0.15".to_owned())));
-        assert_eq!(parse_version("Valkey server v=8.0.1 sha=0"), Some((8, "8.0.1".to_owned())));
-        assert_eq!(parse_version("bash: 1.0"), None);
     }
 
     #[test]
