@@ -16,7 +16,7 @@ use labctl_core::model::{
 
 /// Reports every setting that the capabilities of `system` rule out.
 pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
-    let (name, capabilities) = (system.name(), system.capabilities());
+    let (name, capabilities) = (experiment.system.shown_name(), system.capabilities());
     check_network(name, capabilities, &experiment.network, unsupported);
     read_checks::check(system, experiment, unsupported);
     let backend = experiment.backend;
@@ -44,7 +44,7 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
         check_swarm_faults(system, experiment, unsupported);
     }
     if capabilities.quorum == QuorumControl::Majority {
-        check_majority(system, experiment, unsupported);
+        check_majority(experiment, unsupported);
     }
     if matches!(system.hosting(experiment), Hosting::Running(_)) {
         check_external_nodes(system, experiment, unsupported);
@@ -107,8 +107,8 @@ fn check_network(name: &str, capabilities: Capabilities, network: &Network, unsu
 }
 
 /// Rejects quorums other than a majority, and faults on nodes that the smallest cluster lacks.
-fn check_majority(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
-    let name = system.name();
+fn check_majority(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
+    let name = experiment.system.shown_name();
     for (index, quorum) in experiment.quorums.iter().enumerate() {
         let key = format!("quorums[{index}]");
         if experiment.followers_by_quorum.0 && FollowersByQuorum::of(*quorum).is_none() {
@@ -137,7 +137,7 @@ fn check_majority(system: &dyn System, experiment: &Experiment, unsupported: &mu
 
 /// Rejects settings that work only if labctl starts the nodes itself.
 fn check_external_nodes(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
-    let (name, capabilities, backend) = (system.name(), system.capabilities(), experiment.backend);
+    let (name, capabilities, backend) = (experiment.system.shown_name(), system.capabilities(), experiment.backend);
     if backend.starts_nodes() {
         refuse("backend", backend, "auto", &format!("labctl does not start the nodes of {name}"), unsupported);
     }

@@ -56,7 +56,7 @@ impl SystemKind for ChainKind {
                 .add(format!("quorums[{index}]"), "a chain acknowledges no write by itself; W must be at least 1");
         }
         let quorum = if settings.majority { QuorumControl::Majority } else { QuorumControl::PerWrite };
-        Some(Arc::new(Fake { name: experiment.system.name.to_string(), capabilities: capabilities(quorum, true) }))
+        Some(Arc::new(Fake { capabilities: capabilities(quorum, true) }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -90,8 +90,7 @@ impl SystemKind for RemoteKind {
             unsupported
                 .add(format!("fault[{index}]"), format!("`{fault}`: labctl cannot reach the nodes of a remote store"));
         }
-        let name = experiment.system.name.to_string();
-        Some(Arc::new(Fake { name, capabilities: capabilities(QuorumControl::ByRequest, false) }))
+        Some(Arc::new(Fake { capabilities: capabilities(QuorumControl::ByRequest, false) }))
     }
 
     fn presence(&self, _: &SystemSettings) -> Presence {
@@ -118,15 +117,10 @@ fn capabilities(quorum: QuorumControl, ordered_log: bool) -> Capabilities {
 
 #[derive(Debug)]
 struct Fake {
-    name: String,
     capabilities: Capabilities,
 }
 
 impl System for Fake {
-    fn name(&self) -> &str {
-        &self.name
-    }
-
     fn capabilities(&self) -> Capabilities {
         self.capabilities
     }

@@ -153,7 +153,10 @@ mod tests {
     #[test]
     fn the_default_system_is_labnode() {
         assert_eq!(
-            system_of(&Experiment::default()).map(|system| system.name().to_owned()).ok().as_deref(),
+            system_of(&Experiment::default())
+                .map(|system| system.facts(&Experiment::default(), String::new()).name)
+                .ok()
+                .as_deref(),
             Some(SystemName::LABNODE)
         );
     }

@@ -20,7 +20,10 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
         return;
     }
     if !system.capabilities().reads || system.capabilities().append_log {
-        unsupported.add("clients", format!("{} cannot read individual keys; remove this table", system.name()));
+        unsupported.add(
+            "clients",
+            format!("{} cannot read individual keys; remove this table", experiment.system.shown_name()),
+        );
     }
     if workload.pacing != Pacing::Window {
         unsupported.add("workload.pacing", "a workload with reads uses sequential sessions; pacing must be \"window\"");
@@ -33,7 +36,7 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
     let problems = [
         ("clients.read_quorums", quorum_problem(system, experiment)),
         ("clients.read_repair", repair_problem(system, experiment)),
-        ("clients.read_level", level_problem(system, clients)),
+        ("clients.read_level", level_problem(system, experiment)),
     ];
     for (key, problem) in problems {
         problem.into_iter().for_each(|message| unsupported.add(key, message));
@@ -41,6 +44,7 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
 }
 
 fn quorum_problem(system: &dyn System, experiment: &Experiment) -> Option<String> {
+    let name = experiment.system.shown_name();
     let Clients { read_quorums, read_from, .. } = &experiment.clients;
     let largest = read_quorums.iter().map(|quorum| quorum.get()).max().filter(|largest| *largest > 1)?;
     let followers = experiment.quorums.iter().map(|quorum| experiment.at(*quorum).followers).min()?;
@@ -49,7 +53,7 @@ fn quorum_problem(system: &dyn System, experiment: &Experiment) -> Option<String
     } else if *read_from != ReadTarget::Random {
         Some(format!("read_from = \"{read_from}\" queries one node; R above 1 requires read_from = \"random\""))
     } else if !system.capabilities().versions {
-        Some(format!("{} returns no versions, so the newest response cannot be chosen; R must be 1", system.name()))
+        Some(format!("{name} returns no versions, so the newest response cannot be chosen; R must be 1"))
     } else if read_quorums.len() > experiment.workload.keys.get() as usize {
         Some(format!("each value of R needs a separate key; workload.keys must be at least {}", read_quorums.len()))
     } else {
@@ -58,10 +62,11 @@ fn quorum_problem(system: &dyn System, experiment: &Experiment) -> Option<String
 }
 
 fn repair_problem(system: &dyn System, experiment: &Experiment) -> Option<String> {
+    let name = experiment.system.shown_name();
     if !experiment.clients.read_repair {
         None
     } else if !system.read_levels().is_some_and(ReadLevels::has_client_repair) {
-        Some(format!("clients cannot repair the followers of {}; remove this setting", system.name()))
+        Some(format!("clients cannot repair the followers of {name}; remove this setting"))
     } else if experiment.network.order != ReplicationOrder::Version {
         Some("a delayed replication message would overwrite a repaired value; set network.order = \"version\"".into())
     } else if experiment.clients.read_quorums == [ReadQuorum::ONE] {
@@ -71,11 +76,12 @@ fn repair_problem(system: &dyn System, experiment: &Experiment) -> Option<String
     }
 }
 
-fn level_problem(system: &dyn System, clients: &Clients) -> Option<String> {
-    let level = clients.read_level.as_deref()?;
+fn level_problem(system: &dyn System, experiment: &Experiment) -> Option<String> {
+    let name = experiment.system.shown_name();
+    let level = experiment.clients.read_level.as_deref()?;
     match system.read_levels().map(ReadLevels::names).unwrap_or_default() {
-        [] => Some(format!("{} has no read levels; remove this setting", system.name())),
+        [] => Some(format!("{name} has no read levels; remove this setting")),
         names if names.contains(&level) => None,
-        names => Some(format!("the read level of {} must be one of {names:?}, not {level:?}", system.name())),
+        names => Some(format!("the read level of {name} must be one of {names:?}, not {level:?}")),
     }
 }

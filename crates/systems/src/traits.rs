@@ -65,9 +65,6 @@ pub(super) type ConnectResult = Result<Arc<dyn Session>, SessionError>;
 
 /// A replicated store, configured for one experiment.
 pub trait System: Debug + Send + Sync {
-    /// The name used in files and messages: that of the `[system.NAME]` table, or of the kind.
-    fn name(&self) -> &str;
-
     /// The observations and operations that the system supports.
     fn capabilities(&self) -> Capabilities;
 
@@ -141,8 +138,8 @@ pub trait System: Debug + Send + Sync {
     }
 
     /// The system's entry in the run's `manifest.json`. `version` is the version of the running server.
-    fn facts(&self, version: String) -> SystemFacts {
-        let (capabilities, remarks) = (self.capabilities(), self.remarks());
-        SystemFacts { name: self.name().to_owned(), version, capabilities, remarks }
+    fn facts(&self, experiment: &Experiment, version: String) -> SystemFacts {
+        let name = experiment.system.shown_name().to_owned();
+        SystemFacts { name, version, capabilities: self.capabilities(), remarks: self.remarks() }
     }
 }

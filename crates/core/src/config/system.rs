@@ -45,6 +45,11 @@ impl SystemConfig {
         self.kind.as_str() == SystemName::LABNODE
     }
 
+    /// The name used in files and messages: that of the `[system.NAME]` table, or of the kind. labnode has only one name.
+    pub fn shown_name(&self) -> &str {
+        if self.is_built_in() { SystemName::LABNODE } else { self.name.as_str() }
+    }
+
     /// Whether the user supplies the nodes, whose code may have changed in ways that labctl cannot see.
     pub fn is_users_own(&self) -> bool {
         matches!(self.kind.as_str(), "http" | "adapter")

@@ -271,7 +271,7 @@ fn manifest(
         config_sha256: config_sha256(&config).context("cannot write the configuration as JSON")?,
         seed: config.seed,
         config,
-        system: Some(run.system.facts(measurement.version.clone())),
+        system: Some(run.system.facts(run.experiment, measurement.version.clone())),
         backend,
         node_sha256: run.backend.node_sha256(),
         git: machine::git(),

@@ -134,7 +134,7 @@ fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<Ru
         config: experiment.clone(),
         config_sha256,
         seed: experiment.seed,
-        system: Some(LabNode.facts(VERSION.to_owned())),
+        system: Some(LabNode.facts(experiment, VERSION.to_owned())),
         backend: BackendFacts::named(VIRTUAL_TIME),
         node_sha256: None,
         git: None,

@@ -22,7 +22,7 @@ use crate::start::Replication;
 use crate::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings, is_default};
-use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeId, NodeSpec, Quorum, SystemName};
+use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeId, NodeSpec, Quorum};
 use labctl_core::programs::{find_program, is_path};
 
 /// The maximum number of concurrent workload requests when each needs its own process.
@@ -54,7 +54,7 @@ impl SystemKind for AdapterKind {
                 "an adapter runs on this machine and cannot reach nodes on a swarm; use another backend",
             );
         }
-        Some(Arc::new(Adapter { name: experiment.system.name.clone(), settings }))
+        Some(Arc::new(Adapter { settings }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -118,7 +118,6 @@ fn check(settings: &AdapterSettings, experiment: &Experiment, unsupported: &mut 
 /// A store behind an adapter.
 #[derive(Debug)]
 struct Adapter {
-    name: SystemName,
     settings: AdapterSettings,
 }
 
@@ -145,10 +144,6 @@ impl Adapter {
 }
 
 impl System for Adapter {
-    fn name(&self) -> &str {
-        self.name.as_str()
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             versions: self.settings.versions,

@@ -12,13 +12,11 @@ use super::settings::{CassandraSettings, CommitlogSync};
 use crate::Clock;
 use crate::reads::ReadLevels;
 use crate::server_program::{check_version, line_with, server_image, server_node, version_numbers, version_output};
-use crate::session::{Session, SessionError};
 use crate::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
-    Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, ImageSpec,
-    Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Quorum, QuorumControl, Readiness, RestartState, Settling,
-    StopRequest, Storage, SystemName, Text, ignore_poison,
+    Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, Lifecycle, NodeId, NodeSpec,
+    Place, Quorum, QuorumControl, RestartState, Settling, StopRequest, Storage, Text, ignore_poison,
 };
 
 const NAME: &str = "cassandra";
@@ -58,7 +56,7 @@ impl SystemKind for CassandraKind {
         let settings = unsupported.settings_of(&experiment.system)?;
         check_quorums(experiment, unsupported);
         check_links(experiment, unsupported);
-        Some(Arc::new(Cassandra { name: experiment.system.name.clone(), settings, keyspace: Mutex::default() }))
+        Some(Arc::new(Cassandra { settings, keyspace: Mutex::default() }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -110,7 +108,6 @@ fn check_links(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
 /// A coordinator and the other replicas.
 #[derive(Debug)]
 struct Cassandra {
-    name: SystemName,
     settings: CassandraSettings,
     /// The keyspace of the latest session, for the commands that `labctl up` prints.
     keyspace: Mutex<String>,
@@ -213,10 +210,6 @@ concurrent_writes: 16
 }
 
 impl System for Cassandra {
-    fn name(&self) -> &str {
-        self.name.as_str()
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             versions: true,
@@ -240,8 +233,8 @@ impl System for Cassandra {
         NodeId::all(experiment.followers).map(|node| self.node(node, experiment)).collect()
     }
 
-    fn hosting(&self, _: &Experiment) -> Hosting {
-        ContainerSpec::Image(server_image(&self.name, &self.settings.image, NAME, PORT, STORAGE)).into()
+    fn hosting(&self, experiment: &Experiment) -> Hosting {
+        ContainerSpec::Image(server_image(&experiment.system.name, &self.settings.image, NAME, PORT, STORAGE)).into()
     }
 
     fn connect(&self, endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum, _: Clock) -> ConnectResult {

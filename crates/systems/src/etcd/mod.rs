@@ -24,7 +24,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings, settings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, Lifecycle,
-    NodeId, NodeSpec, Place, Quorum, QuorumControl, RestartState, Settling, SystemName, Text,
+    NodeId, NodeSpec, Place, Quorum, QuorumControl, RestartState, Settling, Text,
 };
 
 /// The first version that reports a member's applied index.
@@ -76,7 +76,7 @@ impl SystemKind for EtcdKind {
         check_links(experiment, unsupported);
         let architecture = env::var(ARCHITECTURE).map(|value| (ARCHITECTURE.to_owned(), value.into()));
         let environment = architecture.into_iter().collect_btree();
-        Some(Arc::new(Etcd { name: experiment.system.name.clone(), settings, environment }))
+        Some(Arc::new(Etcd { settings, environment }))
     }
 
     fn has_followers_by_quorum(&self) -> bool {
@@ -146,7 +146,6 @@ fn check_links(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
 /// An etcd cluster. Members keep acknowledged writes across restarts.
 #[derive(Debug)]
 struct Etcd {
-    name: SystemName,
     settings: EtcdSettings,
     /// Additional variables passed through from the user's environment.
     environment: BTreeMap<String, Text>,
@@ -198,10 +197,6 @@ impl ReadLevels for Etcd {
 }
 
 impl System for Etcd {
-    fn name(&self) -> &str {
-        self.name.as_str()
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             versions: true,
@@ -227,8 +222,8 @@ impl System for Etcd {
         NodeId::all(experiment.followers).map(|node| self.member(node, experiment)).collect()
     }
 
-    fn hosting(&self, _: &Experiment) -> Hosting {
-        let mut image = server_image(&self.name, &self.settings.image, "etcd", PORT, STORAGE);
+    fn hosting(&self, experiment: &Experiment) -> Hosting {
+        let mut image = server_image(&experiment.system.name, &self.settings.image, "etcd", PORT, STORAGE);
         if self.settings.image == EtcdSettings::default().image {
             image.source = ImageSource::PulledAs(DEFAULT_IMAGE_SOURCE);
         }
@@ -284,7 +279,7 @@ mod tests {
     use super::*;
 
     fn etcd() -> Etcd {
-        Etcd { name: SystemName::default(), settings: EtcdSettings::default(), environment: BTreeMap::new() }
+        Etcd { settings: EtcdSettings::default(), environment: BTreeMap::new() }
     }
 
     #[test]

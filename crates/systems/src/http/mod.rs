@@ -33,7 +33,7 @@ use crate::server_program::line_with;
 use crate::start::Replication;
 use crate::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
-use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeSpec, Quorum, Settling, SystemName, Text};
+use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeSpec, Quorum, Settling, Text};
 
 /// The assumed maximum number of connections from a leader to one follower.
 const MAX_KNOWN_CONNECTIONS: u64 = 64;
@@ -62,7 +62,7 @@ impl SystemKind for HttpKind {
                 the system's table";
             unsupported.add("clients.read_quorums", message);
         }
-        Some(Arc::new(Http { name: experiment.system.name.clone(), settings }))
+        Some(Arc::new(Http { settings }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -76,15 +76,10 @@ impl SystemKind for HttpKind {
 /// A leader and its followers with an HTTP interface.
 #[derive(Debug)]
 struct Http {
-    name: SystemName,
     settings: HttpSettings,
 }
 
 impl System for Http {
-    fn name(&self) -> &str {
-        self.name.as_str()
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             versions: self.settings.write.version.is_some(),

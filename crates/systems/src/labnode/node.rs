@@ -84,10 +84,6 @@ impl ReadLevels for LabNode {
 }
 
 impl System for LabNode {
-    fn name(&self) -> &str {
-        SystemName::LABNODE
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities::LABNODE
     }

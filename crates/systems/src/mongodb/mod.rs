@@ -121,10 +121,6 @@ struct Mongo {
 }
 
 impl System for Mongo {
-    fn name(&self) -> &str {
-        self.name.as_str()
-    }
-
     fn capabilities(&self) -> Capabilities {
         let is_majority = self.settings.w == WriteMode::Majority;
         Capabilities {

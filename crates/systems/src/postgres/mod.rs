@@ -20,7 +20,7 @@ use crate::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::config::{Experiment, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, NodeId, NodeSpec, Quorum,
-    QuorumControl, RestartState, Settling, SystemName,
+    QuorumControl, RestartState, Settling,
 };
 
 const NAME: &str = "postgres";
@@ -45,7 +45,7 @@ impl SystemKind for PostgresKind {
     fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>> {
         let settings: PostgresSettings = unsupported.settings_of(&experiment.system)?;
         settings.storage.check(experiment, unsupported);
-        Some(Arc::new(Postgres { name: experiment.system.name.clone(), settings }))
+        Some(Arc::new(Postgres { settings }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -58,7 +58,6 @@ impl SystemKind for PostgresKind {
 /// A primary and its standbys.
 #[derive(Debug)]
 struct Postgres {
-    name: SystemName,
     settings: PostgresSettings,
 }
 
@@ -69,10 +68,6 @@ impl ReadLevels for Postgres {
 }
 
 impl System for Postgres {
-    fn name(&self) -> &str {
-        self.name.as_str()
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             quorum: QuorumControl::PerStart,
@@ -97,8 +92,8 @@ impl System for Postgres {
         NodeId::all(experiment.followers).map(|node| server::spec(node, &self.settings, experiment, quorum)).collect()
     }
 
-    fn hosting(&self, _: &Experiment) -> Hosting {
-        let image = server_image(&self.name, &self.settings.image, programs::SERVER, PORT, STORAGE);
+    fn hosting(&self, experiment: &Experiment) -> Hosting {
+        let image = server_image(&experiment.system.name, &self.settings.image, programs::SERVER, PORT, STORAGE);
         self.settings.storage.hosting(ContainerSpec::Image(image))
     }
 
@@ -162,9 +157,10 @@ impl System for Postgres {
 mod tests {
     use super::*;
     use labctl_core::config::{BackendChoice, SystemConfig};
+    use labctl_core::model::SystemName;
 
     fn postgres(settings: PostgresSettings) -> Postgres {
-        Postgres { name: SystemName::default(), settings }
+        Postgres { settings }
     }
 
     #[test]

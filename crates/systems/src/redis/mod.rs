@@ -20,7 +20,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Fault, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, Lifecycle, NodeId, NodeSpec,
-    Place, Quorum, QuorumControl, RestartState, Settling, Storage, SystemName, Text,
+    Place, Quorum, QuorumControl, RestartState, Settling, Storage, Text,
 };
 
 /// The first major version in which replicas can announce a name.
@@ -56,7 +56,7 @@ impl SystemKind for RedisKind {
         let settings = unsupported.settings_of(&experiment.system)?;
         let restarts = |fault: &&Fault| fault.kind.ends_the_node() && fault.until.is_some();
         let restarted = experiment.faults.iter().filter(restarts).map(|fault| fault.node).collect_btree();
-        Some(Arc::new(Redis { name: experiment.system.name.clone(), settings, restarted }))
+        Some(Arc::new(Redis { settings, restarted }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -83,7 +83,6 @@ fn find_server(program: &str) -> Result<String, String> {
 /// A leader and its replicas. Data survives a restart only with `appendonly`.
 #[derive(Debug)]
 struct Redis {
-    name: SystemName,
     settings: RedisSettings,
     /// The nodes that a fault kills or stops, and later restarts.
     restarted: BTreeSet<NodeId>,
@@ -134,10 +133,6 @@ impl ReadLevels for Redis {
 }
 
 impl System for Redis {
-    fn name(&self) -> &str {
-        self.name.as_str()
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             quorum: QuorumControl::PerWrite,
@@ -160,9 +155,9 @@ impl System for Redis {
         NodeId::all(experiment.followers).map(|node| self.server(node, experiment)).collect()
     }
 
-    fn hosting(&self, _: &Experiment) -> Hosting {
+    fn hosting(&self, experiment: &Experiment) -> Hosting {
         let server = if self.settings.program.as_str().ends_with(VALKEY) { VALKEY } else { "redis-server" };
-        let image = server_image(&self.name, &self.settings.image, server, PORT, STORAGE);
+        let image = server_image(&experiment.system.name, &self.settings.image, server, PORT, STORAGE);
         Hosting::from(ContainerSpec::Image(image))
     }
 
@@ -234,7 +229,7 @@ mod tests {
 
     fn redis(settings: RedisSettings, leader_restarts: bool) -> Redis {
         let restarted = if leader_restarts { [NodeId::Leader].into() } else { BTreeSet::new() };
-        Redis { name: SystemName::default(), settings, restarted }
+        Redis { settings, restarted }
     }
 
     #[test]

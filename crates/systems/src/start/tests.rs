@@ -55,10 +55,6 @@ impl SystemKind for Kind {
 struct Started(Settings);
 
 impl System for Started {
-    fn name(&self) -> &str {
-        "mine"
-    }
-
     fn capabilities(&self) -> Capabilities {
         Capabilities { trace: false, versions: false, own_delays: self.0.own_delays, ..Capabilities::LABNODE }
     }
