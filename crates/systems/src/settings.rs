@@ -1,21 +1,10 @@
 //! Setting types shared by several systems.
 
 use clap::ValueEnum;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use labctl_core::config::{Experiment, Fields, Problems, UnsupportedSettings, choice};
-use labctl_core::model::{Accepted, ContainerSpec, Hosting, RunsAs, Storage, refusal};
-
-/// Reads an optional setting.
-pub(crate) fn read_optional<T: Accepted + DeserializeOwned>(
-    fields: &mut Fields<'_>,
-    key: &'static str,
-    default: Option<T>,
-    problems: &mut Problems<'_>,
-) -> Option<T> {
-    fields.optional(key, problems).value.or(default)
-}
+use labctl_core::config::{Experiment, UnsupportedSettings, choice};
+use labctl_core::model::{ContainerSpec, Hosting, RunsAs, Storage, accepts, refusal};
 
 /// The non-empty name of a program, image or user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,11 +22,7 @@ impl Named {
     }
 }
 
-impl Accepted for Named {
-    fn accepted() -> String {
-        "a name in quotes, without spaces around it".to_owned()
-    }
-}
+accepts!(Named: "a name in quotes, without spaces around it");
 
 impl TryFrom<String> for Named {
     type Error = String;

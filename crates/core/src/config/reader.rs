@@ -62,7 +62,7 @@ impl<'i> Problems<'i> {
     }
 
     /// Reports "`name` must be `accepted`", quoting the text at `span`.
-    pub(super) fn refuse(&mut self, span: Range<usize>, name: &str, accepted: &str) {
+    pub fn refuse(&mut self, span: Range<usize>, name: &str, accepted: &str) {
         let shown = self.shown(&span);
         self.add(span, format!("{name} must be {accepted}, not {shown}"));
     }

@@ -3,10 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::delays::DelaysBy;
-use crate::settings::read_optional;
 use crate::start::{Environment, StartSettings};
 use labctl_core::config::{Fields, Problems, Timeout, is_default, settings};
-use labctl_core::model::{Accepted, Dialer, QuorumControl, RestartState, Settling, refusal, yes};
+use labctl_core::model::{Dialer, QuorumControl, RestartState, Settling, accepts, refusal, yes};
 
 settings! {
     /// The adapter's command and the capabilities of its store.
@@ -31,7 +30,7 @@ settings! {
         settles: Settling = Settling::Quiet;
         /// How long dumps must stay unchanged before replication counts as finished. The default depends on the longest
         /// delay.
-        settle_quiet_s: Option<Timeout> = None, read_by read_optional;
+        settle_quiet_s: Option<Timeout> = None;
         /// Whether a single process handles concurrent requests.
         overlap: bool = false;
         /// How to start the nodes. If omitted, labctl starts none.
@@ -62,11 +61,7 @@ impl CommandLine {
     }
 }
 
-impl Accepted for CommandLine {
-    fn accepted() -> String {
-        "a list of strings with a program and its arguments: [\"python3\", \"adapter.py\"]".to_owned()
-    }
-}
+accepts!(CommandLine: "a list of strings with a program and its arguments: [\"python3\", \"adapter.py\"]");
 
 impl TryFrom<Vec<String>> for CommandLine {
     type Error = String;

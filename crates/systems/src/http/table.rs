@@ -99,7 +99,9 @@ pub(super) fn read_table(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -
     let settle_quiet_s = fields.optional("settle_quiet_s", problems).value;
     let start = StartSettings::required(fields, "start", StartSettings::default(), problems);
     let environment = crate::start::read_environment(fields, "environment", defaults.environment, problems);
-    let has_write = defaults.write.is_some() || fields.table.contains_key("write");
+    if defaults.write.is_none() {
+        fields.require("write", "a table that defines the write request, unless preset = \"lab\" is set", problems);
+    }
     let write = read_rules(fields, "write", defaults.write, problems, WriteRules::read);
     let read = read_rules(fields, "read", defaults.read, problems, ReadRules::read);
     let dump = read_rules(fields, "dump", defaults.dump, problems, DumpRules::read);
@@ -112,10 +114,6 @@ pub(super) fn read_table(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -
     let reset = read_rules(fields, "reset", None, problems, |fields, _, problems| {
         Preparation::read(fields, Receivers::All, problems)
     });
-    if !has_write {
-        let accepted = "a table that defines the write request, unless preset = \"lab\" is set";
-        problems.add(fields.span.clone(), format!("{}write is missing; it must be {accepted}", fields.path));
-    }
     let settings = HttpSettings {
         preset,
         quorum,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::collection::WriteConcern;
 use crate::delays::longest_delay;
-use crate::settings::{Named, StorageMedium, read_optional};
+use crate::settings::{Named, StorageMedium};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Timeout, choice, settings};
 use labctl_core::model::Quorum;
@@ -23,9 +23,9 @@ settings! {
         /// How the write concern expresses W.
         w: WriteMode = WriteMode::Number;
         /// Whether members flush the journal before acknowledging. `None` leaves this to the server.
-        j: Option<bool> = None, read_by read_optional;
+        j: Option<bool> = None;
         /// The replica set's `electionTimeoutMillis`, in seconds.
-        election_timeout_s: Option<Timeout> = None, read_by read_optional;
+        election_timeout_s: Option<Timeout> = None;
         /// Where members store their data.
         storage: StorageMedium = StorageMedium::Disk;
     }

@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use crate::settings::{Named, StorageMedium, read_optional};
+use crate::settings::{Named, StorageMedium};
 use labctl_core::config::{choice, settings};
 
 settings! {
@@ -11,7 +11,7 @@ settings! {
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub(super) struct PostgresSettings {
         /// The directory of the programs for local processes. Defaults to the newest installed version.
-        programs: Option<Named> = None, read_by read_optional;
+        programs: Option<Named> = None;
         /// The servers' image for containers.
         image: Named = Named::new("postgres:17");
         /// What a commit waits for.
@@ -22,7 +22,7 @@ settings! {
         fsync: bool = true;
         /// The OS user that runs the servers, which refuse to run as root. Defaults to `postgres` in containers or when
         /// labctl runs as root, and to the current user otherwise.
-        run_as: Option<Named> = None, read_by read_optional;
+        run_as: Option<Named> = None;
     }
 }
 

@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use crate::settings::{Named, read_optional};
+use crate::settings::Named;
 use labctl_core::config::{choice, is_default, settings};
 use labctl_core::model::Quorum;
 
@@ -17,7 +17,7 @@ settings! {
         image: Named = Named::new("redis:7");
         /// The leader rejects writes unless this many replicas have responded in the last 10 s. `None` disables the
         /// check.
-        min_replicas_to_write: Option<Quorum> = None, read_by read_optional;
+        min_replicas_to_write: Option<Quorum> = None;
         /// Whether servers keep an append-only file (AOF) and recover from it on restart.
         #[serde(default, skip_serializing_if = "is_default")]
         appendonly: bool = false;

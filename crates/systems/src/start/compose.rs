@@ -163,10 +163,7 @@ fn read_ports(table: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<Nod
                 let span = port.span();
                 match ContainerPort::deserialize(port.into_deserializer()) {
                     Ok(port) => read.push(port),
-                    Err(_) => {
-                        let (accepted, shown) = (ContainerPort::accepted(), problems.shown(&span));
-                        problems.add(span, format!("{path}: each value must be {accepted}, not {shown}"));
-                    }
+                    Err(_) => problems.refuse(span, &format!("{path}: each value"), &ContainerPort::accepted()),
                 }
             }
             Some(NodePorts::Listed(read))
@@ -194,10 +191,7 @@ fn read_followers(table: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option
         match name.get_ref().as_str() {
             Some(name) if !read.iter().any(|known| known == name) => read.push(name.to_owned()),
             Some(twice) => problems.add(name.span(), format!("{path} lists {twice} twice")),
-            None => {
-                let shown = problems.shown(&name.span());
-                problems.add(name.span(), format!("{path}: each value must be {}, not {shown}", String::accepted()));
-            }
+            None => problems.refuse(name.span(), &format!("{path}: each value"), &String::accepted()),
         }
     }
     Some(FollowerServices::Names(read))

@@ -25,7 +25,7 @@ use self::placeholders::{ALL, FollowerList, IDENTITY_PLACEHOLDERS, Roles};
 pub(crate) use self::template::{Template, read_text};
 use labctl_core::config::{Fields, Problems, Setting, Timeout, is_default, settings};
 use labctl_core::input::{self, MIB};
-use labctl_core::model::{Accepted, Endpoints};
+use labctl_core::model::{Accepted, Endpoints, accepts};
 
 settings! {
     /// How nodes are started and given each other's addresses.
@@ -112,10 +112,7 @@ impl StartSettings {
 
     /// Reads the table, reporting an error if it is absent.
     pub(crate) fn required(fields: &mut Fields<'_>, key: &'static str, _: Self, problems: &mut Problems<'_>) -> Self {
-        if !fields.table.contains_key(key) {
-            let message = format!("{}{key} is missing; it must be a table that has {START_METHODS}", fields.path);
-            problems.add(fields.span.clone(), message);
-        }
+        fields.require(key, &format!("a table that has {START_METHODS}"), problems);
         Self::optional(fields, key, Self::default(), problems)
     }
 
@@ -191,9 +188,7 @@ fn read_command(
     let words = match value.get_ref() {
         DeValue::Array(words) if !words.is_empty() => words,
         _ => {
-            let shown = problems.shown(&span);
-            let message = format!("{path} must be a list of strings that starts with the program, not {shown}");
-            problems.add(span, message);
+            problems.refuse(span, &path, "a list of strings that starts with the program");
             return default;
         }
     };
@@ -256,9 +251,11 @@ impl NodeUrl {
 
 const SCHEME: &str = "http://";
 
-impl Accepted for NodeUrl {
-    fn accepted() -> String {
-        "the address of a node without a path, such as \"http://127.0.0.1:8000\"".to_owned()
+accepts!(NodeUrl: "the address of a node without a path, such as \"http://127.0.0.1:8000\"");
+
+impl fmt::Display for NodeUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
     }
 }
 
@@ -274,11 +271,5 @@ impl TryFrom<String> for NodeUrl {
             Ok(1..) if is_host => Ok(read),
             _ => Err(format!("{:?} is not {}", read.0, Self::accepted())),
         }
-    }
-}
-
-impl fmt::Display for NodeUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }

@@ -94,8 +94,7 @@ pub(crate) fn read_text<'v>(
     let (span, text) = (value.span(), value.get_ref().as_str());
     problems.record(path.to_owned(), span.clone());
     if text.is_none() {
-        let shown = problems.shown(&span);
-        problems.add(span, format!("{path} must be {accepted}, not {shown}"));
+        problems.refuse(span, path, accepted);
     }
     text
 }

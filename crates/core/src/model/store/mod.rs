@@ -21,6 +21,7 @@ pub use self::postgres::{check_standby_name, quote_standby_name};
 pub use self::redis::{info_field, info_replicas};
 pub use self::rules::Rules;
 use super::accepted::{Accepted, either};
+use super::accepts;
 
 /// All stores. To add one, define it in a new file and list it here.
 pub const STORES: &[StoreModel] = &[
@@ -52,11 +53,7 @@ impl Rules {
 #[derive(Debug, Clone, Copy)]
 pub struct Store(pub &'static StoreModel);
 
-impl Accepted for Store {
-    fn accepted() -> String {
-        either(&STORES.iter().map(|store| store.name).collect::<Vec<_>>())
-    }
-}
+accepts!(Store: either(&STORES.iter().map(|store| store.name).collect::<Vec<_>>()));
 
 impl FromStr for Store {
     type Err = String;
