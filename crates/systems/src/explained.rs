@@ -33,6 +33,22 @@ pub struct Explained {
 pub(super) const ABSENT: &str = "read.absent";
 
 impl Explained {
+    /// A request of which only the result is known.
+    pub fn new(node: NodeId, request: String, result: Result<String, String>) -> Self {
+        Self {
+            node,
+            request,
+            headers: Vec::new(),
+            body: None,
+            status: None,
+            answer: String::new(),
+            answer_bytes: 0,
+            latency_us: TimeSpan::ZERO,
+            rules: Vec::new(),
+            result,
+        }
+    }
+
     /// Whether the key was considered absent only because of the status. A wrong URL path produces the same result.
     #[must_use]
     pub fn is_absent_by_status(&self) -> bool {

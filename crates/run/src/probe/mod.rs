@@ -12,7 +12,7 @@ pub use self::trial::{PriorStarts, Trial};
 use self::writes::planned;
 use crate::visibility::{Goal, Patience, Shown, Sought, shows, until_shown};
 use labctl_core::config::Experiment;
-use labctl_core::model::{NodeId, TimeSpan, WriteOutcome};
+use labctl_core::model::{NodeId, WriteOutcome};
 use labctl_systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
 use labctl_text::without_controls;
 
@@ -114,7 +114,7 @@ impl Probed {
                     WriteOutcome::Ok => Ok("ok".to_owned()),
                     _ => Err(answer.error.unwrap_or_else(|| "it failed".to_owned())),
                 };
-                plain_step(NodeId::Leader, format!("write {} = {}", write.key, write.value), result)
+                Explained::new(NodeId::Leader, format!("write {} = {}", write.key, write.value), result)
             }
         };
         let version =
@@ -136,7 +136,10 @@ impl Probed {
                     Ok(None) => Ok("the node does not have the key".to_owned()),
                     Err(error) => Err(error.to_string()),
                 };
-                self.add("read", explained.unwrap_or_else(|| plain_step(node, format!("read {}", write.key), shown)));
+                self.add(
+                    "read",
+                    explained.unwrap_or_else(|| Explained::new(node, format!("read {}", write.key), shown)),
+                );
                 if let Ok(found) = read
                     && found.as_ref().is_none_or(|found| found.value != write.value)
                 {
@@ -155,7 +158,7 @@ impl Probed {
             Ok(dump) => Ok(entries(dump.store.len())),
             Err(error) => Err(error.to_string()),
         };
-        self.add("dump", explained.unwrap_or_else(|| plain_step(node, "dump".to_owned(), shown)));
+        self.add("dump", explained.unwrap_or_else(|| Explained::new(node, "dump".to_owned(), shown)));
         if let Ok(dump) = dump {
             let in_place = dump.has(&write.key, &write.value);
             // The entries of an append-only log have positions instead of keys.
@@ -180,22 +183,6 @@ impl Probed {
 /// Formats a count, such as `1 entry` or `2 entries`.
 fn entries(number: usize) -> String {
     if number == 1 { "1 entry".to_owned() } else { format!("{number} entries") }
-}
-
-/// A step without HTTP details, for systems that do not implement `Session::explain`.
-fn plain_step(node: NodeId, request: String, result: Result<String, String>) -> Explained {
-    Explained {
-        node,
-        request,
-        headers: Vec::new(),
-        body: None,
-        status: None,
-        answer: String::new(),
-        answer_bytes: 0,
-        latency_us: TimeSpan::default(),
-        rules: Vec::new(),
-        result,
-    }
 }
 
 #[cfg(test)]

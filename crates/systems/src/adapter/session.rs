@@ -5,8 +5,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::{BoxFuture, try_join_all};
-use futures_util::{FutureExt, TryFutureExt};
+use futures_util::future::try_join_all;
 
 use super::adapters::{Adapters, Purpose};
 use super::process::Failure;
@@ -16,8 +15,7 @@ use crate::Clock;
 use crate::delays::Quiet;
 use crate::explained::Explained;
 use crate::session::{
-    ClientSession, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits, WriteAnswer,
-    store_dump,
+    Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
@@ -149,19 +147,10 @@ impl AdapterSession {
             Ok(response) => (response.to_string(), self.meaning(&operation, &response)),
             Err(error) => (String::new(), Err(error.reason)),
         };
-        Explained {
-            node: operation.node(),
-            // A serialization failure is already reported in `result`.
-            request: serde_json::to_string(&AdapterRequest { id: 0, operation: &operation }).unwrap_or_default(),
-            headers: Vec::new(),
-            body: None,
-            status: None,
-            answer_bytes: response.len(),
-            answer: shortened(&response),
-            latency_us,
-            rules: Vec::new(),
-            result,
-        }
+        // A serialization failure is already reported in `result`.
+        let request = serde_json::to_string(&AdapterRequest { id: 0, operation: &operation }).unwrap_or_default();
+        let explained = Explained::new(operation.node(), request, result);
+        Explained { answer_bytes: response.len(), answer: shortened(&response), latency_us, ..explained }
     }
 
     /// Summarizes a response.
@@ -300,7 +289,6 @@ impl Session for AdapterSession {
 
     async fn notes(&self) -> BTreeMap<String, String> {
         let stderr = self.adapters.stderr();
-        let notes = if stderr.is_empty() { BTreeMap::new() } else { BTreeMap::from([("adapter".to_owned(), stderr)]) };
-        notes
+        if stderr.is_empty() { BTreeMap::new() } else { BTreeMap::from([("adapter".to_owned(), stderr)]) }
     }
 }
