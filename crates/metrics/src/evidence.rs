@@ -149,7 +149,7 @@ mod tests {
     use crate::fixture::{RunBuilder, right_leader, without_trace};
     use crate::statistics::descriptive::Interval;
     use crate::{Lag, Latency, NotPredicted, Overhead, Pairable, Paired, Staleness};
-    use labctl_core::config::{Fault, FaultKind, Kill, Trigger};
+    use labctl_core::config::{Fault, FaultKind, Trigger};
     use labctl_core::model::{NodeId, SystemFacts};
 
     #[test]
@@ -271,7 +271,7 @@ mod tests {
         run.manifest.quorum = 6.try_into().unwrap();
         assert_eq!(NothingWritten::of(&run), None);
         let mut run = refused("no");
-        let kind = FaultKind::Kill(Kill {});
+        let kind = FaultKind::Kill;
         run.manifest.config.faults = vec![Fault { at: Trigger::Write(0), node: NodeId::Leader, kind, until: None }];
         assert_eq!(NothingWritten::of(&run), None);
     }

@@ -168,14 +168,14 @@ pub(crate) fn mesh_environment(links: &[ProxiedLink], address: impl Fn(NodeId) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use labctl_core::config::{CutFrom, FaultKind, FollowerNetwork, Kill, Network, Partition, Slow, Trigger};
+    use labctl_core::config::{CutFrom, FaultKind, FollowerNetwork, Network, Trigger};
 
     fn fault(node: &str, kind: FaultKind) -> Fault {
         Fault { at: Trigger::Write(1), node: node.parse().unwrap(), kind, until: None }
     }
 
     fn cut(node: &str) -> Fault {
-        fault(node, FaultKind::Partition(Partition { from: CutFrom::All }))
+        fault(node, FaultKind::Partition { from: CutFrom::All })
     }
 
     fn experiment(network: Network, faults: Vec<Fault>) -> Experiment {
@@ -202,7 +202,7 @@ mod tests {
 
     #[test]
     fn a_kill_of_the_leader_holds_every_link_or_none() {
-        let kill = fault("leader", FaultKind::Kill(Kill {}));
+        let kill = fault("leader", FaultKind::Kill);
         for (faults, proxies) in [(vec![kill.clone()], 0), (vec![cut("f2")], 1), (vec![cut("f2"), kill], 3)] {
             let experiment = experiment(Network::default(), faults);
             assert_eq!(proxied_links(&experiment, Dialer::Leader, true).len(), proxies);
@@ -213,14 +213,14 @@ mod tests {
     #[test]
     fn a_system_with_its_own_delays_needs_proxies_only_for_faults() {
         let links = |faults| names(&proxied_links(&experiment(Network::default(), faults), Dialer::Leader, true));
-        assert_eq!(links(vec![fault("f1", FaultKind::Kill(Kill {}))]), [""; 0]);
-        assert_eq!(links(vec![fault("f2", FaultKind::Slow(Slow { delay_ms: 9 })), cut("f2")]), ["link-f2"]);
+        assert_eq!(links(vec![fault("f1", FaultKind::Kill)]), [""; 0]);
+        assert_eq!(links(vec![fault("f2", FaultKind::Slow { delay_ms: 9 }), cut("f2")]), ["link-f2"]);
         assert_eq!(links(vec![cut("leader")]), ["link-leader", "link-f1", "link-f2", "link-f3"]);
     }
 
     #[test]
     fn on_a_swarm_a_node_that_is_killed_has_a_proxy_too() {
-        let kill = experiment(Network::default(), vec![fault("f1", FaultKind::Kill(Kill {}))]);
+        let kill = experiment(Network::default(), vec![fault("f1", FaultKind::Kill)]);
         let on_swarm = Experiment { backend: BackendChoice::Swarm, ..kill };
         assert_eq!(names(&proxied_links(&on_swarm, Dialer::Leader, true)), ["link-f1"]);
     }

@@ -41,9 +41,7 @@ pub use declaration::Declaration;
 pub use environment::labnode_environment;
 pub use expect::{Expect, LeaderChecks, Successor, Survive};
 pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_SEED};
-pub use faults::{
-    CutFrom, Elapsed, Fault, FaultAction, FaultEvent, FaultKind, Kill, Partition, Pause, Slow, Stop, Trigger,
-};
+pub use faults::{CutFrom, Elapsed, Fault, FaultAction, FaultEvent, FaultKind, Trigger};
 pub use file::{Config, SCHEMA, parse};
 pub use labctl_history::Guarantee;
 pub use marking::{CheckName, Marking};

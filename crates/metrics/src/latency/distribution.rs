@@ -120,7 +120,7 @@ pub fn ok_latencies(run: &RunData) -> Sample {
 mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, without_trace};
-    use labctl_core::config::{Experiment, Fault, FaultKind, Slow, Trigger};
+    use labctl_core::config::{Experiment, Fault, FaultKind, Trigger};
     use labctl_core::data::{FaultEvent, FaultRow, LEADER};
     use labctl_core::model::{LinkOrder, NodeId};
 
@@ -170,7 +170,7 @@ mod tests {
         let slow = Fault {
             at: Trigger::Write(0),
             node: NodeId::Follower(2),
-            kind: FaultKind::Slow(Slow { delay_ms: 1_500 }),
+            kind: FaultKind::Slow { delay_ms: 1_500 },
             until: None,
         };
         let mut run = RunBuilder::new(4).configure(|config| config.faults = vec![slow.clone()]).build();

@@ -134,7 +134,7 @@ impl LeaderWatchdog {
     /// Sets the limit to twice the concurrency. The watchdog is disabled if a fault makes a node unavailable or W
     /// exceeds the follower count, because the leader may then wait indefinitely for an acknowledgement.
     pub(super) fn new(experiment: &Experiment) -> Self {
-        let causes_outage = |fault: &Fault| fault.node.is_leader() || !matches!(fault.kind, FaultKind::Slow(_));
+        let causes_outage = |fault: &Fault| fault.node.is_leader() || !matches!(fault.kind, FaultKind::Slow { .. });
         let is_unattainable = |quorum: &Quorum| quorum.get() > experiment.followers.get();
         let planned = experiment.faults.iter().any(causes_outage) || experiment.quorums.iter().any(is_unattainable);
         let limit = u64::from(experiment.workload.concurrency.get()) * 2;
@@ -204,11 +204,9 @@ mod tests {
     use std::time::Duration;
 
     use async_trait::async_trait;
-    use futures_util::FutureExt;
-    use futures_util::future::BoxFuture;
 
     use super::*;
-    use labctl_core::config::{Arrivals, Kill, Pacing, Trigger, Workload};
+    use labctl_core::config::{Arrivals, Pacing, Trigger, Workload};
     use labctl_core::model::{Endpoints, NodeId, StoreDump};
     use labctl_systems::{Found, PendingCopies, SessionError, SettleLimits, Trace};
 
@@ -375,7 +373,7 @@ mod tests {
 
     #[test]
     fn watchdog_is_disabled_when_an_outage_is_expected() {
-        let fault = |node| Fault { at: Trigger::Write(1), node, kind: FaultKind::Kill(Kill {}), until: None };
+        let fault = |node| Fault { at: Trigger::Write(1), node, kind: FaultKind::Kill, until: None };
         let faulty = |node| Experiment { faults: vec![fault(node)], ..Experiment::default() };
         let unattainable = Experiment { quorums: vec![Quorum::constant(6)], ..Experiment::default() };
         for experiment in [faulty(NodeId::Leader), faulty(NodeId::Follower(0)), unattainable] {

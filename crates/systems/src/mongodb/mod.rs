@@ -97,7 +97,7 @@ fn check_members(experiment: &Experiment, unsupported: &mut UnsupportedSettings)
 /// Rejects partitions that the proxies cannot model. They split the set into two sides, and clients bypass them.
 fn check_partitions(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let partitions =
-        experiment.faults.iter().enumerate().filter(|(_, fault)| matches!(fault.kind, FaultKind::Partition(_)));
+        experiment.faults.iter().enumerate().filter(|(_, fault)| matches!(fault.kind, FaultKind::Partition { .. }));
     for (index, fault) in partitions.clone().filter(|(_, fault)| fault.kind.hides_the_node()) {
         let problem = if fault.node.is_leader() {
             "clients cannot be cut off from a MongoDB primary; partition each follower from the leader instead"

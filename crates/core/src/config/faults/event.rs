@@ -1,15 +1,14 @@
 //! The events in `faults.csv`.
 
-use std::fmt;
-use std::str::FromStr;
-
+use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
+use crate::config::setting::choice;
 use crate::model::one_of;
 
 /// The start or end of an injected fault.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", try_from = "String")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum FaultEvent {
     Kill,
     Stop,
@@ -28,32 +27,14 @@ pub enum FaultEvent {
 impl FaultEvent {
     /// The events that start a fault, in the order in which error messages list them.
     const BEGINNINGS: [Self; 6] = [Self::Kill, Self::Stop, Self::Pause, Self::Partition, Self::Slow, Self::Mute];
-    const ENDS: [Self; 3] = [Self::Restart, Self::Resume, Self::Heal];
-
     /// The event that starts a fault of the named kind.
-    pub(super) fn beginning(kind: &str) -> Result<Self, String> {
-        let event = Self::BEGINNINGS.into_iter().find(|event| event.name() == kind);
-        event.ok_or_else(|| format!("the kind of a fault must be {}, not `{kind}`", Self::kinds()))
+    pub(super) fn beginning(kind: &str) -> Option<Self> {
+        Self::BEGINNINGS.into_iter().find(|event| event.to_string() == kind)
     }
 
     /// The accepted fault kinds, for error messages.
     pub(super) fn kinds() -> String {
-        one_of(&Self::BEGINNINGS.map(Self::name))
-    }
-
-    /// The name used in files.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Kill => "kill",
-            Self::Stop => "stop",
-            Self::Pause => "pause",
-            Self::Partition => "partition",
-            Self::Slow => "slow",
-            Self::Mute => "mute",
-            Self::Restart => "restart",
-            Self::Resume => "resume",
-            Self::Heal => "heal",
-        }
+        one_of(&Self::BEGINNINGS.map(|event| event.to_string()))
     }
 
     /// The event that ends this fault, or `None` if this event is itself an end.
@@ -81,28 +62,7 @@ impl FaultEvent {
     }
 }
 
-impl fmt::Display for FaultEvent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
-
-impl FromStr for FaultEvent {
-    type Err = String;
-
-    fn from_str(name: &str) -> Result<Self, String> {
-        let mut all = Self::BEGINNINGS.into_iter().chain(Self::ENDS);
-        all.find(|event| event.name() == name).ok_or_else(|| format!("unknown fault event `{name}`"))
-    }
-}
-
-impl TryFrom<String> for FaultEvent {
-    type Error = String;
-
-    fn try_from(name: String) -> Result<Self, String> {
-        name.parse()
-    }
-}
+choice!(FaultEvent);
 
 #[cfg(feature = "schema")]
 impl schemars::JsonSchema for FaultEvent {

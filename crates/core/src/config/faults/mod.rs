@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::{NodeAction, NodeId};
 
 pub use event::FaultEvent;
-pub use kinds::{CutFrom, FaultKind, Kill, Partition, Pause, Slow, Stop};
+pub use kinds::{CutFrom, FaultKind};
 pub use moment::{Elapsed, Trigger};
 
 /// `[[experiment.NAME.fault]]`.

@@ -7,11 +7,11 @@ use serde::de::{DeserializeOwned, IntoDeserializer};
 use toml::Spanned;
 use toml::de::DeValue;
 
+use super::Fault;
 use super::event::FaultEvent;
 use super::kinds::{CutFrom, FaultKind};
 use super::moment::{Elapsed, Trigger};
 use super::overlaps::Schedule;
-use super::{Fault, Slow};
 use crate::config::reader::{Fields, Located, Problems, Size};
 use crate::config::setting::Setting;
 use crate::model::{Accepted, NodeId, one_of, ranged_integer};
@@ -95,7 +95,7 @@ fn read_fault(fault_path: &str, fields: &mut Fields<'_>, problems: &mut Problems
 
 /// Reads `kind` and the keys specific to that kind.
 fn read_kind(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<FaultKind> {
-    let parse = |value: Spanned<DeValue<'_>>| FaultEvent::beginning(value.get_ref().as_str()?).ok();
+    let parse = |value: Spanned<DeValue<'_>>| FaultEvent::beginning(value.get_ref().as_str()?);
     let kind = fields.parsed("kind", &FaultEvent::kinds(), problems, parse);
     let chosen = kind.as_ref().map(|kind| kind.value);
     let from = read_key_of::<CutFrom>(FaultEvent::Partition, "from", chosen, fields, problems);
@@ -106,7 +106,7 @@ fn read_kind(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<Fau
         let message = format!("{path}kind = \"slow\" needs delay_ms, the added delay in milliseconds: {accepted}");
         problems.add(kind.span, message);
     }
-    FaultKind::new(kind.value, from.value.or(Some(CutFrom::Leader)), delay.value.map(AddedMillis::get)).ok()
+    FaultKind::new(kind.value, from.value.unwrap_or(CutFrom::Leader), delay.value.map(AddedMillis::get))
 }
 
 /// Reads a key that is valid only for faults of kind `owner`.
@@ -194,7 +194,7 @@ fn check_overlaps(faults: &[Located<Fault>], path: &str, problems: &mut Problems
     let mut schedule = Schedule::default();
     let mut added_delays = BTreeMap::new();
     for Located { value: fault, span, .. } in faults {
-        if let FaultKind::Slow(Slow { delay_ms }) = fault.kind {
+        if let FaultKind::Slow { delay_ms } = fault.kind {
             let first_ms = *added_delays.entry(fault.node).or_insert(delay_ms);
             if first_ms != delay_ms {
                 let message =

@@ -168,10 +168,10 @@ fn correlated_lags_do_not_get_a_naive_interval() {
 /// During a partition, the configured delays no longer determine the lag.
 #[test]
 fn only_a_permanently_slow_follower_can_be_predicted() {
-    use labctl_core::config::{Fault, FaultKind, Slow, Trigger};
+    use labctl_core::config::{Fault, FaultKind, Trigger};
     let mut slow = RunBuilder::new(2)
         .configure(|config| {
-            let kind = FaultKind::Slow(Slow { delay_ms: 900 });
+            let kind = FaultKind::Slow { delay_ms: 900 };
             config.faults = vec![Fault { at: Trigger::Write(0), node: "f3".parse().unwrap(), kind, until: None }];
         })
         .build();

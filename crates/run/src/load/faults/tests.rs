@@ -3,7 +3,7 @@ use std::sync::Mutex;
 use futures_util::future::join;
 
 use super::*;
-use labctl_core::config::{CutFrom, FaultKind, Kill, Partition, Pause, Slow, Stop};
+use labctl_core::config::{CutFrom, FaultKind};
 use labctl_core::data::FaultEvent;
 use labctl_core::model::NodeId;
 
@@ -80,9 +80,9 @@ fn texts(steps: &[(u64, &str)]) -> Vec<(u64, String)> {
 async fn steps_trigger_on_write_number_or_time() {
     let cluster = Scripted::new();
     let faults = [
-        fault("f5", FaultKind::Kill(Kill {}), "3", Some("7")),
-        fault("f1", FaultKind::Pause(Pause {}), "1.5s", Some("8")),
-        fault("f2", FaultKind::Partition(Partition { from: CutFrom::Leader }), "0.95s", Some("1.75s")),
+        fault("f5", FaultKind::Kill, "3", Some("7")),
+        fault("f1", FaultKind::Pause, "1.5s", Some("8")),
+        fault("f2", FaultKind::Partition { from: CutFrom::Leader }, "0.95s", Some("1.75s")),
     ];
     let (run, ended) = run(&faults, &cluster, 30).await;
     ended.unwrap();
@@ -110,7 +110,7 @@ async fn steps_trigger_on_write_number_or_time() {
 #[tokio::test(start_paused = true)]
 async fn simultaneous_steps_run_in_configuration_order() {
     let cluster = Scripted::new();
-    let faults = ["f3", "f1", "f2"].map(|node| fault(node, FaultKind::Pause(Pause {}), "2", None));
+    let faults = ["f3", "f1", "f2"].map(|node| fault(node, FaultKind::Pause, "2", None));
     run(&faults, &cluster, 20).await.1.unwrap();
     assert_eq!(cluster.done(), texts(&[(1200, "pause f3"), (1400, "pause f1"), (1600, "pause f2")]));
 }
@@ -118,8 +118,8 @@ async fn simultaneous_steps_run_in_configuration_order() {
 #[tokio::test(start_paused = true)]
 async fn initial_faults_precede_the_first_write() {
     let cluster = Scripted::new();
-    let slow = fault("f3", FaultKind::Slow(Slow { delay_ms: 1500 }), "0", Some("4"));
-    let paused = fault("f4", FaultKind::Pause(Pause {}), "0s", None);
+    let slow = fault("f3", FaultKind::Slow { delay_ms: 1500 }, "0", Some("4"));
+    let paused = fault("f4", FaultKind::Pause, "0s", None);
     let (run, ended) = run(&[slow, paused], &cluster, 20).await;
     ended.unwrap();
     assert_eq!(cluster.done(), texts(&[(0, "slow f3"), (200, "pause f4"), (1400, "heal f3")]));
@@ -131,8 +131,7 @@ async fn initial_faults_precede_the_first_write() {
 #[tokio::test(start_paused = true)]
 async fn end_of_load_completes_the_current_step_and_skips_those_not_due() {
     let cluster = Scripted::new();
-    let faults =
-        [fault("f1", FaultKind::Kill(Kill {}), "4", Some("8")), fault("f2", FaultKind::Stop(Stop {}), "60s", None)];
+    let faults = [fault("f1", FaultKind::Kill, "4", Some("8")), fault("f2", FaultKind::Stop, "60s", None)];
     let (run, ended) = run(&faults, &cluster, 5).await;
     ended.unwrap();
     assert_eq!(cluster.clock.now_us(), 1_600_000);
@@ -144,8 +143,7 @@ async fn end_of_load_completes_the_current_step_and_skips_those_not_due() {
 #[tokio::test(start_paused = true)]
 async fn due_recovery_follows_an_injection_that_outlasts_the_load() {
     let cluster = Scripted { action_time: Duration::from_secs(1), ..Scripted::new() };
-    let faults =
-        [fault("f1", FaultKind::Kill(Kill {}), "1", Some("4")), fault("f2", FaultKind::Stop(Stop {}), "2", Some("3"))];
+    let faults = [fault("f1", FaultKind::Kill, "1", Some("4")), fault("f2", FaultKind::Stop, "2", Some("3"))];
     let (run, ended) = run(&faults, &cluster, 5).await;
     ended.unwrap();
     assert_eq!(cluster.done(), texts(&[(1100, "kill f1"), (2100, "restart f1")]));
@@ -155,7 +153,7 @@ async fn due_recovery_follows_an_injection_that_outlasts_the_load() {
 #[tokio::test(start_paused = true)]
 async fn failed_injection_is_an_error() {
     let cluster = Scripted { fails_at: Some("restart f1"), ..Scripted::new() };
-    let (run, ended) = run(&[fault("f1", FaultKind::Kill(Kill {}), "1", Some("5"))], &cluster, 20).await;
+    let (run, ended) = run(&[fault("f1", FaultKind::Kill, "1", Some("5"))], &cluster, 20).await;
     assert_eq!(ended.unwrap_err().to_string(), "no");
     // The failed restart is not in the timeline, and the node remains unreachable.
     assert!(run.rows(Micros::ZERO).len() == 1 && run.is_unreachable(NodeId::Follower(0)));
