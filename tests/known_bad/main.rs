@@ -25,7 +25,7 @@ use labctl_metrics::{
 use labctl_network::clock::Clock;
 use labctl_report::warnings;
 use labctl_run::load::{NoFaults, Progress, RunRecord, await_ready, record};
-use labctl_run::sim::{SimulatedNodes, simulate, simulate_altered};
+use labctl_run::sim::{SimSpec, SimulatedNodes, Unwatched, simulate};
 use labctl_run::systems::System as _;
 use labctl_run::systems::labnode::LabNode;
 use labnode::program::AlterLeader;
@@ -99,7 +99,9 @@ fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
     let fails = |check: &Check, quorum: Quorum| {
         let mut experiment = check.experiment_at(quorum, Experiment { seed, ..Experiment::default() }).unwrap();
         experiment.network.order = order;
-        let verdict = SimulatedNodes::ask(&name(), &experiment, quorum, alter, async |nodes| {
+        let mut spec = SimSpec::new(&name(), &experiment, quorum);
+        spec.alter = alter;
+        let verdict = SimulatedNodes::ask(&spec, async |nodes| {
             check.judge(&TestCluster::new(nodes.session(), &experiment, quorum, nodes, nodes.clock())).await
         });
         let verdict = verdict.unwrap();
@@ -116,7 +118,9 @@ fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
 /// The defects that the report diagnoses from runs at W = 1 to 5.
 fn diagnosed(alter: AlterLeader) -> Vec<LeaderDefect> {
     let evidence = quorums().map(|quorum| {
-        let run = simulate_altered(&name(), &experiment(), quorum, &CancellationToken::new(), alter).unwrap();
+        let mut spec = SimSpec::new(&name(), &experiment(), quorum);
+        spec.alter = alter;
+        let run = spec.simulate(&Unwatched, &CancellationToken::new()).unwrap();
         LeaderEvidence::of(&ReplicationHistory::of(&run), &Latency::of(&run))
     });
     diagnose(&experiment(), &evidence.collect::<Vec<_>>()).iter().map(|diagnosis| diagnosis.fault).collect()

@@ -7,14 +7,14 @@ use std::num::NonZeroU32;
 
 use async_trait::async_trait;
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, LocalBoxFuture, ready};
+use futures_util::future::LocalBoxFuture;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{Experiment, ExperimentName, Network};
 use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
 use labctl_run::execute::{AfterRuns, TestSuite};
 use labctl_run::nodes::{SharedCluster, are_independent};
-use labctl_run::sim::SimulatedNodes;
+use labctl_run::sim::{SimSpec, SimulatedNodes};
 use labctl_run::systems::system_of;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -160,7 +160,7 @@ impl GradingRun<'_> {
             let test = async |nodes: &SimulatedNodes| {
                 check.judge(&TestCluster::new(nodes.session(), &settings, quorum, nodes, nodes.clock())).await
             };
-            SimulatedNodes::ask(&name, &settings, quorum, |_, _, transport| transport, test)
+            SimulatedNodes::ask(&SimSpec::new(&name, &settings, quorum), test)
         });
         Ok(simulation.await??)
     }

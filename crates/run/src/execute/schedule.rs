@@ -24,7 +24,7 @@ use super::turns::{Turn, Turns};
 use crate::control::{Control, MachineFault};
 use crate::machine::process_limit_warning;
 use crate::nodes::choose_backend;
-use crate::sim::simulate_watched;
+use crate::sim::SimSpec;
 use crate::sources::Edited;
 
 /// The rounds of one or more plans, in the order in which they run.
@@ -285,7 +285,7 @@ impl<O: Observer> Attempt<'_, O> {
             let experiment = round.experiment.at(quorum);
             Handle::current().block_on(turn.may_start(&cancel))?;
             if backend.is_virtual_time() {
-                return Ok(simulate_watched(&round.plan.name, &experiment, quorum, progress.as_ref(), &cancel)?);
+                return Ok(SimSpec::new(&round.plan.name, &experiment, quorum).simulate(progress.as_ref(), &cancel)?);
             }
             let serves_tests = round.serves_tests(quorum, backend.as_ref());
             let run = ClusterRun {

@@ -26,17 +26,17 @@ pub fn can_simulate(experiment: &Experiment) -> bool {
 
 /// A run to simulate.
 #[derive(Debug, Clone)]
-pub(super) struct SimSpec {
+pub struct SimSpec {
     pub(super) name: ExperimentName,
     pub(super) experiment: Experiment,
     pub(super) quorum: Quorum,
     /// A hook with which tests modify the leader's behaviour.
-    pub(super) alter: AlterLeader,
+    pub alter: AlterLeader,
 }
 
 impl SimSpec {
     /// A run with an unmodified leader.
-    pub(super) fn new(name: &ExperimentName, experiment: &Experiment, quorum: Quorum) -> Self {
+    pub fn new(name: &ExperimentName, experiment: &Experiment, quorum: Quorum) -> Self {
         Self { name: name.clone(), experiment: experiment.clone(), quorum, alter: |_, _, transport| transport }
     }
 

@@ -16,12 +16,12 @@ pub use labnode::follower::Follower;
 use labnode::program::AlterLeader;
 use tokio_util::sync::CancellationToken;
 
-pub use self::cluster::can_simulate;
-use self::cluster::{SimCluster, SimSpec, direct};
+use self::cluster::{SimCluster, direct};
+pub use self::cluster::{SimSpec, can_simulate};
 pub use self::error::SimError;
 pub use self::faulty::SimulatedNodes;
-use self::virtual_time::{captured, in_virtual_time, record_unless_cancelled, unless_cancelled};
-use crate::load::{NoFaults, Progress, RunRecord, observe};
+use self::virtual_time::{captured, in_virtual_time, unless_cancelled};
+use crate::load::{NoFaults, Progress, RunRecord, observe, record};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{LEADER, Manifest, RunData, SCHEMA, WriteRow, config_sha256};
@@ -39,56 +39,36 @@ pub fn simulate(
     quorum: Quorum,
     cancel: &CancellationToken,
 ) -> Result<RunData, SimError> {
-    simulate_watched(name, experiment, quorum, &Unwatched, cancel)
+    SimSpec::new(name, experiment, quorum).simulate(&Unwatched, cancel)
 }
 
-/// Like [`simulate`], with progress reporting.
-pub(crate) fn simulate_watched(
-    name: &ExperimentName,
-    experiment: &Experiment,
-    quorum: Quorum,
-    progress: &dyn Progress,
-    cancel: &CancellationToken,
-) -> Result<RunData, SimError> {
-    record(&SimSpec::new(name, experiment, quorum), progress, cancel)
-}
+impl SimSpec {
+    /// Like [`simulate`], with progress reporting. Records the leader's log too. Followers do not log anything.
+    pub fn simulate(&self, progress: &dyn Progress, cancel: &CancellationToken) -> Result<RunData, SimError> {
+        let (run, printed) = captured(|| in_virtual_time(async |clock| self.record(clock, progress, cancel).await));
+        let mut run = run??;
+        run.logs.insert(LEADER.to_owned(), printed);
+        Ok(run)
+    }
 
-/// Like [`simulate`], with a modified leader.
-pub fn simulate_altered(
-    name: &ExperimentName,
-    experiment: &Experiment,
-    quorum: Quorum,
-    cancel: &CancellationToken,
-    alter: AlterLeader,
-) -> Result<RunData, SimError> {
-    record(&SimSpec { alter, ..SimSpec::new(name, experiment, quorum) }, &Unwatched, cancel)
-}
-
-/// Records a run together with the leader's log. Followers do not log anything.
-fn record(spec: &SimSpec, progress: &dyn Progress, cancel: &CancellationToken) -> Result<RunData, SimError> {
-    let (run, printed) = captured(|| {
-        in_virtual_time(async |clock| {
-            let recorded = match spec.experiment.faults.as_slice() {
-                [] => run_without_faults(spec, clock, progress, cancel).await,
-                _ => faulty::run(spec, clock, progress, cancel).await,
-            }?;
-            run_data(spec, recorded, TimeSpan::new(clock.now_us()))
-        })
-    });
-    let mut run = run??;
-    run.logs.insert(LEADER.to_owned(), printed);
-    Ok(run)
-}
-
-async fn run_without_faults(
-    spec: &SimSpec,
-    clock: Clock,
-    progress: &dyn Progress,
-    cancel: &CancellationToken,
-) -> Result<RunRecord, SimError> {
-    spec.check_system()?;
-    let client = SimCluster::new(spec, clock, None, direct)?.client(spec, clock);
-    record_unless_cancelled(client, &spec.experiment, &NoFaults, &clock, progress, cancel).await
+    async fn record(
+        &self,
+        clock: Clock,
+        progress: &dyn Progress,
+        cancel: &CancellationToken,
+    ) -> Result<RunData, SimError> {
+        let experiment = &self.experiment;
+        let recorded = if experiment.faults.is_empty() {
+            self.check_system()?;
+            let client = SimCluster::new(self, clock, None, direct)?.client(self, clock);
+            let session = LabSession::new(client, experiment, clock);
+            unless_cancelled(record(&session, experiment, &NoFaults, &clock, progress), cancel).await?
+        } else {
+            let nodes = SimulatedNodes::new(self, clock)?;
+            unless_cancelled(record(nodes.session(), experiment, &nodes, &clock, progress), cancel).await?
+        };
+        run_data(self, recorded, TimeSpan::new(clock.now_us()))
+    }
 }
 
 /// Simulates a run without copying its traces, which reduces memory use to about 500 bytes per write. `read` receives
@@ -116,7 +96,7 @@ pub fn simulate_and<T>(
 }
 
 /// Ignores progress events.
-struct Unwatched;
+pub struct Unwatched;
 
 impl Progress for Unwatched {
     fn write_done(&self, _: &WriteRow) {}

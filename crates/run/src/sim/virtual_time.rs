@@ -8,27 +8,12 @@ use tokio_util::sync::CancellationToken;
 use tracing::subscriber::with_default;
 
 use super::error::SimError;
-use crate::load::{Injector, Progress, RecordError, RunRecord, record};
-use labctl_core::config::Experiment;
+use crate::load::RecordError;
 use labctl_core::model::ignore_poison;
-use labctl_systems::labnode::{Client, LabSession};
 
 /// Runs a future to completion on this thread; see [`Clock::simulate`].
 pub(super) fn in_virtual_time<F: Future>(work: impl FnOnce(Clock) -> F) -> Result<F::Output, SimError> {
     Clock::simulate(work).map_err(SimError::Runtime)
-}
-
-/// Records a run through a client, unless it is cancelled.
-pub(super) async fn record_unless_cancelled<C: Client, I: Injector>(
-    client: C,
-    experiment: &Experiment,
-    injector: &I,
-    clock: &Clock,
-    progress: &dyn Progress,
-    cancel: &CancellationToken,
-) -> Result<RunRecord, SimError> {
-    let session = LabSession::new(client, experiment, *clock);
-    unless_cancelled(record(&session, experiment, injector, clock, progress), cancel).await
 }
 
 /// Awaits `work`, or returns `Interrupted` on cancellation.

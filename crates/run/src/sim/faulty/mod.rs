@@ -10,63 +10,44 @@ use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
 use labctl_network::clock::Clock;
-use labnode::program::AlterLeader;
 use labnode::wire::{FollowerRecord, Health, LeaderRecord, Replicate, StoreDump, TraceDump, TraceQuery, Value};
-use tokio_util::sync::CancellationToken;
 
 use self::breakable::BreakableCluster;
 use self::link_state::{NodeLink, Refused};
 use super::cluster::SimSpec;
 use super::error::SimError;
-use super::virtual_time::{in_virtual_time, record_unless_cancelled};
-use crate::load::{Injector, Progress, RunRecord};
+use super::virtual_time::in_virtual_time;
+use crate::load::Injector;
 use labctl_clusters::ClusterError;
-use labctl_core::config::{Experiment, ExperimentName, FaultAction};
-use labctl_core::model::{NodeAction, NodeId, Quorum, WriteOutcome, ignore_poison};
+use labctl_core::config::FaultAction;
+use labctl_core::model::{NodeAction, NodeId, WriteOutcome, ignore_poison};
 use labctl_systems::labnode::{
     ANSWER_MARGIN, Client, DirectClient, LabSession, READ_LIMIT, SHORTEST_WRITE, unanswered,
 };
 use labctl_systems::{PlannedWrite, Session, SessionError, WriteAnswer};
 
-/// Records a run with the experiment's faults.
-pub(super) async fn run(
-    spec: &SimSpec,
-    clock: Clock,
-    progress: &dyn Progress,
-    cancel: &CancellationToken,
-) -> Result<RunRecord, SimError> {
-    let cluster = BreakableCluster::new(spec, clock)?;
-    let client = BreakableClient::new(&cluster, spec, clock);
-    let injector = SimFaultInjector { cluster, client: client.clone() };
-    record_unless_cancelled(client, &spec.experiment, &injector, &clock, progress, cancel).await
-}
-
 /// A simulated cluster that accepts individual requests and faults.
 pub struct SimulatedNodes {
     session: LabSession<BreakableClient>,
-    injector: SimFaultInjector,
+    cluster: BreakableCluster,
+    /// Shares its state with the session's client.
+    client: BreakableClient,
     clock: Clock,
 }
 
 impl SimulatedNodes {
-    /// Starts the experiment's nodes, modifies the leader with `alter`, and runs `ask` against the cluster.
+    pub(super) fn new(spec: &SimSpec, clock: Clock) -> Result<Self, SimError> {
+        let cluster = BreakableCluster::new(spec, clock)?;
+        let client = BreakableClient::new(&cluster, spec, clock);
+        Ok(Self { session: LabSession::new(client.clone(), &spec.experiment, clock), cluster, client, clock })
+    }
+
+    /// Starts the nodes and runs `ask` against the cluster.
     ///
     /// # Errors
     /// Fails if a node rejects its configuration.
-    pub fn ask<T>(
-        name: &ExperimentName,
-        experiment: &Experiment,
-        quorum: Quorum,
-        alter: AlterLeader,
-        ask: impl AsyncFnOnce(&Self) -> T,
-    ) -> Result<T, SimError> {
-        let spec = SimSpec { alter, ..SimSpec::new(name, experiment, quorum) };
-        in_virtual_time(async |clock| {
-            let cluster = BreakableCluster::new(&spec, clock)?;
-            let client = BreakableClient::new(&cluster, &spec, clock);
-            let session = LabSession::new(client.clone(), experiment, clock);
-            Ok(ask(&Self { session, injector: SimFaultInjector { cluster, client }, clock }).await)
-        })?
+    pub fn ask<T>(spec: &SimSpec, ask: impl AsyncFnOnce(&Self) -> T) -> Result<T, SimError> {
+        in_virtual_time(async |clock| Ok(ask(&Self::new(spec, clock)?).await))?
     }
 
     /// The session for sending requests to the nodes.
@@ -81,30 +62,18 @@ impl SimulatedNodes {
         self.clock
     }
 
-    /// Applies a fault action to a node.
+    /// Applies a fault action to a node, and redirects the client to a restarted node.
     ///
     /// # Errors
     /// Fails if the node does not exist.
     pub fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), SimError> {
-        self.injector.apply(node, act)
-    }
-}
-
-/// Injects faults into a simulated cluster and redirects the client to restarted nodes.
-struct SimFaultInjector {
-    cluster: BreakableCluster,
-    client: BreakableClient,
-}
-
-impl SimFaultInjector {
-    fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), SimError> {
         self.cluster.apply(node, act)?;
         self.client.replace(self.cluster.client());
         Ok(())
     }
 }
 
-impl Injector for SimFaultInjector {
+impl Injector for SimulatedNodes {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
         Ok(action.acts.iter().try_for_each(|act| self.apply(action.node, *act))?)
     }
