@@ -34,6 +34,7 @@ pub struct Assignment<'a> {
 }
 
 /// One implementation to check.
+#[derive(Default)]
 pub struct Candidate {
     pub(crate) label: String,
     pub(crate) command: String,
@@ -65,19 +66,7 @@ impl Candidate {
     }
 
     fn new(name: ExperimentName, experiment: Experiment) -> Self {
-        Self {
-            label: name.to_string(),
-            command: String::new(),
-            name,
-            experiment,
-            long_delay: None,
-            marking: Marking::default(),
-            obstacle: None,
-            notes: Vec::new(),
-            discovered: Vec::new(),
-            leftover: Mutex::default(),
-            formation: Formation::default(),
-        }
+        Self { label: name.to_string(), name, experiment, ..Self::default() }
     }
 
     /// Records that a run of this command has lost writes, so that one more loss confirms it.

@@ -24,7 +24,7 @@ pub(crate) const KEPT: &str = "earlier result kept";
 const NOT_REPEATED: &str = "not yet checked on the new version";
 
 /// A report, and the facts that a teacher needs to interpret it. In JSON, it extends the report's object.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Grade {
     #[serde(flatten)]
     pub report: NodeReport,
@@ -80,20 +80,7 @@ impl PartialEq for RecordFolder {
 
 impl From<NodeReport> for Grade {
     fn from(report: NodeReport) -> Self {
-        Self {
-            report,
-            notes: Vec::new(),
-            discovered: Vec::new(),
-            outdated: BTreeMap::new(),
-            source: None,
-            unlisted: false,
-            version: Version::default(),
-            setup: None,
-            unversioned: BTreeSet::new(),
-            changed_files: BTreeSet::new(),
-            earlier_versions: Vec::new(),
-            record_folder: RecordFolder::default(),
-        }
+        Self { report, ..Self::default() }
     }
 }
 

@@ -101,7 +101,7 @@ pub struct CheckReport {
 }
 
 /// The results of all checks for one implementation.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct NodeReport {
     pub node: String,
     /// The shell command that repeats the checks.

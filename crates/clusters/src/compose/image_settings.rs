@@ -1,6 +1,6 @@
 //! Reads the settings that the services of a user's project get from their images.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::user::config::ProjectReader;
@@ -29,10 +29,7 @@ impl ProjectReader {
             file: file.to_owned(),
             // The roles do not affect the images.
             services: (0..).map(NodeId::Follower).zip(nodes.iter().cloned()).collect_btree(),
-            ports: BTreeMap::new(),
-            keep_volumes: BTreeSet::new(),
-            keep_networks: BTreeSet::new(),
-            setting: String::new(),
+            ..ProjectSpec::default()
         };
         let variables = BTreeMap::new();
         let file = ResolvedFile::read(docker, &project, BUILD_PROJECT, &variables, Isolation::Full, cancel)?;

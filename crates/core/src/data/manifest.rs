@@ -24,7 +24,7 @@ pub(super) const OLDEST_SCHEMA: u32 = 1;
 /// A simulated run depends only on the experiment and the labctl version. Its manifest therefore omits the executable,
 /// commit, command line, host and time of day, and its durations are in virtual time.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
     /// Version of the run directory's layout, at most [`SCHEMA`].
     pub schema: u32,

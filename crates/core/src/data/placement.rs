@@ -47,7 +47,7 @@ impl NewRuns<'_> {
 }
 
 /// The plan for existing runs in the output directory.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub struct Placement {
     folder: PathBuf,
     /// Runs with the same conditions and code, which the new runs replace.
@@ -70,16 +70,8 @@ impl Placement {
     /// Inspects the directory in which the given runs will be saved. With `resume`, existing runs at these quorums are
     /// kept. Fails if a run's path is occupied by something else, or if an existing run cannot be moved.
     pub fn survey(folder: &DataFolder, quorums: &[Quorum], new: NewRuns<'_>, resume: bool) -> Result<Self, DataError> {
-        let mut found = Self {
-            folder: folder.path().to_owned(),
-            replaced: Vec::new(),
-            kept: Vec::new(),
-            incompatible: Vec::new(),
-            repeated: Vec::new(),
-            changed: changed_results(folder.path()),
-            has_other_tests: false,
-            is_new_lab: false,
-        };
+        let mut found =
+            Self { folder: folder.path().to_owned(), changed: changed_results(folder.path()), ..Self::default() };
         if resume {
             DataError::unless_empty(found.changed.clone())?;
         }

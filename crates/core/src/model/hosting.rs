@@ -117,7 +117,7 @@ impl ImageSpec {
 }
 
 /// A user-supplied Compose file that defines the nodes as services.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProjectSpec {
     pub file: PathBuf,
     pub services: BTreeMap<NodeId, String>,
@@ -145,7 +145,7 @@ impl ProjectSpec {
 
 /// The backend that ran the nodes, and its software versions.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackendFacts {
     /// `compose`, `process`, `sim`, `swarm`, or `running` if labctl did not start the nodes.
     pub name: String,
@@ -168,14 +168,7 @@ pub const VIRTUAL_TIME: &str = "sim";
 impl BackendFacts {
     /// Creates a record that contains only the backend's name.
     pub fn named(name: &str) -> Self {
-        Self {
-            name: name.to_owned(),
-            reason: None,
-            engine: None,
-            compose: None,
-            image: None,
-            machines: BTreeMap::new(),
-        }
+        Self { name: name.to_owned(), ..Self::default() }
     }
 
     pub fn is_virtual_time(&self) -> bool {

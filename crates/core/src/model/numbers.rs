@@ -8,6 +8,7 @@ ranged_integer!(
     /// W: the number of followers that must acknowledge a write before the client gets a response. 0 means asynchronous
     /// replication.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    #[derive(Default)]
     Quorum(u32),
     "a write quorum",
     0..=99

@@ -8,12 +8,10 @@ mod faulty;
 mod tests;
 mod virtual_time;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use labctl_network::clock::Clock;
 pub use labnode::follower::Follower;
-use labnode::program::AlterLeader;
 use tokio_util::sync::CancellationToken;
 
 use self::cluster::{SimCluster, direct};
@@ -116,33 +114,16 @@ fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<Ru
         seed: experiment.seed,
         system: Some(LabNode.facts(experiment, VERSION.to_owned())),
         backend: BackendFacts::named(VIRTUAL_TIME),
-        node_sha256: None,
-        git: None,
         labctl_version: env!("CARGO_PKG_VERSION").to_owned(),
-        build_profile: None,
-        argv: Vec::new(),
-        host: None,
-        started: None,
-        finished: None,
         load_us: recorded.load_us,
         settle_us: recorded.settle_us,
-        quiet_us: None,
         settled: recorded.is_settled,
         wall_us,
         trace_dropped: recorded.trace_dropped,
         absent_nodes: recorded.absent_nodes.clone(),
         unreadable: recorded.unreadable.clone(),
-        run_token: None,
-        held_before: BTreeMap::new(),
         reading: recorded.reading,
-        jobs: None,
-        load_cost: None,
-        gaps: Vec::new(),
-        leader_changes: Vec::new(),
-        clocks: BTreeMap::new(),
-        sources: Vec::new(),
-        integration_tests: None,
-        project: None,
+        ..Manifest::default()
     };
     let logs = NodeId::all(experiment.followers).map(|node| (node.to_string(), Vec::new())).collect_btree();
     Ok(recorded.into_run(manifest, logs))

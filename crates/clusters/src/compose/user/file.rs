@@ -26,7 +26,7 @@ use labctl_text::shown_path;
 pub(super) const DEFAULT_NETWORK: &str = "default";
 
 /// A Compose file with its variables, anchors and relative paths resolved.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(in crate::compose) struct ResolvedFile {
     pub(in crate::compose) file: PathBuf,
     pub(in crate::compose) content: Map<String, Value>,
@@ -106,13 +106,7 @@ impl ResolvedFile {
     }
 
     fn new(file: &Path, content: Map<String, Value>) -> Self {
-        Self {
-            file: file.to_owned(),
-            content,
-            left_out: Map::new(),
-            user_resources: UserResources::default(),
-            secret_values: BTreeMap::new(),
-        }
+        Self { file: file.to_owned(), content, ..Self::default() }
     }
 
     /// Removes each dependency with `required: false` on a service that Compose would not start. `active` has the services
