@@ -7,8 +7,6 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use async_trait::async_trait;
-use futures_util::FutureExt as _;
-use futures_util::future::BoxFuture;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent};
 use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest, ignore_poison};
@@ -186,11 +184,18 @@ impl NodeControl for KillRecorder<'_> {
         } else if act == NodeAction::Start {
             ignore_poison(self.killed.lock()).remove(&node);
         }
-        self.injector.apply(node, act).await
+        let event = match act {
+            NodeAction::Kill => FaultEvent::Kill,
+            NodeAction::Freeze => FaultEvent::Pause,
+            NodeAction::Thaw => FaultEvent::Resume,
+            _ => FaultEvent::Restart,
+        };
+        let action = FaultAction { node, event, detail: None, acts: vec![act] };
+        self.injector.inject(&action).await.map_err(|error| error.to_string())
     }
 
     async fn apply_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), String> {
-        self.injector.apply_all(nodes, act).await
+        self.injector.inject_all(nodes, act).await.map_err(|error| error.to_string())
     }
 
     async fn has_leader_exited(&self, may_wait: bool) -> bool {
@@ -202,23 +207,5 @@ impl NodeControl for KillRecorder<'_> {
             check_nodes(cluster, cancel).await
         };
         matches!(crash, Some(ClusterError::Node { node, .. }) if node == NodeId::Leader.to_string())
-    }
-}
-
-#[async_trait]
-impl NodeControl for FaultInjector {
-    async fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), String> {
-        let event = match act {
-            NodeAction::Kill => FaultEvent::Kill,
-            NodeAction::Freeze => FaultEvent::Pause,
-            NodeAction::Thaw => FaultEvent::Resume,
-            _ => FaultEvent::Restart,
-        };
-        let action = FaultAction { node, event, detail: None, acts: vec![act] };
-        self.inject(&action).await.map_err(|error| error.to_string())
-    }
-
-    async fn apply_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), String> {
-        self.inject_all(nodes, act).await.map_err(|error| error.to_string())
     }
 }
