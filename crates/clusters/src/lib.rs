@@ -189,9 +189,6 @@ pub trait Cluster: Send {
     /// If a node fails to start, or `cancel` is cancelled. [`Self::down`] removes the nodes that did start.
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
 
-    /// Starts only the nodes of a user's project and their dependencies. Call it before `up`.
-    fn isolate(&mut self) {}
-
     /// Applies actions to a node in order, and returns the current addresses. A restarted node may have a new address,
     /// and may not be ready for requests yet.
     ///

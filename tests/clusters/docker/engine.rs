@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::sync::OnceLock;
 
-use labctl_clusters::{ClusterError, Deployment, Docker, OwnImage, Programs};
+use labctl_clusters::{ClusterError, Deployment, Docker, Isolation, OwnImage, Programs};
 use labctl_run::systems::labnode::LabNode;
 use labctl_test_support::{program, require};
 use tokio_util::sync::CancellationToken;
@@ -30,7 +30,15 @@ pub(crate) fn prepare(docker: Docker) -> Deployment {
 
 fn try_prepare(docker: Docker) -> Result<Deployment, ClusterError> {
     let log = |text: &str| eprintln!("{text}");
-    Deployment::prepare(docker, LabNode.containers(), &[], own_image(), &log, &CancellationToken::new())
+    Deployment::prepare(
+        docker,
+        LabNode.containers(),
+        &[],
+        own_image(),
+        Isolation::Partial,
+        &log,
+        &CancellationToken::new(),
+    )
 }
 
 /// Like [`try_deployment`], but fails the test if Docker is unavailable.

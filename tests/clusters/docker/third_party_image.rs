@@ -7,7 +7,7 @@ use std::net::TcpStream;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use labctl_clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment};
+use labctl_clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Isolation};
 use labctl_core::config::Experiment;
 use labctl_core::model::{
     ContainerSpec, Dialer, ImageSource, ImageSpec, Lifecycle, NodeAction, NodeId, NodeProgram, NodeSpec, Place,
@@ -169,8 +169,15 @@ fn unavailable_image_gives_a_one_line_error() {
     let messages = std::cell::RefCell::new(Vec::new());
     let log = |text: &str| messages.borrow_mut().push(text.to_owned());
     let docker = deployment.docker.clone();
-    let prepared =
-        Deployment::prepare(docker, ContainerSpec::Image(spec), &[], own_image(), &log, &CancellationToken::new());
+    let prepared = Deployment::prepare(
+        docker,
+        ContainerSpec::Image(spec),
+        &[],
+        own_image(),
+        Isolation::Partial,
+        &log,
+        &CancellationToken::new(),
+    );
     let error = prepared.unwrap_err().to_string();
     assert_eq!(
         messages.borrow()[0],

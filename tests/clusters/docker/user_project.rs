@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use labctl_clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, Programs};
+use labctl_clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, Isolation, Programs};
 use labctl_core::config::Experiment;
 use labctl_core::model::{
     ContainerSpec, Dialer, Lifecycle, NodeAction, NodeId, NodeProgram, NodeSpec, Place, ProjectSpec, Readiness, Text,
@@ -120,7 +120,15 @@ pub(crate) fn prepared(programs: Programs, project: ProjectSpec) -> Result<Deplo
 fn prepare_with_log(programs: Programs, project: ProjectSpec, log: &dyn Fn(&str)) -> Result<Deployment, ClusterError> {
     let cancel = CancellationToken::new();
     let docker = Docker::new(programs, &cancel).unwrap();
-    Deployment::prepare(docker, ContainerSpec::Project(project), &nodes(), own_image(), log, &cancel)
+    Deployment::prepare(
+        docker,
+        ContainerSpec::Project(project),
+        &nodes(),
+        own_image(),
+        Isolation::Partial,
+        log,
+        &cancel,
+    )
 }
 
 /// The notices printed before the first run.

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use labctl_clusters::{BuiltImage, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, OwnImage};
+use labctl_clusters::{
+    BuiltImage, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Isolation, OwnImage,
+};
 use labctl_core::config::Experiment;
 use labctl_core::model::{ContainerSpec, Dialer, ImageSource, ImageSpec};
 use labctl_run::systems::System as _;
@@ -132,7 +134,9 @@ fn image_calls(present: &str) -> Vec<String> {
     };
     let containers = ContainerSpec::Image(image);
     let never = CancellationToken::new();
-    let prepared = Deployment::prepare(fake.docker(), containers, &[], OwnImage::default(), &|_| {}, &never).unwrap();
+    let prepared =
+        Deployment::prepare(fake.docker(), containers, &[], OwnImage::default(), Isolation::Partial, &|_| {}, &never)
+            .unwrap();
     assert_eq!(prepared.image, if present == "none" { "sha256:def" } else { "sha256:abc" });
     let about_images = |call: &String| call.contains("store:1");
     let last_word = |call: String| call.replace("image inspect --format {{.Id}} ", "").replace("docker ", "");

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use labctl_clusters::{
-    Backend as _, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, OwnImage, Owner, Programs,
-    Unavailable,
+    Backend as _, Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, Isolation, OwnImage, Owner,
+    Programs, Unavailable,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeAction, NodeId};
@@ -59,6 +59,9 @@ fn deployment(fake: &Fake) -> Deployment {
         own_image: OwnImage::default(),
         inside: None,
         reason: Some("asked".into()),
+        isolation: Isolation::Partial,
+        omissions: None,
+        shared_resource: None,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use labctl_clusters::{Deployment, OwnImage};
+use labctl_clusters::{Deployment, Isolation, OwnImage};
 use labctl_core::model::ContainerSpec;
 use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
@@ -36,7 +36,15 @@ fn an_image_for_another_platform_does_not_keep_the_users_name() {
             fs::write(fake.path("id"), id).unwrap();
         }
         let (containers, never) = (ContainerSpec::Project(project(&fake.path(""))), CancellationToken::new());
-        let prepared = Deployment::prepare(fake.docker(), containers, &[], OwnImage::default(), &|_| {}, &never);
+        let prepared = Deployment::prepare(
+            fake.docker(),
+            containers,
+            &[],
+            OwnImage::default(),
+            Isolation::Partial,
+            &|_| {},
+            &never,
+        );
         assert_eq!(prepared.unwrap().image, image);
         let calls = fake.calls("?");
         let calls = calls.iter().filter_map(|call| call.strip_prefix("docker ")?.split(" labctl-").next());

@@ -9,9 +9,7 @@ use super::deployment::{Deployment, current_folder};
 use super::inside::OwnContainer;
 use super::orphans::{self, Keep, WorkingDir};
 use super::own_image::OwnImage;
-use super::user::file::ResolvedFile;
 use super::{ComposeCluster, NAME};
-use crate::Isolation;
 use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, Refusal, UpCluster};
 use crate::docker::{Docker, Programs, Unavailable, engine_variables, probe};
 use crate::host::Host;
@@ -80,13 +78,8 @@ impl BackendKind for ComposeKind {
         if matches!(&containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl) {
             own_image.get(&docker, notify, cancel).map_err(failed_build)?;
         }
-        let (deployment, file) =
-            Deployment::prepare_with(docker, containers, nodes, own_image, request.isolation, notify, cancel)?;
-        let deployment = Deployment { reason, ..deployment };
-        Ok(match file {
-            Some(file) if request.isolation == Isolation::Full => Arc::new(IsolatedProject { deployment, file }),
-            _ => Arc::new(deployment),
-        })
+        let deployment = Deployment::prepare(docker, containers, nodes, own_image, request.isolation, notify, cancel)?;
+        Ok(Arc::new(Deployment { reason, ..deployment }))
     }
 
     fn remove_all(&self, notify: Notify, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
@@ -164,9 +157,12 @@ impl Backend for Deployment {
         orphans::remove(&self.docker, &WorkingDir::new(&self.folder, self.inside.as_ref()), Keep::UpCluster, cancel)
     }
 
+    fn omissions(&self) -> Option<Omissions> {
+        self.omissions.clone()
+    }
+
     fn only_one_at_a_time(&self) -> Option<&'static str> {
-        // A user's Compose file may use names or ports that are unique per machine.
-        matches!(self.containers, ContainerSpec::Project(_)).then_some("the nodes are services of one Compose file")
+        self.shared_resource
     }
 
     fn external_images(&self) -> BTreeMap<String, String> {
@@ -176,59 +172,6 @@ impl Backend for Deployment {
     fn node_sha256(&self) -> Option<String> {
         // Only labctl's own image contains a known executable.
         if self.runs_labnode() { self.own_image.program_sha256() } else { None }
-    }
-}
-
-/// A user's project whose clusters run with [`Isolation::Full`].
-#[derive(Debug)]
-struct IsolatedProject {
-    deployment: Deployment,
-    file: ResolvedFile,
-}
-
-impl Backend for IsolatedProject {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
-    fn describe(&self) -> String {
-        self.deployment.describe()
-    }
-
-    fn prepare_proxies(&self, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
-        self.deployment.prepare_proxies(notify, cancel)
-    }
-
-    fn external_images(&self) -> BTreeMap<String, String> {
-        self.deployment.external_images()
-    }
-
-    fn omissions(&self) -> Option<Omissions> {
-        self.file.omissions()
-    }
-
-    fn cluster(&self, spec: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError> {
-        let mut cluster = self.deployment.cluster(spec)?;
-        cluster.isolate();
-        Ok(cluster)
-    }
-
-    fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
-        let mut up = self.deployment.play(spec)?;
-        up.cluster.isolate();
-        Ok(up)
-    }
-
-    fn make_room(&self, replace: bool, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
-        self.deployment.make_room(replace, notify, cancel)
-    }
-
-    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
-        self.deployment.remove_orphans(cancel)
-    }
-
-    fn only_one_at_a_time(&self) -> Option<&'static str> {
-        self.file.shared_resource()
     }
 }
 

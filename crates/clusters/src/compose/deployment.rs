@@ -12,9 +12,9 @@ use super::pull::fetch;
 use super::user;
 use super::user::file::ResolvedFile;
 use super::user::images::{BUILD_PROJECT, user_file_images};
-use crate::Isolation;
 use crate::docker::{Docker, Programs};
 use crate::{ClusterError, Notify};
+use crate::{Isolation, Omissions};
 use labctl_core::model::{ContainerSpec, ImageSource, NodeId, NodeSpec, ProjectSpec};
 
 /// Everything that a [`super::ComposeCluster`] needs besides its spec.
@@ -35,6 +35,12 @@ pub struct Deployment {
     pub inside: Option<OwnContainer>,
     /// Why `auto` chose this backend. `None` if the user selected it.
     pub reason: Option<String>,
+    /// Which services of a user's project start.
+    pub isolation: Isolation,
+    /// See [`crate::Backend::omissions`].
+    pub omissions: Option<Omissions>,
+    /// See [`crate::Backend::only_one_at_a_time`].
+    pub shared_resource: Option<&'static str>,
 }
 
 impl Deployment {
@@ -44,28 +50,16 @@ impl Deployment {
         containers: ContainerSpec,
         nodes: &[NodeSpec],
         own_image: OwnImage,
-        notify: Notify,
-        cancel: &CancellationToken,
-    ) -> Result<Self, ClusterError> {
-        let prepared = Self::prepare_with(docker, containers, nodes, own_image, Isolation::Partial, notify, cancel);
-        prepared.map(|(deployment, _)| deployment)
-    }
-
-    /// Also returns the resolved file of a user's project.
-    pub(super) fn prepare_with(
-        docker: Docker,
-        containers: ContainerSpec,
-        nodes: &[NodeSpec],
-        own_image: OwnImage,
         isolation: Isolation,
         notify: Notify,
         cancel: &CancellationToken,
-    ) -> Result<(Self, Option<ResolvedFile>), ClusterError> {
+    ) -> Result<Self, ClusterError> {
         let folder = current_folder()?;
         let inside = OwnContainer::find(&docker, cancel);
         let mut user_images = BTreeMap::new();
         let mut external_images = BTreeMap::new();
-        let mut resolved = None;
+        let mut omissions = None;
+        let mut shared_resource = None;
         let image = match &containers {
             ContainerSpec::Image(image) if image.source == ImageSource::Labctl => {
                 own_image.get(&docker, notify, cancel)?.id
@@ -90,14 +84,30 @@ impl Deployment {
                     }
                     user_images.insert(service, image.id);
                 }
-                resolved = Some(file);
+                if isolation == Isolation::Full {
+                    omissions = file.omissions();
+                    shared_resource = file.shared_resource();
+                } else {
+                    // A user's Compose file may use names or ports that are unique per machine.
+                    shared_resource = Some("the nodes are services of one Compose file");
+                }
                 user_images.get(&project.service(NodeId::Leader)).cloned().unwrap_or_default()
             }
         };
-        Ok((
-            Self { docker, folder, containers, image, user_images, external_images, own_image, inside, reason: None },
-            resolved,
-        ))
+        Ok(Self {
+            docker,
+            folder,
+            containers,
+            image,
+            user_images,
+            external_images,
+            own_image,
+            inside,
+            reason: None,
+            isolation,
+            omissions,
+            shared_resource,
+        })
     }
 }
 

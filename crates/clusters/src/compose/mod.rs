@@ -50,7 +50,7 @@ use self::user::mounts::MountCopy;
 use self::user::run::{RunChanges, variables};
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
-use super::{Cluster, ClusterError, ClusterSpec, Isolation, NodeFailure, Owner, port_after};
+use super::{Cluster, ClusterError, ClusterSpec, NodeFailure, Owner, port_after};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 
@@ -69,7 +69,6 @@ pub struct ComposeCluster {
     files: Option<OwnedFolder>,
     /// The networks of each node of a user's Compose file.
     networks: BTreeMap<NodeId, Vec<JoinedNetwork>>,
-    isolation: Isolation,
     /// The directories to copy before the nodes start.
     copies: Vec<MountCopy>,
     /// Container ids by node, and by proxy.
@@ -110,7 +109,6 @@ impl ComposeCluster {
             first_port,
             files: None,
             networks: BTreeMap::new(),
-            isolation: Isolation::Partial,
             copies: Vec::new(),
             containers: BTreeMap::new(),
             addresses: BTreeMap::new(),
@@ -143,7 +141,7 @@ impl ComposeCluster {
     /// Writes the project's files, and returns the services to start.
     fn write_files(&mut self, is_for_swarm: bool, cancel: &CancellationToken) -> Result<Vec<String>, ClusterError> {
         let start_limit = self.start_limit();
-        let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
+        let Deployment { docker, folder, containers, own_image, inside, isolation, .. } = &self.deployment;
         let here = WorkingDir::new(folder, inside.as_ref());
         let owner = inside.as_ref().map_or_else(Owner::this, OwnContainer::owner);
         let labels = [(OWNER_LABEL, owner.to_string()), (FOLDER_LABEL, escaped(&here.label().to_string_lossy()))];
@@ -170,7 +168,7 @@ impl ComposeCluster {
             }
             ContainerSpec::Project(project) => {
                 let (name, variables) = (&self.project.name, variables(project, &self.spec.nodes, Some(&self.spec)));
-                let mut file = ResolvedFile::read(docker, project, name, &variables, self.isolation, cancel)?;
+                let mut file = ResolvedFile::read(docker, project, name, &variables, *isolation, cancel)?;
                 let services = file.services().map(|(name, _)| name.to_owned());
                 let services = services.chain(self.spec.links.iter().map(ProxiedLink::name)).collect();
                 if !is_for_swarm {
@@ -266,10 +264,6 @@ impl Cluster for ComposeCluster {
             self.proxies.register(link, control);
         }
         self.endpoints()
-    }
-
-    fn isolate(&mut self) {
-        self.isolation = Isolation::Full;
     }
 
     fn inject(

@@ -19,6 +19,7 @@ use super::{
     Backend, BackendKind, BackendRequest, CleanupReport, Cluster, ClusterError, ClusterSpec, Deployment, Docker,
     Notify, OwnImage, Programs, Refusal, UpCluster,
 };
+use crate::Isolation;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
@@ -58,7 +59,15 @@ impl BackendKind for SwarmKind {
         let manager = manager_id(&docker, cancel)?.ok_or_else(|| refuse(no_manager))?;
         let machines = Machines::find(&docker, &manager, settings, cancel)?;
         images::check_route(&docker, settings, &machines, &manager, cancel)?;
-        let deployment = Deployment::prepare(docker, containers.clone(), nodes, OwnImage::default(), notify, cancel)?;
+        let deployment = Deployment::prepare(
+            docker,
+            containers.clone(),
+            nodes,
+            OwnImage::default(),
+            Isolation::Partial,
+            notify,
+            cancel,
+        )?;
         let own_image = deployment.own_image.get(&deployment.docker, notify, cancel)?.id;
         let ids = deployment.user_images.values().chain([&deployment.image, &own_image]).collect_btree();
         let images = images::distribute(&deployment.docker, settings, &ids, notify, cancel)?;
