@@ -237,7 +237,7 @@ fn fault_events_agree_with_their_actions() {
         let FaultAction { event, detail, .. } = fault.beginning();
         assert_eq!(event.hides_the_node(detail.as_deref()), fault.kind.hides_the_node(), "{kind}");
         assert_eq!(event.ends_the_node(), fault.kind.ends_the_node(), "{kind}");
-        assert_eq!(event.to_string().parse(), Ok(event));
+        assert_eq!(serde_json::from_value::<FaultEvent>(event.to_string().into()).unwrap(), event);
         assert_eq!(fault.ending().event.ended_by(), None);
     }
 }

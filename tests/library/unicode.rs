@@ -7,7 +7,7 @@ use std::str::FromStr;
 use labctl::commands::definition;
 use labctl_advice::round_trips;
 use labctl_clusters::Service;
-use labctl_core::config::{self, Elapsed, ExperimentName, FaultEvent, Guarantee, Survive};
+use labctl_core::config::{self, Elapsed, ExperimentName, Guarantee, Survive};
 use labctl_core::input::{dotenv, excerpt, masked_listing, read_history, text_of, without_passwords};
 use labctl_core::model::store::Store;
 use labctl_core::model::{Distribution, NodeId, RunAs, Shard, StopSignal, parse_time};
@@ -82,7 +82,6 @@ fn single_values() {
     value::<Distribution>(&["uniform(0,1.5)", "2+mixture(9*constant(1),1*lognormal(5,0.5))", "empirical(1,2,3)"]);
     value::<Elapsed>(&["1.5s"]);
     value::<ExperimentName>(&["a-b"]);
-    value::<FaultEvent>(&["kill"]);
     value::<Guarantee>(&["linearizable"]);
     value::<NodeId>(&["f12"]);
     value::<Order>(&["slow 5"]);

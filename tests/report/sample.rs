@@ -212,7 +212,7 @@ fn manifest(name: &str, config: &Experiment, quorum: Quorum, (load_us, settle_us
         experiment: name.parse().expect("a valid name"),
         quorum,
         config: config.clone(),
-        system: Some(LabNode.facts("0.1.0".to_owned())),
+        system: Some(LabNode.facts(config, "0.1.0".to_owned())),
         config_sha256: "0f".repeat(32),
         seed: config.seed,
         backend: BackendFacts::named("sim"),

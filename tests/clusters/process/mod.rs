@@ -169,7 +169,7 @@ fn supervisor_stops_its_node_on_a_signal_or_closed_stdin() {
             "SIGHUP" => signal(Signal::HUP),
             "paused" => {
                 use std::io::Write as _;
-                writeln!(supervisor.stdin.as_mut().unwrap(), "pause").unwrap();
+                writeln!(supervisor.stdin.as_mut().unwrap(), r#""Pause""#).unwrap();
                 wait_until("the pause", || scripts.marked().iter().all(|process| state(process) == Some('T')));
                 drop(supervisor.stdin.take());
             }

@@ -9,7 +9,6 @@ use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{self, ChildStdout, Command, Stdio};
-use std::str::FromStr;
 use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -141,11 +140,14 @@ pub(super) fn command(executable: &Path, name: &str, program: &Program, log: &Fi
 }
 
 /// Parses a process's output lines on a separate thread, skipping those that do not parse.
-pub(super) fn read_lines<T: FromStr + Send + 'static>(stdout: Option<ChildStdout>) -> mpsc::Receiver<T> {
+pub(super) fn read_lines<T: Send + 'static>(
+    stdout: Option<ChildStdout>,
+    parse: fn(String) -> Option<T>,
+) -> mpsc::Receiver<T> {
     let (sender, lines) = mpsc::channel();
     thread::spawn(move || {
         let lines = stdout.into_iter().flat_map(|stdout| BufReader::new(stdout).lines()).map_while(Result::ok);
-        for line in lines.filter_map(|line| line.parse().ok()) {
+        for line in lines.filter_map(parse) {
             if sender.send(line).is_err() {
                 break;
             }
@@ -169,7 +171,7 @@ impl Direct {
         let (variable, value) = ENDS_WITH_LABCTL;
         let mut command = command(&program.path, name, program, log)?;
         let mut child = command.args(&program.arguments).env(variable, value).spawn()?;
-        let lines = read_lines(child.stdout.take());
+        let lines = read_lines(child.stdout.take(), Some);
         Ok(Self { child, lines })
     }
 

@@ -50,7 +50,8 @@ impl Supervised {
             .env(FOLDER, &settings.folder)
             .current_dir(&settings.start_in)
             .spawn()?;
-        let (orders, notices) = (supervisor.stdin.take(), read_lines(supervisor.stdout.take()));
+        let orders = supervisor.stdin.take();
+        let notices = read_lines(supervisor.stdout.take(), |line| serde_json::from_str(&line).ok());
         let mut started = Self {
             supervisor,
             orders,
@@ -74,7 +75,7 @@ impl Supervised {
 
     fn send(&mut self, order: NodeCommand) -> io::Result<()> {
         let orders = self.orders.as_mut().ok_or_else(|| io::Error::other("the supervisor is shutting down"))?;
-        writeln!(orders, "{order}")
+        writeln!(orders, "{}", serde_json::to_string(&order)?)
     }
 
     /// Waits for a specific notice from the supervisor.

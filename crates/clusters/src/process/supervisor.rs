@@ -174,9 +174,9 @@ fn drain(mut output: PipeReader, log: &BoundedLog) {
 fn read_orders(events: Sender<SupervisorEvent>) {
     thread::spawn(move || {
         for line in io::stdin().lock().lines().map_while(Result::ok) {
-            match line.parse() {
+            match serde_json::from_str(&line) {
                 Ok(order) => drop(events.send(SupervisorEvent::Ordered(order))),
-                Err(reason) => send_notice(&Notice::Refused(reason)),
+                Err(_) => send_notice(&Notice::Refused(format!("{line:?} is not a supervisor command"))),
             }
         }
         let _ = events.send(SupervisorEvent::Abandoned);
@@ -225,5 +225,5 @@ fn acknowledge(done: io::Result<()>) {
 /// Sends a notice. Errors are ignored, because the command reader detects that labctl has exited.
 fn send_notice(notice: &Notice) {
     let mut output = io::stdout().lock();
-    let _ = writeln!(output, "{notice}").and_then(|()| output.flush());
+    let _ = writeln!(output, "{}", serde_json::json!(notice)).and_then(|()| output.flush());
 }

@@ -96,7 +96,7 @@ mod tests {
         let is_time = prop::bool::weighted(0.2);
         (node, event, (is_time, is_time), 0..40_u64, 0..8_u64).prop_map(|(node, event, is_time, at, length)| Fault {
             node,
-            kind: FaultKind::new(event, Some(CutFrom::Leader), None).unwrap(),
+            kind: FaultKind::new(event, CutFrom::Leader, None).unwrap(),
             at: trigger(is_time.0, at),
             until: (length > 0).then(|| trigger(is_time.1, at + length)),
         })
