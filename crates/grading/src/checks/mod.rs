@@ -32,7 +32,7 @@ pub(crate) const PRECONDITION: Check = Check {
     delays: Delays::Short,
     reads_followers: false,
     reports_loss: false,
-    needs: Scope::Requests,
+    needs: Scope::Everything,
     prerequisite: None,
     requires_writes: false,
     parts: &[Part::Rule(|cluster| Box::pin(client::serves_writes(cluster)))],
@@ -44,12 +44,14 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::ReadAfterWrite,
         title: "The leader returns the value that it acknowledged",
+        needs: Scope::Requests,
         parts: &[Part::Rule(|cluster| Box::pin(client::read_after_write(cluster)))],
         ..PRECONDITION
     },
     Check {
         name: CheckName::UnknownKey,
         title: "An unwritten key is reported as not found",
+        needs: Scope::Requests,
         parts: &[Part::Rule(|cluster| Box::pin(client::unknown_key(cluster)))],
         ..PRECONDITION
     },
@@ -59,7 +61,6 @@ pub const CHECKS: &[Check] = &[
         delays: Delays::Long,
         reads_followers: true,
         reports_loss: true,
-        needs: Scope::Everything,
         coverage: Coverage::Lowest,
         parts: &[Part::Rule(|cluster| Box::pin(replication::sequential_writes(cluster))), Part::Batch],
         ..PRECONDITION
@@ -68,7 +69,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::NotLate,
         title: "A write does not wait for more than W followers",
         coverage: Coverage::Every,
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::AtOnce),
         impact: Impact::Disturbed,
         requires_writes: true,
@@ -85,7 +85,6 @@ pub const CHECKS: &[Check] = &[
         coverage: Coverage::Extremes,
         delays: Delays::Measured,
         reads_followers: true,
-        needs: Scope::Everything,
         impact: Impact::Disturbed,
         parts: &[
             Part::Rule(|cluster| Box::pin(concurrency::at_once(cluster))),
@@ -96,7 +95,6 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::HangUp,
         title: "A client that disconnects mid-write does not affect others",
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::ReadAfterWrite),
         parts: &[Part::Rule(|cluster| Box::pin(client::hang_up(cluster)))],
         ..PRECONDITION
@@ -104,7 +102,6 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::OneLeader,
         title: "A follower rejects or forwards client writes",
-        needs: Scope::Everything,
         parts: &[Part::Rule(|cluster| Box::pin(client::one_leader(cluster)))],
         ..PRECONDITION
     },
@@ -113,6 +110,7 @@ pub const CHECKS: &[Check] = &[
         title: "Empty, long and non-ASCII values are stored unchanged",
         is_required: false,
         prerequisite: Some(CheckName::ReadAfterWrite),
+        needs: Scope::Requests,
         parts: &[Part::Rule(|cluster| Box::pin(client::values(cluster)))],
         ..PRECONDITION
     },
@@ -121,6 +119,7 @@ pub const CHECKS: &[Check] = &[
         title: "Keys can contain special characters",
         is_required: false,
         prerequisite: Some(CheckName::ReadAfterWrite),
+        needs: Scope::Requests,
         parts: &[Part::Rule(|cluster| Box::pin(client::keys(cluster)))],
         ..PRECONDITION
     },
@@ -130,7 +129,6 @@ pub const CHECKS: &[Check] = &[
         is_required: false,
         delays: Delays::Long,
         reads_followers: true,
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::Replication),
         parts: &[Part::Rule(|cluster| Box::pin(replication::one_key(cluster)))],
         ..PRECONDITION
@@ -140,7 +138,6 @@ pub const CHECKS: &[Check] = &[
         title: "Writes to different keys do not block each other",
         is_required: false,
         at: CheckedQuorum::All,
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::AtOnce),
         coverage: Coverage::Extremes,
         delays: Delays::Measured,
@@ -151,7 +148,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::SlowFollower,
         title: "An unresponsive follower does not delay writes when W < N",
         at: CheckedQuorum::AllButOne,
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::NotLate),
         impact: Impact::Disturbed,
         requires_writes: true,
@@ -166,7 +162,6 @@ pub const CHECKS: &[Check] = &[
         title: "Writes succeed with one follower down when W < N",
         at: CheckedQuorum::AllButOne,
         impact: Impact::Destroyed,
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::NotLate),
         requires_writes: true,
         parts: &[
@@ -180,7 +175,6 @@ pub const CHECKS: &[Check] = &[
         title: "A write succeeds only after W followers have stored it",
         at: CheckedQuorum::All,
         coverage: Coverage::Every,
-        needs: Scope::Everything,
         impact: Impact::Disturbed,
         parts: &[
             Part::Rule(|cluster| Box::pin(quorum::not_early(cluster, End::Last))),
@@ -193,7 +187,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::NoQuorum,
         title: "Writes fail without a quorum and resume when it returns",
         at: CheckedQuorum::All,
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::NotEarly),
         impact: Impact::Disturbed,
         parts: &[
@@ -209,7 +202,6 @@ pub const CHECKS: &[Check] = &[
         impact: Impact::Destroyed,
         delays: Delays::Long,
         reads_followers: true,
-        needs: Scope::Everything,
         coverage: Coverage::Extremes,
         parts: &[Part::SeparateStores, Part::Rule(|cluster| Box::pin(replication::own_copies(cluster)))],
         ..PRECONDITION
@@ -218,7 +210,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::ImpossibleQuorum,
         title: "No write succeeds if W exceeds the number of followers",
         at: CheckedQuorum::TooMany,
-        needs: Scope::Everything,
         prerequisite: Some(CheckName::NotEarly),
         parts: &[Part::Rule(|cluster| Box::pin(refusals::impossible_quorum(cluster)))],
         ..PRECONDITION
@@ -228,7 +219,6 @@ pub const CHECKS: &[Check] = &[
         title: "An impossible W is rejected immediately",
         is_required: false,
         at: CheckedQuorum::TooMany,
-        needs: Scope::Everything,
         parts: &[Part::Rule(|cluster| Box::pin(refusals::quick_refusal(cluster)))],
         ..PRECONDITION
     },
