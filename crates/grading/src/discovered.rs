@@ -84,7 +84,7 @@ impl Assignment<'_> {
         if lab.folder.is_none() {
             notify(SAVE_ADVICE);
         }
-        let Experiment { system, followers, quorums, backend, .. } = found.experiment().clone();
+        let Experiment { system, followers, quorums, backend, .. } = found.experiment.clone();
         let is_log = found.description.is_log();
         if followers != self.experiment.followers && !is_log {
             let expected = self.experiment.followers;
@@ -92,10 +92,10 @@ impl Assignment<'_> {
         }
         candidate.experiment = Experiment { system, followers, quorums, backend, ..candidate.experiment };
         if is_log {
-            candidate.experiment.network = found.experiment().network.clone();
+            candidate.experiment.network = found.experiment.network.clone();
             candidate.long_delay = shorten_delay(&mut candidate.experiment)?;
         }
-        candidate.formation = found.formation();
+        candidate.formation = found.formation.clone();
         Ok(Candidate { discovered: found.summary, leftover: Mutex::new(Some(leftover)), ..candidate })
     }
 }

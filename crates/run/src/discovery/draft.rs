@@ -174,6 +174,10 @@ impl Discovery<'_> {
         }
     }
 
+    pub(super) fn experiment(&self, draft: &Draft) -> Result<Experiment, Incomplete> {
+        Ok(self.configure(&draft.description)?.2)
+    }
+
     /// Renders and parses a description, so that discovery uses exactly the mapping that `labctl init` writes.
     pub(super) fn configure(&self, description: &Description) -> Result<(String, Config, Experiment), Incomplete> {
         let text = render(description);

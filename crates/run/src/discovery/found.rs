@@ -22,22 +22,14 @@ pub struct Discovered {
     /// Faults of the nodes that did not prevent discovery.
     pub warnings: Vec<String>,
     pub effects: Effects,
-    pub(super) experiment: Experiment,
+    pub experiment: Experiment,
     /// Whether writes succeeded at a long delay, which would take minutes if the nodes read milliseconds as seconds.
     pub(super) completes_writes: bool,
-    pub(super) formation: Formation,
+    /// What the starts of discovery have shown about these nodes.
+    pub formation: Formation,
 }
 
 impl Discovered {
-    pub fn experiment(&self) -> &Experiment {
-        &self.experiment
-    }
-
-    /// What the starts of discovery have shown about these nodes.
-    pub fn formation(&self) -> Formation {
-        self.formation.clone()
-    }
-
     /// Whether the nodes are known not to use the experiment's delays.
     pub fn ignores_delays(&self) -> bool {
         self.effects.verdict(Subject::Delay).is_none_or(|verdict| verdict == Verdict::Refuted)

@@ -61,15 +61,15 @@ pub async fn discover(
     let discovery = Discovery { file: compose_file, hints, notify, cancel, is_grading };
     let services = discovery.services().await.map_err(|error| discovery.unresolved(error))?;
     let draft = discovery.draft(&services)?;
-    let (_, _, experiment) = discovery.configure(&draft.description)?;
+    let experiment = discovery.experiment(&draft)?;
     notify(&format!("starting the services of {} to discover their API", compose_file.display()));
-    discovery.complete(scope, draft, &experiment).await.map_err(|error| match error.downcast::<Incomplete>() {
+    discovery.complete(scope, draft).await.map_err(|error| match error.downcast::<Incomplete>() {
         Ok(incomplete) => incomplete.into(),
         Err(mut source) => {
             if let Some(guess) = Nodes::find(&services, hints).ok().and_then(|nodes| nodes.guessed_port()) {
                 source = guess.add_to(source);
             }
-            DiscoveryError::Start { source, experiment: Box::new(experiment.clone()) }
+            DiscoveryError::Start { source, experiment: Box::new(experiment) }
         }
     })
 }

@@ -21,7 +21,6 @@ use crate::probe::{Effects, PriorStarts, Subject, Trial, Verdict};
 use crate::start::StartTimeout;
 use crate::start::formation::Formation;
 use labctl_clusters::{Backend, ClusterError};
-use labctl_core::config::Experiment;
 use labctl_core::model::{Quorum, ignore_poison};
 use labctl_systems::system_of;
 
@@ -35,20 +34,15 @@ const UNREADABLE_FOLLOWERS: &str = "followers: they acknowledge writes, but none
 type Found = (Discovered, Trial);
 
 impl Discovery<'_> {
-    /// `experiment` is that of the draft.
-    pub(super) async fn complete(
-        &self,
-        scope: Scope,
-        draft: Draft,
-        experiment: &Experiment,
-    ) -> anyhow::Result<(Discovered, Leftover)> {
+    pub(super) async fn complete(&self, scope: Scope, draft: Draft) -> anyhow::Result<(Discovered, Leftover)> {
+        let experiment = &self.experiment(&draft)?;
         let system = system_of(experiment)?;
         let nodes = system.nodes(experiment, Quorum::constant(1));
         let backend: Arc<dyn Backend> =
             choose_backend(system.as_ref(), experiment, &nodes, None, self.notify, self.cancel).await?;
         let found = match draft.description.is_log() {
-            true => self.search_log(scope, backend.as_ref(), draft, experiment).await,
-            false => self.search_scope(scope, backend.as_ref(), draft, experiment).await,
+            true => self.search_log(scope, backend.as_ref(), draft).await,
+            false => self.search_scope(scope, backend.as_ref(), draft).await,
         };
         match found {
             Ok(((found, trial), is_intact)) => Ok((found, Leftover { backend, cluster: trial.cluster, is_intact })),
@@ -57,15 +51,9 @@ impl Discovery<'_> {
     }
 
     /// Sets a log's delay only in a way that is seen to work.
-    async fn search_log(
-        &self,
-        scope: Scope,
-        backend: &dyn Backend,
-        draft: Draft,
-        experiment: &Experiment,
-    ) -> anyhow::Result<(Found, bool)> {
+    async fn search_log(&self, scope: Scope, backend: &dyn Backend, draft: Draft) -> anyhow::Result<(Found, bool)> {
         let changed = draft.description.variables.clone();
-        let observed = self.observe_log(backend, draft, experiment).await;
+        let observed = self.observe_log(backend, draft).await;
         let Log { hints, draft, delayed } = observed.map_err(|error| with_changed_variables(error, &changed))?;
         let discovery = Discovery { hints: &hints, ..*self };
         for option in delayed {
@@ -75,20 +63,13 @@ impl Discovery<'_> {
             }
             trial.cluster.stop().await?;
         }
-        let experiment = self.configure(&draft.description)?.2;
-        discovery.search_scope(scope, backend, draft, &experiment).await
+        discovery.search_scope(scope, backend, draft).await
     }
 
     /// Also returns whether all nodes of the last cluster are still running.
-    async fn search_scope(
-        &self,
-        scope: Scope,
-        backend: &dyn Backend,
-        draft: Draft,
-        experiment: &Experiment,
-    ) -> anyhow::Result<(Found, bool)> {
+    async fn search_scope(&self, scope: Scope, backend: &dyn Backend, draft: Draft) -> anyhow::Result<(Found, bool)> {
         if scope == Scope::Requests {
-            match self.search_requests(backend, &draft, experiment).await {
+            match self.search_requests(backend, &draft).await {
                 Ok(Some(found)) => return Ok((found, true)),
                 Err(error) if error.is::<StartTimeout>() => return Err(error),
                 // The full search explains any other failure better.
@@ -99,14 +80,9 @@ impl Discovery<'_> {
     }
 
     /// Finds the requests on one cluster. Returns `None` unless the nodes replicate with the guessed variables.
-    async fn search_requests(
-        &self,
-        backend: &dyn Backend,
-        draft: &Draft,
-        experiment: &Experiment,
-    ) -> anyhow::Result<Option<Found>> {
+    async fn search_requests(&self, backend: &dyn Backend, draft: &Draft) -> anyhow::Result<Option<Found>> {
         let delay_ms = if draft.description.delays == Delays::Fixed { None } else { Some(SHORT_DELAY_MS) };
-        let experiment = variant(experiment, 1, delay_ms)?;
+        let experiment = variant(&self.experiment(draft)?, 1, delay_ms)?;
         let trial =
             Trial::launch(&PriorStarts::new(false), backend, &draft.description.name, &experiment, self.cancel).await?;
         let http = Http::new(&trial).await?;
@@ -155,7 +131,7 @@ impl Discovery<'_> {
     async fn search(&self, backend: &dyn Backend, draft: &Draft, has_started: bool) -> anyhow::Result<Found> {
         let Description { name, followers, delays, .. } = &draft.description;
         let sets_delay = *delays != Delays::Fixed;
-        let [first, second] = experiments(&self.configure(&draft.description)?.2, sets_delay)?;
+        let [first, second] = experiments(&self.experiment(draft)?, sets_delay)?;
         let writes = &Writes::default();
 
         let trial = Trial::launch(&PriorStarts::new(has_started), backend, name, &first, self.cancel).await?;

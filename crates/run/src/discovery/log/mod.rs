@@ -16,7 +16,6 @@ use crate::probe::writes::Writes;
 use crate::probe::{PriorStarts, Trial};
 use crate::start::StartTimeout;
 use labctl_clusters::Backend;
-use labctl_core::config::Experiment;
 
 /// What one cluster of a log has shown.
 pub(super) struct Log {
@@ -27,15 +26,11 @@ pub(super) struct Log {
 }
 
 impl Discovery<'_> {
-    pub(super) async fn observe_log(
-        &self,
-        backend: &dyn Backend,
-        draft: Draft,
-        experiment: &Experiment,
-    ) -> anyhow::Result<Log> {
+    pub(super) async fn observe_log(&self, backend: &dyn Backend, draft: Draft) -> anyhow::Result<Log> {
         let name = &draft.description.name;
+        let experiment = self.experiment(&draft)?;
         // A leader may abandon the followers that it does not wait for.
-        let experiment = variant(experiment, experiment.followers.get(), None)?;
+        let experiment = variant(&experiment, experiment.followers.get(), None)?;
         let launched = Trial::launch(&PriorStarts::new(false), backend, name, &experiment, self.cancel).await;
         let trial = launched.map_err(|error| self.not_a_log(error))?;
         let http = Http::new(&trial).await?;
