@@ -36,6 +36,7 @@ pub(super) use project::control_port;
 pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
 pub use user::config::{ProjectReader, default_compose_file};
+pub(crate) use user::hosts::words;
 pub(crate) use user::images::remove_recorded_images;
 pub use user::images::{TemporaryImages, check_builder, images_built_from, remove_images};
 pub use user::inputs::ProjectInputs;

@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::stack::OWNER_LABEL;
 use crate::Owner;
+use crate::compose::words;
 use labctl_core::collections::CollectBTree as _;
 
 /// Service keys that have the same meaning in a stack.
@@ -41,15 +42,6 @@ pub(super) struct StackFile {
     pub(super) needs: BTreeMap<String, Vec<String>>,
 }
 
-/// The keys of an object, the strings of an array, or a single string.
-fn string_list(value: &Value) -> Vec<String> {
-    match value {
-        Value::Object(table) => table.keys().cloned().collect(),
-        Value::Array(list) => list.iter().flat_map(string_list).collect(),
-        other => other.as_str().map(str::to_owned).into_iter().collect(),
-    }
-}
-
 impl StackFile {
     pub(super) fn from_compose(compose: &Value, plan: &StackPlan<'_>) -> Result<Self, String> {
         let mut file = Self::default();
@@ -78,11 +70,10 @@ impl StackFile {
                 return Err(format!("has `{key}`, which is not supported on a swarm; remove that key"));
             }
         }
-        let needs = string_list(&compose["depends_on"]);
+        let needs = words(&compose["depends_on"]);
         let machine = plan.machines.get(name).unwrap_or(&plan.default_machine);
         let networks = compose["networks"].as_object().into_iter().flatten();
-        let aliases: BTreeSet<String> =
-            networks.flat_map(|(_, network)| string_list(&network["aliases"])).collect_btree();
+        let aliases: BTreeSet<String> = networks.flat_map(|(_, network)| words(&network["aliases"])).collect_btree();
         service["image"] = json!(compose["image"].as_str().and_then(|id| plan.images.get(id)));
         service["networks"] = json!({ NETWORK: { "aliases": aliases } });
         service["deploy"] = json!({
@@ -107,7 +98,7 @@ impl StackFile {
     fn convert_mounts(&mut self, compose: &Value, service: &mut Value) -> Result<(), String> {
         let in_memory = |place: String| json!({ "type": "tmpfs", "target": place.split(':').next() });
         let (mut volumes, mut configs): (Vec<Value>, _) =
-            (string_list(&compose["tmpfs"]).into_iter().map(in_memory).collect(), Vec::new());
+            (words(&compose["tmpfs"]).into_iter().map(in_memory).collect(), Vec::new());
         for volume in compose["volumes"].as_array().into_iter().flatten() {
             let (source, target) = match volume.as_str().map(|short| short.split(':').collect::<Vec<_>>()).as_deref() {
                 Some(&[source, target, ..]) => (Some(source), Some(target)),

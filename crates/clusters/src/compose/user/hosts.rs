@@ -31,7 +31,7 @@ pub(super) fn addresses(service: &Service) -> Vec<Address> {
 }
 
 /// The strings in a list, the keys of a table, or a single string.
-pub(in crate::compose) fn words(value: &Value) -> Vec<String> {
+pub(crate) fn words(value: &Value) -> Vec<String> {
     match value {
         Value::Object(table) => table.keys().cloned().collect(),
         Value::Array(list) => list.iter().filter_map(|word| Some(word.as_str()?.to_owned())).collect(),
