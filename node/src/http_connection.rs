@@ -159,7 +159,6 @@ struct Idle {
 
 impl IdleConnections {
     /// Creates an empty pool with an idle timeout of `limit`.
-    #[must_use]
     pub fn new(limit: Duration) -> Self {
         Self { idle: Arc::default(), limit }
     }

@@ -8,7 +8,6 @@ use crate::programs::shell_word;
 
 /// A `labctl` command line. `Display` quotes it for a POSIX shell.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[must_use]
 pub struct Suggestion {
     arguments: Vec<OsString>,
 }

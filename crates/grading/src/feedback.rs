@@ -17,14 +17,12 @@ pub struct Issue<'a> {
 
 impl Issue<'_> {
     /// For example, `not-early: failed`.
-    #[must_use]
     pub fn heading(&self) -> String {
         let outcome = self.cause.failure().map_or_else(|| self.cause.verdict.word().to_owned(), |_| self.cause.times());
         format!("{}: {outcome}", self.cause.check)
     }
 
     /// A sentence that names the other affected checks, if there are any.
-    #[must_use]
     pub fn also_affects(&self) -> Option<String> {
         let names: Vec<String> = self.consequences.iter().map(|check| check.check.to_string()).collect();
         let is_identical = self.consequences.iter().all(|check| check.verdict == self.cause.verdict);
@@ -79,7 +77,6 @@ impl NodeReport {
     }
 
     /// The checks that did not pass, grouped by root cause.
-    #[must_use]
     pub fn issues(&self) -> Vec<Issue<'_>> {
         let unpassed = self.checks.iter().filter(|check| !check.passes());
         let causes: Vec<_> = unpassed.clone().map(|check| (check, self.root_cause(check).check)).collect();
@@ -92,14 +89,12 @@ impl NodeReport {
     }
 
     /// For example, `80 of 100 points`. A partial score is omitted, so that it cannot be mistaken for a grade.
-    #[must_use]
     pub fn score(&self, marking: &Marking) -> String {
         let (points, max) = self.points(marking);
         if self.is_complete(marking) { format!("{points} of {max} points") } else { "not graded".to_owned() }
     }
 
     /// One line that names the root causes of lost points, and the reasons why checks were not judged or do not apply.
-    #[must_use]
     pub fn summary(&self, marking: &Marking) -> String {
         let first_line = |text: &str| text.lines().next().unwrap_or_default().to_owned();
         let issues = self.issues();

@@ -86,13 +86,11 @@ impl From<NodeReport> for Grade {
 
 impl Grade {
     /// Whether the student is in the class. The grades of other students are kept only in the JSON record.
-    #[must_use]
     pub const fn is_listed(&self) -> bool {
         !self.unlisted
     }
 
     /// Whether every check that affects the grade has an up-to-date verdict.
-    #[must_use]
     pub fn is_final(&self, marking: &Marking) -> bool {
         let mut outdated = self.outdated.keys().filter_map(|name| self.report.check(*name));
         self.report.is_complete(marking) && !outdated.any(|check| check.counts(marking))
@@ -121,7 +119,6 @@ impl Grade {
     }
 
     /// The notes, followed by warnings about a resubmission and outdated verdicts.
-    #[must_use]
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = self.notes.clone();
         if !self.changed_files.is_empty() {
@@ -136,7 +133,6 @@ impl Grade {
     }
 
     /// One line with the causes of lost points and the remarks.
-    #[must_use]
     pub fn summary(&self, marking: &Marking) -> String {
         let causes = Some(self.report.summary(marking)).filter(|causes| !causes.is_empty());
         causes.into_iter().chain(self.remarks()).collect::<Vec<_>>().join("; ")

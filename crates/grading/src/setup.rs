@@ -20,7 +20,6 @@ pub struct Setup {
 
 impl Assignment<'_> {
     /// The setup for the submission in `folder`. `mapping` is that of [`Self::candidate`]. No node starts.
-    #[must_use]
     pub fn setup(&self, folder: &Path, mapping: Option<&str>) -> Setup {
         let own = &self.experiment.system;
         let loaded = mapping.and_then(|name| self.mapping(name, &self.root(Some(folder), mapping, own)));

@@ -92,7 +92,6 @@ pub struct TestCluster<'a> {
 
 impl<'a> TestCluster<'a> {
     /// A cluster whose nodes have no data from an earlier start.
-    #[must_use]
     pub fn new(
         session: &'a dyn Session,
         experiment: &'a Experiment,

@@ -74,7 +74,6 @@ impl CheckVerdict {
     }
 
     /// The label used in tables and CSV files.
-    #[must_use]
     pub const fn word(&self) -> &'static str {
         match self {
             Self::Passes => "passes",
@@ -124,12 +123,10 @@ impl NodeReport {
     }
 
     /// Whether every check that affects the verdict or the points was judged.
-    #[must_use]
     pub fn is_complete(&self, marking: &Marking) -> bool {
         !self.checks.iter().any(|check| check.is_not_judged() && check.counts(marking))
     }
 
-    #[must_use]
     pub fn verdict(&self) -> NodeVerdict {
         let required = || self.checks.iter().filter(|check| check.is_required);
         if required().any(|check| check.failure().is_some()) {
@@ -142,14 +139,12 @@ impl NodeReport {
     }
 
     /// The number of required checks that passed, and the number that apply.
-    #[must_use]
     pub fn passed(&self) -> (usize, usize) {
         let required = self.checks.iter().filter(|check| check.is_required && check.applies());
         (required.clone().filter(|check| check.verdict == CheckVerdict::Passes).count(), required.count())
     }
 
     /// The points earned, and the maximum.
-    #[must_use]
     pub fn points(&self, marking: &Marking) -> (u32, u32) {
         let worth = |check: &CheckReport| marking.points(check.check, check.is_required);
         let all = self.checks.iter().filter(|check| check.applies());
@@ -159,7 +154,6 @@ impl NodeReport {
 }
 
 impl NodeVerdict {
-    #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
             Self::Passes => "passes",
@@ -171,7 +165,6 @@ impl NodeVerdict {
 
 impl CheckReport {
     /// The violation, if the check failed.
-    #[must_use]
     pub const fn failure(&self) -> Option<&BrokenRule> {
         match &self.verdict {
             CheckVerdict::Fails(broken) => Some(broken),
@@ -204,13 +197,11 @@ impl CheckReport {
     }
 
     /// Whether the check counts towards the grade.
-    #[must_use]
     pub const fn applies(&self) -> bool {
         !matches!(self.verdict, CheckVerdict::DoesNotApply { .. })
     }
 
     /// Explains the verdict. For a failure, the lines give the request, the response, the rule and a command to repeat it.
-    #[must_use]
     pub fn lines(&self, repeat: &str) -> Vec<String> {
         match &self.verdict {
             CheckVerdict::Passes => Vec::new(),
@@ -243,13 +234,11 @@ impl CheckReport {
     }
 
     /// Like [`Self::lines`], unless the teacher has hidden the details. A platform may show any output to the student.
-    #[must_use]
     pub fn lines_for_students(&self, repeat: &str, marking: &Marking) -> Vec<String> {
         if self.is_hidden(marking) { vec![HIDDEN.to_owned()] } else { self.lines(repeat) }
     }
 
     /// For example, `failed 2 of 3 times`. Empty if the check did not fail.
-    #[must_use]
     pub fn times(&self) -> String {
         match self.verdict {
             CheckVerdict::Fails(_) if self.seeds.len() <= 1 => "failed".to_owned(),

@@ -69,7 +69,6 @@ pub struct Checkout {
 
 impl Assignment<'_> {
     /// Reads the code in `root`. The other arguments are those of [`Self::candidate`]. This blocks while Compose runs.
-    #[must_use]
     pub fn checkout(&self, root: &Path, folder: Option<&Path>, mapping: Option<&str>) -> Checkout {
         let compose_file = self.compose_file_in(folder, mapping).ok().flatten();
         let mapping_file = mapping.map(|name| self.mapping_root(root, name).join(name));

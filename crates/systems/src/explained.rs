@@ -50,7 +50,6 @@ impl Explained {
     }
 
     /// Whether the key was considered absent only because of the status. A wrong URL path produces the same result.
-    #[must_use]
     pub fn is_absent_by_status(&self) -> bool {
         self.rules.iter().any(|rule| rule.key == ABSENT)
     }

@@ -76,13 +76,11 @@ pub fn system_of(experiment: &Experiment) -> Result<Arc<dyn System>, SystemError
 }
 
 /// The smallest W at which an experiment's system, with its settings, is documented to lose no acknowledged write.
-#[must_use]
 pub fn documented_guarantee(experiment: &Experiment) -> Option<u32> {
     system_of(experiment).ok()?.failover()?.none_lost_from
 }
 
 /// The capabilities of a kind of system with its default settings. `None` if the kind is unknown or requires settings.
-#[must_use]
 pub fn default_capabilities(kind: &str) -> Option<Capabilities> {
     let name = SystemName::try_from(kind.to_owned()).ok()?;
     let system = SystemConfig { name: name.clone(), kind: name, settings: default_settings(kind, &KINDS)? };
@@ -90,7 +88,6 @@ pub fn default_capabilities(kind: &str) -> Option<Capabilities> {
 }
 
 /// Checks that the programs needed to run an experiment's nodes as local processes are installed.
-#[must_use]
 pub fn presence_of(experiment: &Experiment) -> Presence {
     let system = &experiment.system;
     match find(KINDS, system.kind.as_str()) {

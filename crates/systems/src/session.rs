@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::FutureExt;
 use futures_util::future::try_join_all;
 
 use super::delays::Quiet;
@@ -285,19 +284,16 @@ pub struct WriteAnswer {
 
 impl WriteAnswer {
     /// An acknowledged write.
-    #[must_use]
     pub const fn ok() -> Self {
         Self { outcome: WriteOutcome::Ok, http_status: None, version: None, acks: None, error: None, answered_us: None }
     }
 
     /// A write that was rejected or did not reach its quorum.
-    #[must_use]
     pub fn failed(error: impl Into<String>) -> Self {
         Self { outcome: WriteOutcome::Failed, ..Self::none(error) }
     }
 
     /// A write with an unknown outcome: it may or may not have been applied.
-    #[must_use]
     pub fn none(error: impl Into<String>) -> Self {
         Self { outcome: WriteOutcome::Unknown, error: Some(without_controls(&error.into())), ..Self::ok() }
     }
@@ -382,7 +378,6 @@ pub struct SessionError {
 
 impl SessionError {
     /// Creates a transient error, such as a refused connection to a node that is still starting.
-    #[must_use]
     pub fn new(node: NodeId, question: impl Into<String>, reason: impl Into<String>) -> Self {
         Self { node, question: question.into(), reason: without_controls(&reason.into()), is_lasting: false }
     }

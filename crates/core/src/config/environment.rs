@@ -8,7 +8,6 @@ use crate::model::{LinkDelays, NodeId, Quorum, as_uniform_ms};
 
 /// The environment variables shared by all nodes of an experiment. Per-node variables (role, name, address and
 /// followers) are not included.
-#[must_use]
 pub fn labnode_environment(experiment: &Experiment, quorum: Quorum) -> BTreeMap<String, String> {
     let network = &experiment.network;
     let mut pairs = vec![

@@ -72,7 +72,6 @@ settings! {
 
 impl Marking {
     /// The points awarded for passing a check.
-    #[must_use]
     pub fn points(&self, check: CheckName, is_required: bool) -> u32 {
         if self.points.is_empty() && is_required {
             return check.default_points();

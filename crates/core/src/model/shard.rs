@@ -24,7 +24,6 @@ impl FromStr for Shard {
 
 impl Shard {
     /// Whether the item at this zero-based index belongs to the shard. Items are assigned round-robin.
-    #[must_use]
     pub fn has(self, index: usize) -> bool {
         index % self.of as usize == self.number as usize - 1
     }

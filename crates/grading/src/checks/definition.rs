@@ -23,7 +23,6 @@ pub enum CheckedQuorum {
 
 impl CheckedQuorum {
     /// The value of W, or `None` if there are too few followers.
-    #[must_use]
     pub fn of(self, followers: u32) -> Option<Quorum> {
         let quorum = match self {
             Self::One => 1,
@@ -116,7 +115,6 @@ pub struct Check {
 
 impl Check {
     /// A report with this verdict and no recorded attempts.
-    #[must_use]
     pub fn report(&self, verdict: CheckVerdict) -> CheckReport {
         CheckReport {
             check: self.name,
@@ -135,7 +133,6 @@ impl Check {
     }
 
     /// Every W above 0 at which the check must pass.
-    #[must_use]
     pub fn quorums(&self, followers: u32) -> Vec<Quorum> {
         let all = (1..=followers).filter_map(|quorum| Quorum::try_from(i64::from(quorum)).ok());
         match self.coverage {

@@ -12,7 +12,6 @@ use crate::test_cluster::End;
 use crate::verdict::{CheckVerdict, NodeReport};
 
 /// A report in which no check was judged, for the reason `why`.
-#[must_use]
 pub(crate) fn not_judged(node: String, repeat: String, why: &str) -> NodeReport {
     NodeReport {
         node,

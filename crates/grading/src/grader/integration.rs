@@ -6,7 +6,6 @@
 use std::num::NonZeroU32;
 
 use async_trait::async_trait;
-use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{Experiment, ExperimentName, Network};
@@ -66,7 +65,6 @@ impl TestSuite for AssignmentTests {
 
 /// The tests are for the lab's store, which is labnode or a user's HTTP node, and labctl must be able to start it on this machine
 /// at any W.
-#[must_use]
 pub fn has_integration_tests(experiment: &Experiment) -> bool {
     let Ok(system) = system_of(experiment) else { return false };
     matches!(experiment.system.kind.as_str(), SystemName::LABNODE | "http")

@@ -128,7 +128,6 @@ pub struct DirectClient {
 
 impl DirectClient {
     /// Creates a client. `write_limit` is the leader's write timeout, measured on `clock`.
-    #[must_use]
     pub fn new(nodes: BTreeMap<NodeId, Node>, clock: Clock, write_limit: Duration) -> Self {
         Self { nodes: Arc::new(nodes), clock, write_limit: write_limit + ANSWER_MARGIN }
     }

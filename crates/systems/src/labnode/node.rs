@@ -54,7 +54,6 @@ pub struct LabNode;
 
 impl LabNode {
     /// The container configuration for its nodes.
-    #[must_use]
     pub fn containers(self) -> ContainerSpec {
         ContainerSpec::Image(ImageSpec {
             image: "labctl".to_owned(),

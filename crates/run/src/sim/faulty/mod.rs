@@ -51,13 +51,11 @@ impl SimulatedNodes {
     }
 
     /// The session for sending requests to the nodes.
-    #[must_use]
     pub fn session(&self) -> &dyn Session {
         &self.session
     }
 
     /// The clock of all nodes.
-    #[must_use]
     pub const fn clock(&self) -> Clock {
         self.clock
     }

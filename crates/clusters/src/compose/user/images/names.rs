@@ -15,7 +15,6 @@ use labctl_core::model::sha256;
 const IMAGES_LIMIT: Duration = Duration::from_secs(30);
 
 /// The images that labctl has built from users' Compose files. Empty if no engine responds.
-#[must_use]
 pub(crate) fn built_images() -> BTreeSet<String> {
     // The pattern matches the names from `image_name`.
     let listed = ["image", "ls", "--format", "{{.Repository}}", "--filter", "reference=labctl-????????-*"];
@@ -24,7 +23,6 @@ pub(crate) fn built_images() -> BTreeSet<String> {
 }
 
 /// The images that labctl has built from one Compose file.
-#[must_use]
 pub fn images_built_from(compose_file: &Path) -> BTreeSet<String> {
     let prefix = prefix(compose_file);
     built_images().into_iter().filter(|name| name.starts_with(&prefix)).collect_btree()
