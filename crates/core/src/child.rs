@@ -7,10 +7,11 @@
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
 use std::os::unix::process::CommandExt as _;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use duct::{Expression, Handle};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 const POLL: Duration = Duration::from_millis(20);
@@ -27,8 +28,8 @@ impl Capture {
         tempfile::tempfile().map(Self)
     }
 
-    pub fn stream(&self) -> io::Result<Stdio> {
-        self.0.try_clone().map(Stdio::from)
+    pub fn stream(&self) -> io::Result<File> {
+        self.0.try_clone()
     }
 
     /// The number of bytes that the program has written so far.
@@ -44,26 +45,35 @@ impl Capture {
     }
 }
 
+/// Starts a program in a process group of its own, which also keeps a second Ctrl-C from interrupting a cleanup. duct reaps
+/// a program whose handle is dropped.
+pub fn start(program: &Expression) -> io::Result<Handle> {
+    let in_own_group = program.before_spawn(|command| {
+        command.process_group(0);
+        Ok(())
+    });
+    in_own_group.unchecked().start()
+}
+
 /// Runs a program without input until it exits, or until `may_continue` returns false for the elapsed time. Returns `None` in
 /// the second case, after terminating the program's process group.
 pub fn run_while(
-    command: &mut Command,
+    program: &Expression,
     mut may_continue: impl FnMut(Duration) -> bool,
 ) -> io::Result<Option<ExitStatus>> {
-    // The separate group also keeps a second Ctrl-C from interrupting a cleanup.
-    let mut child = command.stdin(Stdio::null()).process_group(0).spawn()?;
-    let status = wait_while(&mut child, &mut may_continue)?;
+    let child = start(&program.stdin_null())?;
+    let status = wait_while(&child, &mut may_continue)?;
     if status.is_none() {
-        terminate(&mut child)?;
+        terminate(&child)?;
     }
     Ok(status)
 }
 
-fn wait_while(child: &mut Child, may_continue: &mut dyn FnMut(Duration) -> bool) -> io::Result<Option<ExitStatus>> {
+fn wait_while(child: &Handle, may_continue: &mut dyn FnMut(Duration) -> bool) -> io::Result<Option<ExitStatus>> {
     let started = Instant::now();
     let mut pause = Duration::from_millis(1);
     loop {
-        let status = child.try_wait()?;
+        let status = child.try_wait()?.map(|output| output.status);
         if status.is_some() || !may_continue(started.elapsed()) {
             return Ok(status);
         }
@@ -73,13 +83,18 @@ fn wait_while(child: &mut Child, may_continue: &mut dyn FnMut(Duration) -> bool)
 }
 
 /// SIGTERM comes first, so that `docker` can stop its plugins.
-fn terminate(child: &mut Child) -> io::Result<()> {
-    let group = Pid::from_child(child);
-    // Signalling fails if the group has just exited, which is harmless.
-    let _ = kill_process_group(group, Signal::TERM);
+fn terminate(child: &Handle) -> io::Result<()> {
+    signal_group(child, Signal::TERM);
     if wait_while(child, &mut |elapsed| elapsed < GRACE)?.is_none() {
-        let _ = kill_process_group(group, Signal::KILL);
+        signal_group(child, Signal::KILL);
         child.wait()?;
     }
     Ok(())
+}
+
+fn signal_group(child: &Handle, signal: Signal) {
+    for group in child.pids().into_iter().filter_map(|pid| Pid::from_raw(pid.cast_signed())) {
+        // Signalling fails if the group has just exited, which is harmless.
+        let _ = kill_process_group(group, signal);
+    }
 }

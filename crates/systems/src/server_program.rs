@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use super::settings::Named;
@@ -66,9 +66,8 @@ pub(crate) fn version_and_status(program: &str, argument: &str, limit: Duration)
 }
 
 fn print_version(program: &str, argument: &str, output: &Capture, limit: Duration) -> io::Result<Option<ExitStatus>> {
-    let mut command = Command::new(program);
-    command.arg(argument).stdout(output.stream()?).stderr(Stdio::null());
-    run_while(&mut command, |elapsed| elapsed < limit && output.size() <= MAX_VERSION_BYTES)
+    let command = duct::cmd(program, [argument]).stdout_file(output.stream()?).stderr_null();
+    run_while(&command, |elapsed| elapsed < limit && output.size() <= MAX_VERSION_BYTES)
 }
 
 /// Like [`version_and_status`], but ignores the exit status.

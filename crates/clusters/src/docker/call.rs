@@ -3,17 +3,15 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{self, PipeReader, PipeWriter};
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::{Command, ExitStatus};
-use std::thread;
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
 use crate::ClusterError;
 use crate::error::{plain_text, status_text};
-use labctl_core::child::{Capture, run_while};
+use labctl_core::child::{self, Capture, run_while};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::programs::shell_word;
 
@@ -130,8 +128,7 @@ impl Call {
     pub(crate) fn spawn_piped(&self) -> Result<(PipeWriter, PipeReader), ClusterError> {
         let start = || {
             let ((stdin, input), (output, stdout)) = (io::pipe()?, io::pipe()?);
-            let mut child = self.command().stdin(stdin).stdout(stdout).process_group(0).spawn()?;
-            thread::spawn(move || child.wait());
+            child::start(&self.command().stdin_file(stdin).stdout_file(stdout))?;
             Ok((input, output))
         };
         start().map_err(|source| ClusterError::Spawn { command: self.line(), source })
@@ -161,13 +158,12 @@ impl Call {
         }
     }
 
-    fn command(&self) -> Command {
-        let mut command = Command::new(&self.program);
-        command.args(&self.args).env_clear().envs(&self.env);
-        if let Some(dir) = &self.dir {
-            command.current_dir(dir);
+    fn command(&self) -> duct::Expression {
+        let command = duct::cmd(&self.program, &self.args).full_env(&self.env);
+        match &self.dir {
+            Some(dir) => command.dir(dir),
+            None => command,
         }
-        command
     }
 
     /// Returns `None` if the program timed out or was cancelled.
@@ -180,7 +176,7 @@ impl Call {
     ) -> io::Result<Option<ExitStatus>> {
         let stdout = if self.merged { stderr } else { stdout };
         let mut next_progress = self.first_progress;
-        run_while(self.command().stdout(stdout.stream()?).stderr(stderr.stream()?), |elapsed| {
+        run_while(&self.command().stdout_file(stdout.stream()?).stderr_file(stderr.stream()?), |elapsed| {
             if elapsed >= next_progress {
                 progress(elapsed);
                 next_progress += PROGRESS_INTERVAL;
