@@ -5,8 +5,8 @@
 //! file, other than `.env`, that has changed while they ran, as a store in a JSON file does. Containers write only to
 //! copies. Every other change is an edit, which stops the command if it would reach the next nodes.
 //!
-//! The user may save a file at just such a time. An existing file therefore remains output only as long as the nodes of
-//! later commands write it too.
+//! The user may save a file at just such a time. An existing source file therefore remains output only as long as the
+//! nodes of later commands write it too. That does not hold for a store, which only some runs may write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -46,6 +46,8 @@ pub(super) struct WatchedFiles {
     first_times: Option<BTreeSet<SystemTime>>,
     pub(super) outputs: BTreeSet<String>,
     pub(super) changes: OutputChanges,
+    /// Whether the outputs will be saved for later commands.
+    has_record: bool,
     /// The IDs of the images that the project does not build, once a backend has been prepared.
     pub(super) images: BTreeMap<String, String>,
     pub(super) is_local: bool,
@@ -55,9 +57,9 @@ pub(super) struct WatchedFiles {
 }
 
 impl WatchedFiles {
-    pub(super) fn new(search: Search) -> Self {
+    pub(super) fn new(search: Search, has_record: bool) -> Self {
         let first = search.select();
-        Self { search, latest: first.clone(), first, ..Self::default() }
+        Self { search, latest: first.clone(), first, has_record, ..Self::default() }
     }
 
     /// The backend's build may have read any file, so every edit counts.
@@ -109,15 +111,16 @@ impl WatchedFiles {
         if !written.is_empty()
             && let Some(notify) = self.notify
         {
+            let undo = if self.has_record { "delete the directory .labctl, and " } else { "" };
             notify(&format!(
-                "ignoring {} as output of the nodes; if you made that change yourself, repeat this command",
+                "ignoring {} as output of the nodes; if you made that change yourself, {undo}repeat this command",
                 file_list(&written)
             ));
         }
         for name in written {
-            let existed = self.first.sum(&name).is_some();
+            let is_doubtful = self.first.sources.contains_key(&name);
             self.changes.edited.remove(&name);
-            if existed { &mut self.changes.modified } else { &mut self.changes.created }.insert(name.clone());
+            if is_doubtful { &mut self.changes.doubtful } else { &mut self.changes.other }.insert(name.clone());
             self.outputs.insert(name);
         }
         self.latest = now;
@@ -130,7 +133,9 @@ impl WatchedFiles {
         for name in doubtful {
             let time = modification_time(&self.search.base.join(&name));
             // The nodes of an earlier experiment may have written the file since the command began.
-            if time.is_some_and(|time| first_times.contains(&time)) && self.first.sum(&name) == self.latest.sum(&name) {
+            if time.is_some_and(|time| first_times.contains(&time))
+                && self.first.sources.get(&name) == self.latest.sources.get(&name)
+            {
                 self.outputs.remove(&name);
                 self.changes.edited.insert(name);
             }

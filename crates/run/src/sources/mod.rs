@@ -73,7 +73,7 @@ impl Sources {
     }
 
     fn read(search: Option<Search>, values: BTreeMap<String, String>, record: Option<Record>) -> Self {
-        let files = search.map(|search| Mutex::new(WatchedFiles::new(search)));
+        let files = search.map(|search| Mutex::new(WatchedFiles::new(search, record.is_some())));
         Self(Arc::new(Shared { files, values, record }))
     }
 

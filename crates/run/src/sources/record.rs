@@ -32,7 +32,7 @@ struct Content {
     created: String,
     /// The files that the nodes of any experiment write, as paths from the project.
     outputs: BTreeSet<String>,
-    /// The outputs that existed before the nodes started, whose change may have been the user's edit.
+    /// The outputs that were source files before the nodes started, whose change may have been the user's edit.
     #[serde(default)]
     doubtful: BTreeSet<String>,
     /// The label of each hash, by the name of its file or value.
@@ -42,9 +42,9 @@ struct Content {
 /// What one command has learned about the nodes' output.
 #[derive(Debug, Clone, Default)]
 pub(super) struct OutputChanges {
-    /// The new outputs that did not exist when the command began.
-    pub(super) created: BTreeSet<String>,
-    pub(super) modified: BTreeSet<String>,
+    /// The new outputs that were source files when the command began.
+    pub(super) doubtful: BTreeSet<String>,
+    pub(super) other: BTreeSet<String>,
     /// The doubtful outputs of earlier commands that the nodes did not write again.
     pub(super) edited: BTreeSet<String>,
 }
@@ -77,10 +77,10 @@ impl Record {
         output::write(&self.folder.join(".gitignore"), b"*\n")?;
         let mut content = self.read();
         content.label(hashes, &self.now);
-        let [created, modified, edited] = [&changes.created, &changes.modified, &changes.edited]
-            .map(|files| rebased(files, &self.base, &self.project));
-        content.outputs = &(&content.outputs - &edited) | &(&created | &modified);
-        content.doubtful = &(&content.doubtful - &edited) | &modified;
+        let [other, doubtful, edited] =
+            [&changes.other, &changes.doubtful, &changes.edited].map(|files| rebased(files, &self.base, &self.project));
+        content.outputs = &(&content.outputs - &edited) | &(&other | &doubtful);
+        content.doubtful = &(&content.doubtful - &edited) | &doubtful;
         Ok(output::write(&self.folder.join(FILE), &serde_json::to_vec_pretty(&content)?)?)
     }
 

@@ -49,10 +49,6 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    pub(super) fn sum(&self, name: &str) -> Option<&String> {
-        self.sources.get(name).or(self.settings.get(name))
-    }
-
     /// This version has the hashes of the settings in place of their labels, so it must not be saved.
     pub(super) fn private_version(&self, outputs: &BTreeSet<String>) -> NodeVersion {
         NodeVersion { fingerprint: Some(self.fingerprint(outputs)), revisions: Some(self.hashes_of_settings(outputs)) }

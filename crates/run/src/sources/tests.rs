@@ -82,9 +82,9 @@ fn the_time_of_a_change_distinguishes_an_edit_from_the_output_of_local_nodes() {
 }
 
 #[test]
-fn an_existing_file_stays_output_only_while_the_nodes_write_it() {
+fn an_existing_source_file_stays_output_only_while_the_nodes_write_it() {
     for (file, is_written_again, is_output) in
-        [("node.py", false, false), ("config.json", false, false), ("config.json", true, true), ("new.py", false, true)]
+        [("node.py", false, false), ("node.py", true, true), ("config.json", false, true), ("new.py", false, true)]
     {
         let project = tempfile::tempdir().unwrap();
         for name in ["node.py", "config.json"] {
