@@ -280,7 +280,7 @@ fn a_named_leader_selects_the_compose_file_that_has_it() {
     let lab = Lab::new("");
     fs::remove_file(lab.path("experiments.toml")).unwrap();
     fs::create_dir(lab.path("old")).unwrap();
-    fs::write(lab.path("compose.yml"), "services: {alpha: {build: .}, beta1: {build: .}}").unwrap();
+    fs::write(lab.path("compose.yml"), "services: {alpha: {build: .}, leader: {build: .}, beta1: {build: .}}").unwrap();
     fs::write(lab.path("old/compose.yml"), "services: {leader: {build: .}, follower1: {build: .}}").unwrap();
     for (leader, file) in [("alpha", " compose.yml"), ("leader", " old/compose.yml")] {
         let ended = lab.shell(&format!("DOCKER_HOST=unix://$PWD/no-engine labctl init --leader-service {leader}"));

@@ -35,7 +35,7 @@ pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
             Some(file.into())
         }
         None => match &locate(Path::new(".")).labs[..] {
-            [lab] if lab.parent() == Some(Path::new("")) || !default_file_has_leader(args) => Some(lab.clone()),
+            [lab] if lab.parent() == Some(Path::new("")) || !only_default_has_leader(lab, args) => Some(lab.clone()),
             _ if names_services => default_compose_file(Path::new("")),
             _ => None,
         },
@@ -47,9 +47,14 @@ pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
     Ok(file)
 }
 
-fn default_file_has_leader(args: &Init) -> bool {
-    let services = default_compose_file(Path::new("")).and_then(|file| Service::parse_all(&text_of(&file)));
-    services.iter().flatten().any(|service| Some(&service.name) == args.leader_service.as_ref())
+/// Whether the default Compose file has the service of `--leader-service`, and `lab` does not.
+fn only_default_has_leader(lab: &Path, args: &Init) -> bool {
+    let Some(leader) = &args.leader_service else { return false };
+    default_compose_file(Path::new("")).is_some_and(|file| has_service(&file, leader)) && !has_service(lab, leader)
+}
+
+fn has_service(file: &Path, name: &str) -> bool {
+    Service::parse_all(&text_of(file)).iter().flatten().any(|service| service.name == name)
 }
 
 /// Discovers the facts that the flags do not supply. `config` is the file that will be written.
