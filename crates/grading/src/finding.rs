@@ -62,7 +62,7 @@ impl Finding {
     pub(crate) fn under_overload(self) -> Self {
         let got = self.observation();
         Self::Overloaded(format!(
-            "writes timed out while every CPU was busy; repeat the check on an idle machine\n{got}"
+            "writes timed out while every CPU was busy; repeat the check on an idle machine without a CPU quota\n{got}"
         ))
     }
 

@@ -158,7 +158,7 @@ async fn observe(
 fn describe(verdict: Verdict, sent: String, is_saturated: bool) -> Checked {
     let (got, cause) = match verdict {
         Verdict::Coarse if is_saturated => {
-            let why = "reads were too slow to measure the delay while every CPU was busy; repeat the check on an idle machine";
+            let why = "reads were too slow to measure the delay while every CPU was busy; repeat the check on an idle machine without a CPU quota";
             return Err(Finding::Overloaded(why.to_owned()));
         }
         // If the nodes' own reads are slow, no other attempt can measure the delay more closely.
