@@ -1,6 +1,6 @@
 //! Benchmarks the write path without sockets: `cargo bench -p labnode`.
 //!
-//! The `write_load` example measures it over TCP.
+//! The experiment `labnode-throughput` measures it over TCP.
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use std::sync::Arc;
