@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::Context;
+use async_trait::async_trait;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -223,6 +224,7 @@ pub struct FaultInjector {
     pub restart: RestartState,
 }
 
+#[async_trait]
 impl Injector for FaultInjector {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
         let (what, cancel) = (action.clone(), self.cancel.clone());

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
+
 use super::record::tests::{OneStore, Unwatched};
 use super::{Injector, RecordError, RunRecord, record, record_across_machines};
 use labctl_clusters::ClusterError;
@@ -27,6 +29,7 @@ struct SlowInjector {
     fails: bool,
 }
 
+#[async_trait]
 impl Injector for SlowInjector {
     async fn inject(&self, _: &FaultAction) -> Result<(), ClusterError> {
         tokio::time::sleep(Duration::from_millis(500)).await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 
-use super::faults::{DynInjector, FaultRun, Injector};
+use super::faults::{FaultRun, Injector};
 use super::plan::{Plan, run_token};
 use super::steps::RunSteps;
 use super::{Progress, RecordError, RunRecord, traces};
@@ -44,23 +44,23 @@ async fn check_joined(session: &dyn Session, node: NodeId) -> Result<(), Session
 
 /// Runs the workload on a ready cluster, injects the configured faults and collects the results. Fails if a fault
 /// cannot be injected or a node stops responding unexpectedly.
-pub async fn record<I: Injector>(
+pub async fn record(
     session: &dyn Session,
     experiment: &Experiment,
-    injector: &I,
+    injector: &dyn Injector,
     clock: &Clock,
     progress: &dyn Progress,
 ) -> Result<RunRecord, RecordError> {
-    let (mut recorded, start_us) = observe(session, experiment, injector, clock, progress).await?;
-    traces::collect(session, start_us, &mut recorded).await?;
+    let mut recorded = observe(session, experiment, injector, clock, progress).await?;
+    traces::collect(session, &mut recorded).await?;
     Ok(recorded)
 }
 
 /// Like [`record`], for nodes on other machines. Measures their clock offsets before, during and after the workload.
-pub(crate) async fn record_across_machines<I: Injector>(
+pub(crate) async fn record_across_machines(
     session: &dyn Session,
     experiment: &Experiment,
-    injector: &I,
+    injector: &dyn Injector,
     clock: &Clock,
     progress: &dyn Progress,
 ) -> Result<RunRecord, RecordError> {
@@ -76,35 +76,25 @@ pub(crate) async fn record_across_machines<I: Injector>(
             clock.sleep(CLOCK_POLL).await;
         }
     };
-    let (mut recorded, start_us) = tokio::select! {
+    let mut recorded = tokio::select! {
         observed = observe(session, experiment, injector, clock, progress) => observed?,
         never = join_all(nodes.zip(1..).map(compare)).then(|_| pending::<!>()) => match never {},
     };
     for node in recorded.settled.keys() {
         session.compare_clock(*node).await?;
     }
-    traces::collect(session, start_us, &mut recorded).await?;
+    traces::collect(session, &mut recorded).await?;
     Ok(recorded)
 }
 
-/// Like [`record`], but does not collect traces. Also returns the start time of the run on `clock`.
-pub async fn observe<I: Injector>(
+/// Like [`record`], but does not collect traces.
+pub async fn observe(
     session: &dyn Session,
     experiment: &Experiment,
-    injector: &I,
+    injector: &dyn Injector,
     clock: &Clock,
     progress: &dyn Progress,
-) -> Result<(RunRecord, Micros), RecordError> {
-    run_phases(session, experiment, injector, clock, progress).await
-}
-
-async fn run_phases(
-    session: &dyn Session,
-    experiment: &Experiment,
-    injector: &dyn DynInjector,
-    clock: &Clock,
-    progress: &dyn Progress,
-) -> Result<(RunRecord, Micros), RecordError> {
+) -> Result<RunRecord, RecordError> {
     let token = session.may_hold_earlier_data().then(run_token);
     let plan = Plan::with_token(&experiment.workload, experiment.seed, token);
     let mut faults = FaultRun::new(&experiment.faults, injector, clock);
@@ -114,7 +104,7 @@ async fn run_phases(
         let loaded = steps.load(&mut faults, start_us).await?;
         steps.settle(&faults, start_us, loaded).await
     };
-    Ok((steps.with_polling(start_us, loaded_and_settled).await?, start_us))
+    steps.with_polling(start_us, loaded_and_settled).await
 }
 
 #[cfg(test)]
@@ -233,6 +223,7 @@ pub(super) mod tests {
         begun: Mutex<Vec<(Micros, usize)>>,
     }
 
+    #[async_trait::async_trait]
     impl Injector for Epochs<'_> {
         async fn inject(&self, _: &FaultAction) -> Result<(), ClusterError> {
             Ok(())

@@ -93,7 +93,7 @@ impl<'a> RunSteps<'a> {
         if !faults.is_unreachable(NodeId::Leader) {
             self.session.warm_up(connections(&self.experiment.workload)).await?;
         }
-        faults.injector().start_delays().await?;
+        faults.injector.start_epoch().await?;
         self.progress.load_begins();
         Ok(self.now())
     }

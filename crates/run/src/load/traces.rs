@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use super::RunRecord;
 use super::faults::LoadState;
 use labctl_core::config::Experiment;
-use labctl_core::model::{Micros, NodeId};
+use labctl_core::model::NodeId;
 use labctl_systems::{Session, SessionError};
 
 /// Up to this many replication messages, traces are collected only after the workload, to avoid affecting latency. This
@@ -42,15 +42,11 @@ pub(super) async fn take(session: &dyn Session, experiment: &Experiment, mut loa
     }
 }
 
-/// Adds the nodes' traces to the record of a run that began at `start_us`.
-pub(super) async fn collect(
-    session: &dyn Session,
-    start_us: Micros,
-    recorded: &mut RunRecord,
-) -> Result<(), SessionError> {
+/// Adds the nodes' traces to the record of a run.
+pub(super) async fn collect(session: &dyn Session, recorded: &mut RunRecord) -> Result<(), SessionError> {
     let nodes: Vec<NodeId> = recorded.settled.keys().copied().collect();
     for node in nodes {
-        let Some(trace) = session.trace(node, start_us).await? else { continue };
+        let Some(trace) = session.trace(node, recorded.start_us).await? else { continue };
         recorded.trace_dropped += trace.dropped;
         recorded.clocks.extend(trace.clock.map(|clock| (node, clock)));
         if node.is_leader() {

@@ -86,7 +86,8 @@ pub fn simulate_and<T>(
         let cluster = SimCluster::new(&spec, clock, arrivals, direct)?;
         let session = LabSession::new(cluster.client(&spec, clock), experiment, clock);
         let observed = observe(&session, experiment, &NoFaults, &clock, &Unwatched);
-        let (recorded, start_us) = unless_cancelled(observed, cancel).await?;
+        let recorded = unless_cancelled(observed, cancel).await?;
+        let start_us = recorded.start_us;
         let run = run_data(&spec, recorded, TimeSpan::new(clock.now_us()))?;
         Ok(read(&run, &cluster.followers, start_us))
     });

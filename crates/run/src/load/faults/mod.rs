@@ -4,10 +4,9 @@
 mod tests;
 
 use std::collections::BTreeSet;
-use std::future::Future;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use tokio::sync::{oneshot, watch};
 
 use super::failover::LeaderDeath;
@@ -21,9 +20,10 @@ use labctl_core::model::{Micros, NodeAction, NodeId, TimeSpan, WriteId};
 use labctl_systems::Clock;
 
 /// Applies fault actions to a cluster.
+#[async_trait]
 pub trait Injector: Sync {
     /// Applies one action. If the action restores a node, the node is ready when this returns.
-    fn inject(&self, action: &FaultAction) -> impl Future<Output = Result<(), ClusterError>> + Send;
+    async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError>;
 
     /// The text of the `detail` column in faults.csv.
     fn detail(&self, action: &FaultAction) -> Option<String> {
@@ -31,29 +31,8 @@ pub trait Injector: Sync {
     }
 
     /// Makes the cluster's proxies, if it has any, start their sequence of injected delays.
-    fn start_epoch(&self) -> impl Future<Output = Result<(), ClusterError>> + Send {
-        std::future::ready(Ok(()))
-    }
-}
-
-/// The object-safe form of [`Injector`], which keeps the measuring loop free of type parameters.
-pub(super) trait DynInjector: Sync {
-    fn apply<'a>(&'a self, action: &'a FaultAction) -> BoxFuture<'a, Result<(), ClusterError>>;
-    fn describe(&self, action: &FaultAction) -> Option<String>;
-    fn start_delays(&self) -> BoxFuture<'_, Result<(), ClusterError>>;
-}
-
-impl<I: Injector> DynInjector for I {
-    fn apply<'a>(&'a self, action: &'a FaultAction) -> BoxFuture<'a, Result<(), ClusterError>> {
-        Box::pin(self.inject(action))
-    }
-
-    fn describe(&self, action: &FaultAction) -> Option<String> {
-        self.detail(action)
-    }
-
-    fn start_delays(&self) -> BoxFuture<'_, Result<(), ClusterError>> {
-        Box::pin(self.start_epoch())
+    async fn start_epoch(&self) -> Result<(), ClusterError> {
+        Ok(())
     }
 }
 
@@ -61,6 +40,7 @@ impl<I: Injector> DynInjector for I {
 #[derive(Debug, Clone, Copy)]
 pub struct NoFaults;
 
+#[async_trait]
 impl Injector for NoFaults {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
         Err(ClusterError::Setup(format!("{action}: this cluster does not support fault injection")))
@@ -107,7 +87,7 @@ impl Step {
 /// The pending and completed fault actions of a run.
 pub(super) struct FaultRun<'a> {
     steps: Vec<Step>,
-    injector: &'a dyn DynInjector,
+    pub(super) injector: &'a dyn Injector,
     clock: &'a Clock,
     /// The completed actions, with absolute times on `clock`.
     timeline: Vec<FaultRow>,
@@ -118,7 +98,7 @@ pub(super) struct FaultRun<'a> {
 }
 
 impl<'a> FaultRun<'a> {
-    pub(super) fn new(faults: &[Fault], injector: &'a dyn DynInjector, clock: &'a Clock) -> Self {
+    pub(super) fn new(faults: &[Fault], injector: &'a dyn Injector, clock: &'a Clock) -> Self {
         let mut steps = Vec::new();
         for fault in faults {
             let begin = Step { at: fault.at, action: fault.beginning(), after: None, done: false };
@@ -129,10 +109,6 @@ impl<'a> FaultRun<'a> {
         let (sender, death) = oneshot::channel();
         let (timeline, unreachable) = (Vec::new(), BTreeSet::new());
         Self { steps, injector, clock, timeline, unreachable, on_death: Some(sender), death: Some(death) }
-    }
-
-    pub(super) const fn injector(&self) -> &'a dyn DynInjector {
-        self.injector
     }
 
     /// Takes the receiver that signals a permanent leader failure. The channel closes if the workload ends first.
@@ -195,7 +171,7 @@ impl<'a> FaultRun<'a> {
         step.done = true;
         let action = step.action.clone();
         let begun_us = self.now();
-        self.injector.apply(&action).await?;
+        self.injector.inject(&action).await?;
         let ended_us = self.now();
         match NodeAction::leave_reachable(&action.acts) {
             Some(true) => drop(self.unreachable.remove(&action.node)),
@@ -214,7 +190,7 @@ impl<'a> FaultRun<'a> {
             begun_us,
             ended_us,
             kind: action.event,
-            detail: self.injector.describe(&action),
+            detail: self.injector.detail(&action),
             node: action.node,
         });
         Ok(())

@@ -31,6 +31,7 @@ impl Scripted {
     }
 }
 
+#[async_trait]
 impl Injector for Scripted {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
         let text = action.to_string();

@@ -9,6 +9,8 @@ mod transport;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
+use async_trait::async_trait;
+
 use labctl_network::clock::Clock;
 use labnode::wire::{FollowerRecord, Health, LeaderRecord, Replicate, StoreDump, TraceDump, TraceQuery, Value};
 
@@ -71,6 +73,7 @@ impl SimulatedNodes {
     }
 }
 
+#[async_trait]
 impl Injector for SimulatedNodes {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
         Ok(action.acts.iter().try_for_each(|act| self.apply(action.node, *act))?)
