@@ -8,11 +8,11 @@ use std::sync::Once;
 
 use labctl_clusters::{Cluster, ClusterSpec, ComposeCluster, Deployment, ProcessCluster};
 use labctl_core::config::Experiment;
-use labctl_core::data::{WriteOutcome, WriteRow};
+use labctl_core::data::WriteOutcome;
 use labctl_core::model::{NodeAction, NodeId, ReplicationOrder, Version, WriteId, uniform_ms};
 use labctl_network::clock::Clock;
 use labctl_run::control::replicate_once;
-use labctl_run::load::{NoFaults, Progress, await_ready, record};
+use labctl_run::load::{NoFaults, Unwatched, await_ready, record};
 use labctl_run::systems::labnode::{Client, LabNode, LabNodeClient, LabSession};
 use labctl_run::systems::{PlannedWrite, System as _, WriteAnswer};
 use labctl_test_support::{program, require};
@@ -156,13 +156,6 @@ async fn stopped_follower_fails_w5_but_not_w4() {
     }
 }
 
-struct Quiet;
-
-impl Progress for Quiet {
-    fn write_done(&self, _: &WriteRow) {}
-    fn settling(&self, _: u64) {}
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn followers_match_the_leader_after_many_writes() {
     let mut experiment = experiment();
@@ -170,7 +163,7 @@ async fn followers_match_the_leader_after_many_writes() {
     let lab = Lab::start(1, &experiment).await;
     let clock = Clock::monotonic();
     let recorded =
-        record(&LabSession::new(lab.client.clone(), &experiment, clock), &experiment, &NoFaults, &clock, &Quiet)
+        record(&LabSession::new(lab.client.clone(), &experiment, clock), &experiment, &NoFaults, &clock, &Unwatched)
             .await
             .unwrap();
     assert!(recorded.is_settled);

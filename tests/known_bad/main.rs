@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use labctl_clusters::{Cluster, ClusterSpec, ProcessCluster};
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::data::{BackendFacts, Manifest, RunData, WriteRow};
+use labctl_core::data::{BackendFacts, Manifest, RunData};
 use labctl_core::model::{Quorum, ReplicationOrder, uniform_ms};
 use labctl_grading::{CHECKS, Check, CheckVerdict, TestCluster};
 use labctl_metrics::{
@@ -24,8 +24,8 @@ use labctl_metrics::{
 };
 use labctl_network::clock::Clock;
 use labctl_report::warnings;
-use labctl_run::load::{NoFaults, Progress, RunRecord, await_ready, record};
-use labctl_run::sim::{SimSpec, SimulatedNodes, Unwatched, simulate};
+use labctl_run::load::{NoFaults, RunRecord, Unwatched, await_ready, record};
+use labctl_run::sim::{SimSpec, SimulatedNodes, simulate};
 use labctl_run::systems::System as _;
 use labctl_run::systems::labnode::LabNode;
 use labnode::program::AlterLeader;
@@ -34,13 +34,6 @@ use tokio_util::sync::CancellationToken;
 
 use self::designs::DESIGNS;
 use self::mistakes::{MISTAKES, Mistake};
-
-struct NoProgress;
-
-impl Progress for NoProgress {
-    fn write_done(&self, _: &WriteRow) {}
-    fn settling(&self, _: u64) {}
-}
 
 /// The lab's experiment with shorter delays.
 fn experiment() -> Experiment {
@@ -76,7 +69,7 @@ async fn on_processes(quorum: Quorum, program: &Path) -> (RunRecord, BackendFact
     let clock = Clock::monotonic();
     let session = LabNode.connect(&endpoints, &experiment, quorum, clock).unwrap();
     await_ready(session.as_ref(), experiment.followers, &clock).await.unwrap();
-    let recorded = record(session.as_ref(), &experiment, &NoFaults, &clock, &NoProgress).await.unwrap();
+    let recorded = record(session.as_ref(), &experiment, &NoFaults, &clock, &Unwatched).await.unwrap();
     let facts = cluster.facts();
     spawn_blocking(move || cluster.down()).await.unwrap().unwrap();
     (recorded, facts)

@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use labctl_clusters::Backend;
-use labctl_core::data::{IntegrationTests, Manifest, RunData, WriteRow};
+use labctl_core::data::{IntegrationTests, Manifest, RunData};
 use labctl_core::model::Quorum;
 
 use super::cluster_run::RunObserver;
 use super::round::Round;
-use crate::load::Progress;
+use crate::load::Unwatched;
 
 /// A run that has been measured and saved, or kept from an earlier command.
 #[non_exhaustive]
@@ -42,7 +42,7 @@ pub trait Observer {
 
     /// Returns the receiver of one run's progress. It is dropped when the run ends.
     fn progress(&mut self, _round: &Round, _quorum: Quorum) -> Box<dyn RunObserver> {
-        Box::new(NoProgress)
+        Box::new(Unwatched)
     }
 
     /// The directory of the report that must be archived together with these earlier `runs`, if there is one.
@@ -80,12 +80,4 @@ impl Observer for Vec<RunData> {
     }
 }
 
-struct NoProgress;
-
-impl Progress for NoProgress {
-    fn write_done(&self, _: &WriteRow) {}
-
-    fn settling(&self, _: u64) {}
-}
-
-impl RunObserver for NoProgress {}
+impl RunObserver for Unwatched {}

@@ -204,14 +204,10 @@ impl Gaps {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::Unwatched;
 
     #[test]
     fn cpu_cost_is_measured_during_the_load() {
-        struct Unwatched;
-        impl Progress for Unwatched {
-            fn write_done(&self, _: &WriteRow) {}
-            fn settling(&self, _: u64) {}
-        }
         let metered = RunWatch::new(&Unwatched, Quorum::constant(1), |_| {});
         assert_eq!(metered.cost(), None);
         metered.load_begins();

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::record::tests::{OneStore, Unwatched};
-use super::{Injector, RecordError, RunRecord, record, record_across_machines};
+use super::record::tests::OneStore;
+use super::{Injector, RecordError, RunRecord, Unwatched, record, record_across_machines};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, FaultAction, parse};
 use labctl_core::data::WriteRow;

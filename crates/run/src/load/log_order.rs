@@ -33,8 +33,8 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::load::record::tests::{OneStore, Unwatched};
-    use crate::load::{NoFaults, record};
+    use crate::load::record::tests::OneStore;
+    use crate::load::{NoFaults, Unwatched, record};
     use labctl_core::config::Experiment;
     use labctl_systems::Clock;
 

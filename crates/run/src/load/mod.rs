@@ -61,6 +61,14 @@ pub trait Progress: Send + Sync {
     }
 }
 
+/// Ignores progress events.
+pub struct Unwatched;
+
+impl Progress for Unwatched {
+    fn write_done(&self, _: &WriteRow) {}
+    fn settling(&self, _: u64) {}
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
     pub writes: Vec<WriteRow>,

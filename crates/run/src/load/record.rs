@@ -116,9 +116,9 @@ pub(super) mod tests {
 
     use super::*;
     use crate::load::NoFaults;
+    use crate::load::Unwatched;
     use labctl_clusters::ClusterError;
     use labctl_core::config::FaultAction;
-    use labctl_core::data::WriteRow;
     use labctl_core::model::{Endpoints, Role, StoreDump};
     use labctl_systems::{Found, PendingCopies, PlannedWrite, SettleLimits, Trace, WriteAnswer};
 
@@ -178,14 +178,6 @@ pub(super) mod tests {
         fn may_hold_earlier_data(&self) -> bool {
             self.is_reused
         }
-    }
-
-    /// Ignores all progress.
-    pub(in crate::load) struct Unwatched;
-
-    impl Progress for Unwatched {
-        fn write_done(&self, _: &WriteRow) {}
-        fn settling(&self, _: u64) {}
     }
 
     #[tokio::test(start_paused = true)]

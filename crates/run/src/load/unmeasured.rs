@@ -148,8 +148,8 @@ pub(crate) async fn holds_earlier_writes(session: &dyn Session, experiment: &Exp
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::record::tests::{OneStore, Unwatched};
-    use crate::load::{NoFaults, record};
+    use crate::load::record::tests::OneStore;
+    use crate::load::{NoFaults, Unwatched, record};
 
     #[tokio::test(start_paused = true)]
     async fn the_batch_is_stored_but_appears_in_no_result() {

@@ -19,10 +19,10 @@ pub use self::cluster::{SimSpec, can_simulate};
 pub use self::error::SimError;
 pub use self::faulty::SimulatedNodes;
 use self::virtual_time::{captured, in_virtual_time, unless_cancelled};
-use crate::load::{NoFaults, Progress, RunRecord, observe, record};
+use crate::load::{NoFaults, Progress, RunRecord, Unwatched, observe, record};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::data::{LEADER, Manifest, RunData, SCHEMA, WriteRow, config_sha256};
+use labctl_core::data::{LEADER, Manifest, RunData, SCHEMA, config_sha256};
 use labctl_core::model::{BackendFacts, Micros, NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
 use labctl_systems::System as _;
 use labctl_systems::labnode::{LabNode, LabSession, VERSION};
@@ -92,14 +92,6 @@ pub fn simulate_and<T>(
         Ok(read(&run, &cluster.followers, start_us))
     });
     result?
-}
-
-/// Ignores progress events.
-pub struct Unwatched;
-
-impl Progress for Unwatched {
-    fn write_done(&self, _: &WriteRow) {}
-    fn settling(&self, _: u64) {}
 }
 
 /// Adds a manifest to the record. The manifest omits host details and dates, so that it is reproducible.

@@ -148,7 +148,7 @@ async fn probe_state(
         sent: &sent,
         is_log,
         leftovers: &leftovers,
-        progress: &crate::load::record::tests::Unwatched,
+        progress: &crate::load::Unwatched,
     };
     let (over, is_over) = watch::channel(false);
     let load = async {

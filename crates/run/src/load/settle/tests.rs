@@ -3,8 +3,9 @@ use std::collections::BTreeMap;
 use async_trait::async_trait;
 
 use super::*;
+use crate::load::Unwatched;
 use crate::load::plan::Plan;
-use crate::load::record::tests::{OneStore, Unwatched};
+use crate::load::record::tests::OneStore;
 use crate::load::unmeasured::{UnmeasuredWrites, await_queue};
 use labctl_core::config::{Experiment, Workload};
 use labctl_core::model::{Endpoints, Followers, Role};
