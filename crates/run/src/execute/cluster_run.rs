@@ -193,7 +193,7 @@ impl ClusterRun<'_> {
                 uses_own_files,
                 schedule: Some(self),
             };
-            return run.measure_on(nodes, Box::pin(may_measure), cancel, observer, self.warn);
+            return run.measure(nodes, Box::pin(may_measure), cancel, observer, self.warn);
         };
         let begin = Box::pin(async {
             may_measure.await;

@@ -31,7 +31,7 @@ const NOTES_LIMIT: Duration = Duration::from_secs(5);
 
 /// The configuration of a run and the addresses of its nodes.
 #[derive(Serialize, Deserialize)]
-pub struct MeasuredRun {
+pub(super) struct MeasuredRun {
     pub name: ExperimentName,
     pub experiment: Experiment,
     pub quorum: Quorum,
@@ -40,7 +40,7 @@ pub struct MeasuredRun {
 
 /// The recorded results of a run, and the conditions under which they were measured.
 #[derive(Serialize, Deserialize)]
-pub struct Measurement {
+pub(super) struct Measurement {
     /// The machine that generated the workload.
     pub host: HostFacts,
     pub recorded: RunRecord,
@@ -66,21 +66,7 @@ pub(super) struct RunNodes<'a> {
 
 impl MeasuredRun {
     /// Waits for the nodes to be ready and for `may_measure`, then records the run. Blocks the calling thread.
-    pub fn measure(
-        &self,
-        system: &dyn System,
-        cluster: &SharedCluster,
-        may_measure: LocalBoxFuture<'_, ()>,
-        cancel: &CancellationToken,
-        progress: &dyn Progress,
-        warn: fn(&str),
-    ) -> anyhow::Result<Measurement> {
-        let nodes =
-            RunNodes { system, cluster, formation: &Formation::default(), uses_own_files: false, schedule: None };
-        self.measure_on(nodes, may_measure, cancel, progress, warn)
-    }
-
-    pub(super) fn measure_on(
+    pub(super) fn measure(
         &self,
         nodes: RunNodes<'_>,
         may_measure: LocalBoxFuture<'_, ()>,

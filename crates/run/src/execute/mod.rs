@@ -1,7 +1,7 @@
 //! Runs experiments: the loop behind `labctl run` and [`run_experiment`].
 //!
 //! A [`Plan`] says what to run. A [`Schedule`] expands plans into [`Round`]s, each with one run per quorum, and
-//! [`Schedule::run`] is the loop. For each run, a `ClusterRun` starts and stops the nodes, and a [`MeasuredRun`] records
+//! [`Schedule::run`] is the loop. For each run, a `ClusterRun` starts and stops the nodes, and a `MeasuredRun` records
 //! the workload. [`remote`] records it from a container on a swarm instead.
 //!
 //! # Threads
@@ -29,10 +29,8 @@ mod turns;
 mod watch;
 
 pub use cluster_run::RunObserver;
-pub use local::{MeasuredRun, Measurement};
 pub use observer::{FinishedRun, Observer};
 pub use once::run_experiment;
 pub use plan::{AfterRuns, Plan, TestSuite};
-pub use round::Round;
-pub use round::expected_rate_per_s;
+pub use round::{Round, expected_rate_per_s};
 pub use schedule::Schedule;

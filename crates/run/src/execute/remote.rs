@@ -18,10 +18,11 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::local::{MeasuredRun, Measurement};
+use super::local::{MeasuredRun, Measurement, RunNodes};
 use crate::load::Progress;
 use crate::machine;
 use crate::nodes::{SharedCluster, check_nodes};
+use crate::start::formation::Formation;
 use labctl_clusters::network::{Proxies, ProxyError};
 use labctl_clusters::{Cluster, ClusterError, RemoteDriver};
 use labctl_core::config::Experiment;
@@ -57,18 +58,7 @@ enum Message {
 
 /// Measures a run through a remote driver, and serves the driver's requests that need the Docker engine.
 /// `on_write` receives the outcome and latency of each write.
-pub fn measure<'a>(
-    run: &'a MeasuredRun,
-    driver: RemoteDriver,
-    cluster: &'a SharedCluster,
-    may_measure: LocalBoxFuture<'a, ()>,
-    cancel: &'a CancellationToken,
-    on_write: &'a dyn Fn(WriteOutcome, TimeSpan),
-) -> LocalBoxFuture<'a, anyhow::Result<Measurement>> {
-    Box::pin(serve_driver(run, driver, cluster, may_measure, cancel, on_write))
-}
-
-async fn serve_driver(
+pub(super) async fn measure(
     run: &MeasuredRun,
     driver: RemoteDriver,
     cluster: &SharedCluster,
@@ -173,14 +163,10 @@ fn measure_here(
     let system = system_of(&Experiment { quorums: vec![run.quorum], ..run.experiment.clone() })?;
     let requester = Arc::clone(caller);
     let may_measure = async { drop(spawn_blocking(move || requester.request(Message::MayMeasure)).await) };
-    run.measure(
-        system.as_ref(),
-        &SharedCluster::new(Box::new(cluster)),
-        Box::pin(may_measure),
-        &CancellationToken::new(),
-        caller.as_ref(),
-        warn,
-    )
+    let cluster = &SharedCluster::new(Box::new(cluster));
+    let formation = &Formation::default();
+    let nodes = RunNodes { system: system.as_ref(), cluster, formation, uses_own_files: false, schedule: None };
+    run.measure(nodes, Box::pin(may_measure), &CancellationToken::new(), caller.as_ref(), warn)
 }
 
 fn resolve(address: &str) -> anyhow::Result<SocketAddr> {
