@@ -282,7 +282,7 @@ mod tests {
         let listeners = Listeners { started: &|_| (), done: &|_| () };
         let gate = WriteGate::new(false);
         let client = Client { session: &session, clock: &clock, start_us: Micros::ZERO, gate: &gate, listeners };
-        let rows = drive(client, &Plan::new(&workload, 42)).await;
+        let rows = drive(client, &Plan::new(&workload, 42, None)).await;
         let peak = session.in_flight.lock().unwrap().1;
         (rows, peak)
     }

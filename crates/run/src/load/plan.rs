@@ -17,7 +17,7 @@ pub(super) struct Plan {
     pub(super) writes: Vec<PlannedWrite>,
     pub(super) concurrency: usize,
     pub(super) schedule: Schedule,
-    /// The suffix that identifies this run's values; see [`Plan::with_token`].
+    /// The suffix that identifies this run's values; see [`Plan::new`].
     token: Option<String>,
 }
 
@@ -33,17 +33,11 @@ pub(super) enum Schedule {
 }
 
 impl Plan {
-    /// The plan of a workload whose values have no token.
-    #[cfg(test)]
-    pub(super) fn new(workload: &Workload, seed: u64) -> Self {
-        Self::with_token(workload, seed, None)
-    }
-
     /// Plans a workload. Write i has the value `v<i>`, padded with dots to `value_bytes`. If the store may contain data
     /// from earlier runs, `token` is appended to the number, as in `v17kqzmbd`.
     ///
     /// Random keys and start times are derived from `seed`.
-    pub(super) fn with_token(workload: &Workload, seed: u64, token: Option<String>) -> Self {
+    pub(super) fn new(workload: &Workload, seed: u64, token: Option<String>) -> Self {
         let mut keys = Keys::default();
         let write = |(id, key): (u64, u32)| {
             let mut value = format!("v{id}{}", token.as_deref().unwrap_or_default());
@@ -132,7 +126,7 @@ mod tests {
 
     #[test]
     fn writes_cycle_through_keys_with_unique_values() {
-        let plan = Plan::new(&Experiment::default().workload, 42);
+        let plan = Plan::new(&Experiment::default().workload, 42, None);
         assert_eq!(plan.writes.len(), 100);
         assert_eq!((plan.concurrency, plan.schedule), (10, Schedule::Window));
         let write = &plan.writes[37];
@@ -147,13 +141,13 @@ mod tests {
     fn values_are_padded_but_never_truncated() {
         let values = |value_bytes: i64| -> Vec<String> {
             let value_bytes = value_bytes.try_into().unwrap();
-            let plan = Plan::new(&Workload { value_bytes, ..Workload::default() }, 42);
+            let plan = Plan::new(&Workload { value_bytes, ..Workload::default() }, 42, None);
             [1, 12].map(|write| plan.writes[write].value.clone()).to_vec()
         };
         assert_eq!(values(0), ["v1", "v12"]);
         assert_eq!(values(2), ["v1", "v12"]);
         assert_eq!(values(5), ["v1...", "v12.."]);
-        let plan = Plan::new(&Workload { value_bytes: 5.try_into().unwrap(), ..Workload::default() }, 42);
+        let plan = Plan::new(&Workload { value_bytes: 5.try_into().unwrap(), ..Workload::default() }, 42, None);
         let found = |value: &str| plan.write_of(value).map(|write| write.id.get());
         assert_eq!(
             [found("v12.."), found("v12"), found("v+12."), found("v100."), found("")],
@@ -164,7 +158,7 @@ mod tests {
 
     #[test]
     fn token_distinguishes_runs() {
-        let plan = |token: Option<&str>| Plan::with_token(&Workload::default(), 42, token.map(str::to_owned));
+        let plan = |token: Option<&str>| Plan::new(&Workload::default(), 42, token.map(str::to_owned));
         let own = plan(Some("kqzmbd"));
         assert_eq!(own.writes[17].value, "v17kqzmbd");
         assert_eq!(own.write_of("v17kqzmbd").map(|write| write.id.get()), Some(17));

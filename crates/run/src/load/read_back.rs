@@ -204,7 +204,7 @@ mod tests {
     /// Returns the error of the check, if any, and its duration.
     async fn outcome(session: &OneStore, acknowledged: Option<WriteId>) -> (Option<String>, u64) {
         let (clock, experiment) = (Clock::at_zero(), Experiment::default());
-        let plan = Plan::new(&experiment.workload, experiment.seed);
+        let plan = Plan::new(&experiment.workload, experiment.seed, None);
         session.write(&plan.writes[3]).await;
         let (load, state) = watch::channel(LoadState { over: true, acknowledged, ..LoadState::default() });
         let read = read_back(session, &plan, &experiment, &clock, state).await;

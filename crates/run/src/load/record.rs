@@ -96,7 +96,7 @@ pub async fn observe(
     progress: &dyn Progress,
 ) -> Result<RunRecord, RecordError> {
     let token = session.may_hold_earlier_data().then(run_token);
-    let plan = Plan::with_token(&experiment.workload, experiment.seed, token);
+    let plan = Plan::new(&experiment.workload, experiment.seed, token);
     let mut faults = FaultRun::new(&experiment.faults, injector, clock);
     let steps = RunSteps::new(session, experiment, clock, progress, &plan).await;
     let start_us = steps.warm_up(&mut faults).await?;

@@ -170,7 +170,7 @@ mod tests {
     }
 
     fn plan(token: Option<&str>) -> Plan {
-        Plan::with_token(&Workload::default(), 42, token.map(str::to_owned))
+        Plan::new(&Workload::default(), 42, token.map(str::to_owned))
     }
 
     #[tokio::test]

@@ -137,7 +137,7 @@ async fn probe_state(
     let mut experiment =
         Experiment { workload, followers: followers_count.try_into().unwrap(), ..Experiment::default() };
     experiment.reads.probe_ms = Some(10.0.try_into().unwrap());
-    let (plan, sent, clock) = (Plan::new(&workload, 42), SentWrites::default(), followers.clock);
+    let (plan, sent, clock) = (Plan::new(&workload, 42, None), SentWrites::default(), followers.clock);
     let leftovers = Leftovers::find(followers, &plan, experiment.followers, is_log).await;
     let readers = Readers {
         session: followers,

@@ -124,7 +124,7 @@ async fn settled(session: Slow) -> (Option<Duration>, u64) {
 
 async fn settled_with(session: Slow, owed: &Owed<'_>) -> (Option<Duration>, u64) {
     let clock = session.clock;
-    let plan = Plan::with_token(&Workload::default(), 42, Some(TOKEN.to_owned()));
+    let plan = Plan::new(&Workload::default(), 42, Some(TOKEN.to_owned()));
     let followers = Followers::constant(1);
     let leftovers = Leftovers::find(&OneStore::default(), &plan, followers, false).await;
     let (nodes, quiet) = (
