@@ -75,15 +75,9 @@ pub(crate) struct Explore {
 }
 
 pub(super) fn order() -> impl TypedValueParser<Value = ReplicationOrder> {
-    PossibleValuesParser::new(ReplicationOrder::ALL.map(ReplicationOrder::name)).map(|word| {
-        // clap has already validated the word.
-        word.parse().unwrap_or(ReplicationOrder::Arrival)
-    })
+    PossibleValuesParser::new(ReplicationOrder::ALL.map(ReplicationOrder::name)).try_map(|word| word.parse())
 }
 
 pub(super) fn link() -> impl TypedValueParser<Value = LinkOrder> {
-    PossibleValuesParser::new(LinkOrder::ALL.map(LinkOrder::name)).map(|word| {
-        // clap has already validated the word.
-        word.parse().unwrap_or_default()
-    })
+    PossibleValuesParser::new(LinkOrder::ALL.map(LinkOrder::name)).try_map(|word| word.parse())
 }

@@ -82,10 +82,8 @@ fn dispatch(mut cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Supervise { session: false, user, stop_signal, program, arguments } => {
             return Ok(supervise(Supervision { user, stop_signal }, &program, &arguments));
         }
+        Command::Measure(ref mut args) => process_list::hide_password(&mut args.url.0)?,
         _ => {}
-    }
-    if let Command::Measure(args) = &mut cli.command {
-        process_list::hide_password(&mut args.url.0)?;
     }
     prepare(&cli.paths, &cli.command)?;
     let exit = match cli.command {
