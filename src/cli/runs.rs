@@ -16,21 +16,18 @@ const MAX_ROUNDS: i64 = 100;
 /// A random seed is below this limit, so that it is easy to type again.
 const RANDOM_SEEDS: u64 = 1_000_000_000;
 
-/// How many quorums are measured at the same time.
+/// How many quorums or clusters run at the same time. `None` stands for `auto`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Jobs {
-    Auto,
-    Number(NonZeroU32),
-}
+pub(crate) struct Jobs(pub Option<NonZeroU32>);
 
 impl FromStr for Jobs {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
         if text == "auto" {
-            return Ok(Self::Auto);
+            return Ok(Self(None));
         }
-        text.parse().map(Self::Number).map_err(|_| "must be a positive integer or `auto`".to_owned())
+        text.parse().map(|jobs| Self(Some(jobs))).map_err(|_| "must be a positive integer or `auto`".to_owned())
     }
 }
 

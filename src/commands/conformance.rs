@@ -1,27 +1,22 @@
 //! `labctl conformance`: checks an implementation of the lab, or grades a class.
 
 use std::collections::BTreeMap;
-use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{BackendChoice, Config, Marking};
-use labctl_core::data::SavedGrade;
 use labctl_core::model::Hosting;
 use labctl_grading::{
     Assignment, CHECKS, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster,
 };
 use labctl_run::discovery::{ComposeValues, NAME};
-use labctl_run::execute::Plan;
-use labctl_run::sources::Sources;
 use labctl_run::systems::{KINDS, system_of};
-use tokio_util::sync::CancellationToken;
 
 use super::probe::find;
 use super::signals::{self, Activity};
-use crate::cli::{Conformance, Exit, Format, Jobs, Paths};
+use crate::cli::{Conformance, Exit, Format, Paths};
 use crate::lab::{experiments, own_nodes};
 use crate::terminal::heartbeat;
 use crate::terminal::output::{check_output, note, say, say_json, table_of_words};
@@ -65,55 +60,8 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     Ok(if args.exit_zero { Exit::Success } else { exit_code(&grades, &config.marking) })
 }
 
-/// The nodes of an experiment that `labctl run` has measured.
-pub(super) struct MeasuredNodes<'a> {
-    pub(super) config: &'a Config,
-    pub(super) plan: &'a Plan,
-    /// The version that was measured.
-    pub(super) sources: &'a Sources,
-    pub(super) has_lost_writes: bool,
-    /// The Compose file from which `config` was discovered.
-    pub(super) compose_file: Option<&'a Path>,
-    pub(super) backend: Option<BackendChoice>,
-}
-
-impl MeasuredNodes<'_> {
-    /// Checks the nodes as `labctl conformance NAME` does, and returns the grade with that command's exit code.
-    pub(super) async fn grade(
-        &self,
-        paths: &Paths,
-        parallel: Jobs,
-        format: Format,
-        cancel: &CancellationToken,
-    ) -> anyhow::Result<(SavedGrade, Exit)> {
-        let unmapped = self.compose_file.map(|_| assignment_config(paths, &[])).transpose()?;
-        let config = unmapped.as_ref().unwrap_or(self.config);
-        let assignment = assignment(config, paths, self.plan.name.as_str(), self.backend)?;
-        let grader =
-            Grader { only: &[], seed: seed_from_clock(), deadline: None, notify: |text| note!("{text}"), cancel };
-        let candidate = match self.compose_file {
-            Some(file) => grader.lab(&assignment, file).await?,
-            None => assignment.candidate(None, None)?,
-        };
-        if self.has_lost_writes {
-            candidate.record_loss();
-        }
-        let grade = grader.grade(&candidate, self.sources, jobs(parallel)).await?;
-        if cancel.is_cancelled() {
-            return Err(ClusterError::Interrupted.into());
-        }
-        if format == Format::Text {
-            say!("");
-            print_node(&grade, &config.marking, candidate.is_built_in());
-        }
-        let settings = &self.plan.experiment.system.settings;
-        let saved = grade.to_saved(&config.marking, &settings.secrets(), settings.folder());
-        Ok((saved, exit_code(&[grade], &config.marking)))
-    }
-}
-
 /// The configuration for checking a user's nodes. Without a file, it is the lab's experiment with no mapping.
-fn assignment_config(paths: &Paths, names: &[&str]) -> anyhow::Result<Config> {
+pub(super) fn assignment_config(paths: &Paths, names: &[&str]) -> anyhow::Result<Config> {
     if experiments::is_configured(paths) {
         return experiments::read(paths);
     }
@@ -136,7 +84,7 @@ fn assignments<'a>(
     labels.map(|label| assignment(config, paths, label, backend)).collect()
 }
 
-fn assignment<'a>(
+pub(super) fn assignment<'a>(
     config: &'a Config,
     paths: &'a Paths,
     label: &'a str,
@@ -150,14 +98,7 @@ fn assignment<'a>(
     Ok(Assignment { config, config_path: &paths.config, label, name, experiment, backend })
 }
 
-const fn jobs(requested: Jobs) -> Option<NonZeroU32> {
-    match requested {
-        Jobs::Auto => None,
-        Jobs::Number(jobs) => Some(jobs),
-    }
-}
-
-fn seed_from_clock() -> u64 {
+pub(super) fn seed_from_clock() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().subsec_micros().into()
 }
 
@@ -191,7 +132,7 @@ async fn check_each(
             (None, mapping) => grader.submission(assignment, args.folder.as_deref(), mapping).await?,
         };
         let sources = checkout.as_ref().map(|checkout| checkout.sources.clone()).unwrap_or_default();
-        let mut grade = grader.grade(&candidate, &sources, jobs(args.jobs)).await?;
+        let mut grade = grader.grade(&candidate, &sources, args.jobs.0).await?;
         grade.setup = setup;
         if let Some(checkout) = &checkout {
             grade.set_version(checkout);
@@ -230,7 +171,7 @@ async fn grade_class(
     }
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
     let (mut files, earlier) = GradeFiles::open_when_free(outputs, marking, args.resume, grader).await?;
-    let options = ClassOptions { resume: args.resume, jobs: jobs(args.jobs) };
+    let options = ClassOptions { resume: args.resume, jobs: args.jobs.0 };
     let mut saved = Vec::new();
     let mut save = |grades: &[Grade]| {
         saved = grades.to_vec();
@@ -258,7 +199,7 @@ async fn grade_class(
     Ok(grades)
 }
 
-fn exit_code(grades: &[Grade], marking: &Marking) -> Exit {
+pub(super) fn exit_code(grades: &[Grade], marking: &Marking) -> Exit {
     if grades.iter().any(|grade| grade.report.verdict() == NodeVerdict::Fails) {
         Exit::Expectation
     } else if grades.iter().all(|grade| grade.is_final(marking)) {
@@ -268,7 +209,7 @@ fn exit_code(grades: &[Grade], marking: &Marking) -> Exit {
     }
 }
 
-fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
+pub(super) fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
     let report = &grade.report;
     let rows = report.checks.iter().map(|check| {
         let advisory = if check.is_required { "" } else { " (advisory)" };

@@ -11,7 +11,7 @@ use labctl_run::execute::{Plan, Round};
 use labctl_run::systems::KINDS;
 
 use super::drawn_seed;
-use crate::cli::{Jobs, Paths, QuorumSelection, Run, Seed};
+use crate::cli::{Paths, QuorumSelection, Run, Seed};
 use crate::container;
 use crate::lab::experiments::{self, network_in_words};
 use crate::terminal::output::{self, note};
@@ -43,9 +43,7 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
             Some(QuorumSelection::Some(quorums)) => plan.quorums.clone_from(quorums),
             Some(QuorumSelection::All) | None => plan.tests = Some(&AssignmentTests),
         }
-        if let Jobs::Number(jobs) = args.jobs {
-            plan.jobs = Some(jobs);
-        }
+        plan.jobs = args.jobs.0;
         plan.rounds = args.rounds;
         plan.data = Some(DataFolder::for_experiment(&paths.data, &plan.name, &config.default));
         plan.resume = args.resume;
