@@ -23,23 +23,8 @@ use crate::terminal::output::{Layout, check_output, note, paths_as_text, say, wr
 /// Compares two sets of runs in detail, or several systems in an overview.
 pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
     match args.others.as_slice() {
-        [] => {
-            let (saved, left) = first_round(&args.left)?;
-            pair(args, &left, "the simulation of the same seed", &simulated(args, &left)?)?;
-            say_notice(args, saved::first_round_notice(&saved));
-            saved.check_sound()?;
-            Ok(Exit::Success)
-        }
-        [right] if !args.side_by_side && args.figure.is_none() => {
-            let (left_saved, left_runs) = first_round(&args.left)?;
-            let (right_saved, right_runs) = first_round(right)?;
-            pair(args, &left_runs, &right.display().to_string(), &right_runs)?;
-            say_notice(args, saved::first_round_notice(&left_saved));
-            say_notice(args, saved::first_round_notice(&right_saved));
-            left_saved.check_sound()?;
-            right_saved.check_sound()?;
-            Ok(Exit::Success)
-        }
+        [] => compare_pair(args, None),
+        [right] if !args.side_by_side && args.figure.is_none() => compare_pair(args, Some(right)),
         _ => {
             let paths: Vec<&Path> = std::iter::once(&args.left).chain(&args.others).map(PathBuf::as_path).collect();
             if let Some(figure) = &args.figure {
@@ -79,15 +64,27 @@ fn simulated(args: &Compare, runs: &[RunData]) -> anyhow::Result<Vec<RunData>> {
     Ok(runs.iter().map(rerun).collect::<Result<_, _>>()?)
 }
 
-/// Compares two sets of runs at each W.
-fn pair(args: &Compare, left: &[RunData], right_name: &str, right: &[RunData]) -> anyhow::Result<()> {
-    let comparison = compare(left, right).context("there is nothing to compare")?;
+/// Compares the runs of A with those of `other` at each W, or else with their simulation.
+fn compare_pair(args: &Compare, other: Option<&Path>) -> anyhow::Result<Exit> {
+    let (saved, left) = first_round(&args.left)?;
+    let mut all = vec![saved];
+    let (right_name, right) = match other {
+        None => ("the simulation of the same seed".to_owned(), simulated(args, &left)?),
+        Some(folder) => {
+            let (saved, runs) = first_round(folder)?;
+            all.push(saved);
+            (folder.display().to_string(), runs)
+        }
+    };
+    let comparison = compare(&left, &right).context("there is nothing to compare")?;
     if comparison.runs.is_empty() {
         bail!("the two folders have no write quorum in common. {}", one_sided(&comparison).join(" "));
     }
-    let names = [&args.left.display().to_string(), right_name];
+    let names = [&args.left.display().to_string(), right_name.as_str()];
     Layout::say(args.format, &comparison, |layout| render(layout, names, &comparison))?;
-    Ok(())
+    all.iter().for_each(|saved| say_notice(args, saved::first_round_notice(saved)));
+    all.iter().try_for_each(SavedExperiment::check_sound)?;
+    Ok(Exit::Success)
 }
 
 /// Prints a sentence below the comparison, or beside its JSON on standard error.
