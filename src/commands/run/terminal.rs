@@ -323,8 +323,8 @@ fn busy_machine(run: &RunData) -> Option<String> {
     };
     let sequential = if run.manifest.jobs.is_some() { "use `--jobs 1`, " } else { "" };
     Some(format!(
-        "this machine was too busy for an accurate measurement ({evidence}); {sequential}close other programs or use a \
-         machine with more CPU cores"
+        "this machine was too busy for an accurate measurement ({evidence}); {sequential}close other programs, remove \
+         any CPU quota, or use a machine with more CPU cores"
     ))
 }
 

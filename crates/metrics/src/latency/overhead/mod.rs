@@ -198,7 +198,7 @@ pub struct DriverCost {
     pub of_a_processor: f64,
     /// Whether labctl's CPU usage reached [`CLIENT_BOUND`].
     pub is_bound: bool,
-    /// CPU utilization of the whole machine, from 0 to 1, if known.
+    /// CPU utilization of the machine or a container's quota, from 0 to 1, if known.
     pub machine_busy: Option<f64>,
     /// Whether the machine's utilization reached [`MACHINE_SATURATED`].
     pub is_machine_saturated: Option<bool>,
