@@ -1,10 +1,12 @@
 //! Simulates the arrival times and final follower states of one run.
 //!
 //! Every prediction in a report repeats this model thousands of times. It is a separate crate so that the quick build
-//! can optimize it without optimizing the rest of the analysis. [`Holdings`] also replays the simulated runs of a sweep.
+//! can optimize it without optimizing the rest of the analysis. [`Holdings`] also replays the simulated runs of a sweep,
+//! and [`Bootstrap`] resamples latencies as often for a comparison.
 //!
 //! This crate is internal to labctl, and its interface may change in any release.
 
+mod bootstrap;
 mod holdings;
 mod loss;
 
@@ -20,6 +22,7 @@ use labctl_core::model::{
     Distribution, LinkDelays, LinkOrder, Micros, OrderedLink, Quorum, ReplicationOrder, TimeSpan,
 };
 
+pub use self::bootstrap::{Bootstrap, FIGURES};
 pub use self::holdings::Holdings;
 pub use self::loss::Loss;
 

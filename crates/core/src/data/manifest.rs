@@ -229,8 +229,8 @@ pub struct LoadCost {
     /// User and system CPU time of the labctl process, in microseconds. This covers load generation, polling, fault
     /// injection and the progress display.
     pub cpu_us: TimeSpan,
-    /// CPU utilization of the machine or a container's quota, from 0 to 1. Not set if the load was too short or the machine does not
-    /// report it.
+    /// CPU utilization of the machine or a container's quota, from 0 to 1. Not set if the load was too short or the
+    /// machine does not report it.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub machine_busy: Option<f64>,
 }

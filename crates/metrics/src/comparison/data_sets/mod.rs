@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use self::bootstrap::{Bootstrap, FIGURES};
 use crate::comparison::conditions::{ConditionDifference, differences};
 use crate::comparison::paired::{Pairable, Paired};
 use crate::consistency::{Cell, CellState, RunConsistency, Verdict};
@@ -12,13 +11,13 @@ use crate::latency::distribution::latency_series;
 use crate::latency::usability::usability;
 use crate::run::{Depth, RunAnalysis};
 use crate::statistics::bounds::Bounds;
-use crate::statistics::descriptive::{Interval, Series};
+use crate::statistics::descriptive::{CONFIDENCE, Interval, Series};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{Correlation, Exclusion, RunData, Usability, WriteOutcome};
 use labctl_core::model::{Micros, NodeId, Quorum, WriteId, named_stream};
+use labctl_trials::{Bootstrap, FIGURES};
 
-mod bootstrap;
 #[cfg(test)]
 mod tests;
 
@@ -180,7 +179,15 @@ impl RunComparison {
 }
 
 fn intervals(bootstrap: &Bootstrap, seed: u64, quorum: Quorum) -> [Interval; FIGURES] {
-    bootstrap.intervals(bootstrap.affordable_resamples(), named_stream(seed, &format!("analysis: compare at {quorum}")))
+    let rng = named_stream(seed, &format!("analysis: compare at {quorum}"));
+    bootstrap.differences(bootstrap.affordable_resamples(), rng).map(percentile_interval)
+}
+
+/// The middle 95% of the values. It is unbounded if there are none.
+fn percentile_interval(mut values: Vec<f64>) -> Interval {
+    values.sort_by(f64::total_cmp);
+    let beyond = (values.len() as f64 * (1.0 - CONFIDENCE) / 2.0) as usize;
+    Interval { lower: values.get(beyond).copied(), upper: values.iter().nth_back(beyond).copied() }
 }
 
 /// The change in the mean of two unpaired samples. `seed` is that of the left runs.

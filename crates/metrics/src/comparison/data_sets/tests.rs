@@ -184,7 +184,9 @@ fn intervals_have_nominal_coverage() {
         let mut sample =
             |from: i64| (0..60).map(|_| Micros::new(from + rng.random_range(0..1_000_000))).collect::<Vec<_>>();
         let (left, right) = (sample(0), sample(100_000));
-        let intervals = Bootstrap::new(&left, &right, false).intervals(400, ChaCha8Rng::seed_from_u64(trial));
+        let intervals = Bootstrap::new(&left, &right, false)
+            .differences(400, ChaCha8Rng::seed_from_u64(trial))
+            .map(percentile_interval);
         for (figure, covered) in covered.iter_mut().enumerate() {
             *covered +=
                 usize::from((intervals[figure].lower.unwrap()..=intervals[figure].upper.unwrap()).contains(&100.0));

@@ -1,22 +1,21 @@
-//! Bootstrap confidence intervals for latency differences. See Efron and Tibshirani, "An Introduction to the Bootstrap"
-//! (1993), chapters 8 and 13.
+//! Resamples two sets of latencies for a confidence interval. See Efron and Tibshirani, "An Introduction to the
+//! Bootstrap" (1993), chapters 8 and 13.
 
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
-use crate::statistics::descriptive::{CONFIDENCE, Interval};
 use labctl_core::model::Micros;
 
 /// The number of statistics that are compared: mean, median, p95 and p99.
-pub(super) const FIGURES: usize = 4;
+pub const FIGURES: usize = 4;
 
 const QUANTILES: [f64; FIGURES - 1] = [0.5, 0.95, 0.99];
 
 /// The mean, median, p95 and p99 of a sample, in milliseconds.
-pub(super) type Statistics = [f64; FIGURES];
+type Statistics = [f64; FIGURES];
 
 /// Two samples to be resampled.
-pub(super) struct Bootstrap {
+pub struct Bootstrap {
     left: Side,
     right: Side,
     /// Whether values at the same index form a pair.
@@ -25,30 +24,30 @@ pub(super) struct Bootstrap {
 
 impl Bootstrap {
     /// Paired samples must have equal lengths.
-    pub(super) fn new(left_us: &[Micros], right_us: &[Micros], paired: bool) -> Self {
+    pub fn new(left_us: &[Micros], right_us: &[Micros], paired: bool) -> Self {
         Self { left: Side::new(left_us), right: Side::new(right_us), paired }
     }
 
     /// The statistics of the left sample, or `None` if it is empty.
-    pub(super) fn left(&self) -> Option<Statistics> {
+    pub fn left(&self) -> Option<Statistics> {
         self.left.sample_statistics()
     }
 
     /// The statistics of the right sample, or `None` if it is empty.
-    pub(super) fn right(&self) -> Option<Statistics> {
+    pub fn right(&self) -> Option<Statistics> {
         self.right.sample_statistics()
     }
 
     /// Uses 2,000 resamples for small samples. Large samples have narrow intervals, so they use fewer to finish within
     /// a second.
-    pub(super) fn affordable_resamples(&self) -> usize {
+    pub fn affordable_resamples(&self) -> usize {
         (2_000_000 / self.left.len().max(self.right.len()).max(1)).clamp(200, 2_000)
     }
 
-    /// The 95% percentile intervals of right minus left. They are unbounded if either sample has fewer than two values.
-    pub(super) fn intervals(&self, resamples: usize, mut rng: ChaCha8Rng) -> [Interval; FIGURES] {
+    /// Right minus left in each resample, by statistic. There are no resamples if either sample has fewer than two values.
+    pub fn differences(&self, resamples: usize, mut rng: ChaCha8Rng) -> [Vec<f64>; FIGURES] {
         if self.left.len().min(self.right.len()) < 2 {
-            return [Interval::OPEN; FIGURES];
+            return Default::default();
         }
         let mut differences: [Vec<f64>; FIGURES] = std::array::from_fn(|_| Vec::with_capacity(resamples));
         let (mut left, mut right) = (self.left.resample(), self.right.resample());
@@ -59,7 +58,7 @@ impl Bootstrap {
                 differences.push(right[figure] - left[figure]);
             }
         }
-        differences.map(interval)
+        differences
     }
 
     fn draw(&self, left: &mut Resample<'_>, right: &mut Resample<'_>, rng: &mut ChaCha8Rng) {
@@ -78,13 +77,6 @@ impl Bootstrap {
             }
         }
     }
-}
-
-/// The middle 95 % of the values.
-fn interval(mut values: Vec<f64>) -> Interval {
-    values.sort_by(f64::total_cmp);
-    let beyond = (values.len() as f64 * (1.0 - CONFIDENCE) / 2.0) as usize;
-    Interval { lower: values.get(beyond).copied(), upper: values.iter().nth_back(beyond).copied() }
 }
 
 struct Side {
@@ -145,7 +137,7 @@ impl Resample<'_> {
         [mean_ms, p50, p95, p99]
     }
 
-    /// The type 7 quantile of Hyndman and Fan, as in [`Sample::quantile_ms`](crate::Sample::quantile_ms).
+    /// The type 7 quantile of Hyndman and Fan, as in the reports.
     fn quantile_ms(&self, p: f64) -> f64 {
         let position = (self.side.len() - 1) as f64 * p;
         let below = position.floor();
