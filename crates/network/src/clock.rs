@@ -30,8 +30,6 @@ pub fn elapsed_us(from_us: u64, to_us: u64) -> u32 {
 /// same code.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
-    /// The moment at which a clock that follows Tokio's time reads zero.
-    origin: Instant,
     timer: TimerKind,
 }
 
@@ -42,8 +40,8 @@ enum TimerKind {
     Exact,
     /// See [`Clock::simulate`].
     Virtual,
-    /// Tokio's timer. One unit of this clock lasts `stretch` units of Tokio time.
-    Tokio { stretch: u32 },
+    /// Tokio's timer. The clock reads zero at `origin`.
+    Tokio { origin: Instant },
 }
 
 impl Clock {
@@ -51,7 +49,7 @@ impl Clock {
     ///
     /// Sleeping on this clock panics unless the Tokio runtime has I/O enabled.
     pub fn monotonic() -> Self {
-        Self { timer: TimerKind::Exact, ..Self::at_zero() }
+        Self { timer: TimerKind::Exact }
     }
 
     /// Runs `work` on this thread in virtual time: its clock stands still while any task can run, and then jumps to the
@@ -60,32 +58,22 @@ impl Clock {
     /// # Errors
     /// If the Tokio runtime cannot be created.
     pub fn simulate<F: Future>(work: impl FnOnce(Self) -> F) -> io::Result<F::Output> {
-        virtual_time::block_on(async { work(Self { timer: TimerKind::Virtual, ..Self::at_zero() }).await })
+        virtual_time::block_on(async { work(Self { timer: TimerKind::Virtual }).await })
     }
 
     /// Returns a clock that starts at zero and follows Tokio's time.
     pub fn at_zero() -> Self {
-        Self { origin: Instant::now(), timer: TimerKind::Tokio { stretch: 1 } }
-    }
-
-    /// Slows the clock so that one unit lasts `stretch` units of Tokio time.
-    ///
-    /// This is useful only while Tokio's clock is paused: a stretch of 1000 gives its timers a resolution of 1 µs. A
-    /// stretch of 0 is treated as 1.
-    #[must_use]
-    pub fn stretched(self, stretch: u32) -> Self {
-        let stretch = stretch.max(1);
-        Self { timer: TimerKind::Tokio { stretch }, ..self }
+        Self { timer: TimerKind::Tokio { origin: Instant::now() } }
     }
 
     /// Returns the current time in microseconds.
     pub fn now_us(&self) -> u64 {
         let elapsed = match self.timer {
-            // An offset from `origin` would need two readings, and a preemption between them would shift this clock
+            // An offset from an origin would need two readings, and a preemption between them would shift this clock
             // against those of other processes. The time since boot is never negative.
             TimerKind::Exact => Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default(),
             TimerKind::Virtual => return virtual_time::now_us(),
-            TimerKind::Tokio { stretch } => self.origin.elapsed() / stretch,
+            TimerKind::Tokio { origin } => origin.elapsed(),
         };
         // A `u64` of microseconds covers more than 500,000 years.
         elapsed.as_micros() as u64
@@ -100,7 +88,7 @@ impl Clock {
             _ if delay.is_zero() => {}
             TimerKind::Exact => sleep_exactly(delay).await,
             TimerKind::Virtual => Alarm::after(delay).await,
-            TimerKind::Tokio { stretch } => tokio::time::sleep(delay.saturating_mul(stretch)).await,
+            TimerKind::Tokio { .. } => tokio::time::sleep(delay).await,
         }
     }
 
@@ -121,20 +109,13 @@ impl Clock {
     /// Fails when `limit` has passed. The error is Tokio's, which only a Tokio timeout can create.
     fn expiry(&self, limit: Duration) -> impl Future<Output = Result<!, Elapsed>> + use<> {
         if !matches!(self.timer, TimerKind::Virtual) {
-            return Either::Left(tokio::time::timeout(limit.saturating_mul(self.stretch()), pending()));
+            return Either::Left(tokio::time::timeout(limit, pending()));
         }
         let alarm = Alarm::after(limit);
         Either::Right(async {
             alarm.await;
             tokio::time::timeout(Duration::ZERO, pending()).await
         })
-    }
-
-    fn stretch(&self) -> u32 {
-        match self.timer {
-            TimerKind::Exact | TimerKind::Virtual => 1,
-            TimerKind::Tokio { stretch } => stretch,
-        }
     }
 }
 
@@ -184,14 +165,16 @@ mod tests {
         assert_eq!(clock.now_us(), 250_000);
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_stretched_clock_resolves_microseconds() {
-        let clock = Clock::at_zero().stretched(1_000);
-        clock.sleep(Duration::from_micros(1_437)).await;
-        assert_eq!(clock.now_us(), 1_437);
-        let slow = clock.sleep(Duration::from_micros(12));
-        assert!(clock.timeout(Duration::from_micros(11), slow).await.is_err());
-        assert_eq!(clock.now_us(), 1_448);
+    #[test]
+    fn a_virtual_clock_resolves_microseconds() {
+        Clock::simulate(async |clock| {
+            clock.sleep(Duration::from_micros(1_437)).await;
+            assert_eq!(clock.now_us(), 1_437);
+            let slow = clock.sleep(Duration::from_micros(12));
+            assert!(clock.timeout(Duration::from_micros(11), slow).await.is_err());
+            assert_eq!(clock.now_us(), 1_448);
+        })
+        .unwrap();
     }
 
     #[tokio::test(start_paused = true)]

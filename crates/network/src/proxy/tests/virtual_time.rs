@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, duplex, split};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::timeout;
 
 use super::*;
 use crate::proxy::connection::forward;
@@ -12,9 +12,6 @@ use crate::proxy::connection::forward;
 impl Socket for DuplexStream {
     fn reset(self) {}
 }
-
-/// Maps 1 µs of the proxy's clock to 1 ms of Tokio time, so that timers are exact.
-const STRETCH: u32 = 1_000;
 
 /// Larger than the data of any script, so that writes never block.
 const BUFFER_BYTES: usize = 1 << 20;
@@ -139,9 +136,7 @@ fn open_from(script: &Script, carries_writes: bool, due_us: u64) -> u64 {
 }
 
 /// Runs a script through the proxy and returns the data received by the dialer and the target.
-async fn run_script(script: &Script) -> [Received; 2] {
-    let origin = Instant::now();
-    let clock = Clock::at_zero().stretched(STRETCH);
+async fn run_script(script: &Script, clock: Clock) -> [Received; 2] {
     let (commands, state) = watch::channel(LinkState::default());
     let config = script.config();
     let link = Link { seed: config.seed.unwrap(), config: Arc::new(config), clock, state };
@@ -152,7 +147,7 @@ async fn run_script(script: &Script) -> [Received; 2] {
     let (target_in, mut target_out) = split(target);
     let readers = [dialer_in, target_in].map(|from| tokio::spawn(receive(from, clock)));
     for (number, (at_us, event)) in script.events.iter().enumerate() {
-        sleep_until(origin + Duration::from_micros(*at_us) * STRETCH).await;
+        clock.sleep_until_us(*at_us).await;
         match event {
             Event::Order(command) => commands.send_modify(|state| state.apply(*command, clock.now_us())),
             Event::Send(side, length) => {
@@ -165,7 +160,7 @@ async fn run_script(script: &Script) -> [Received; 2] {
         }
     }
     // Longer than the longest delay.
-    sleep(Duration::from_secs(3_600)).await;
+    clock.sleep(Duration::from_millis(3_600)).await;
     let [dialer, target] = readers;
     drop(commands);
     [dialer.await.unwrap(), target.await.unwrap()]
@@ -174,7 +169,7 @@ async fn run_script(script: &Script) -> [Received; 2] {
 /// Records incoming data until EOF or a long idle period.
 async fn receive(mut from: ReadHalf<DuplexStream>, clock: Clock) -> Received {
     let (mut received, mut buffer) = (Received::default(), vec![0; BUFFER_BYTES]);
-    while let Ok(Ok(bytes)) = timeout(Duration::from_secs(3_000), from.read(&mut buffer)).await {
+    while let Ok(Ok(bytes)) = clock.timeout(Duration::from_secs(3), from.read(&mut buffer)).await {
         if bytes == 0 {
             received.end = Some(clock.now_us());
             break;
@@ -185,8 +180,7 @@ async fn receive(mut from: ReadHalf<DuplexStream>, clock: Clock) -> Received {
 }
 
 fn play(script: &Script) -> [Received; 2] {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
-    runtime.block_on(run_script(script))
+    Clock::simulate(|clock| run_script(script, clock)).unwrap()
 }
 
 /// Generates messages and commands at intervals shorter than the delays, so that they overlap.
@@ -304,44 +298,46 @@ fn slots_count_from_the_epoch() {
     assert_eq!(first(Some(3_000), 4_500), first(Some(20_000), 21_500));
 }
 
-#[tokio::test(start_paused = true)]
-async fn connections_share_delays_without_blocking_each_other() {
-    // The second connection sends while the first is blocked by a long delay.
-    let variables =
-        [("PROXY_TO", "f1:80"), ("DELAY_SEED", "5"), ("DELAY", "uniform(0,3)"), ("REPLICATION_COHERENCE_MS", "1")];
-    let config = Arc::new(config(&variables).unwrap());
-    let clock = Clock::at_zero().stretched(STRETCH);
-    let (commands, state) = watch::channel(LinkState::default());
-    commands.send_modify(|state| state.apply(Order::Epoch, 0));
-    let open = || {
-        let link = Link { config: Arc::clone(&config), seed: 5, clock, state: state.clone() };
-        let ((dialer, dialer_end), (target, target_end)) = (duplex(64), duplex(64));
-        tokio::spawn(forward(dialer_end, async { Ok(target_end) }, link));
-        (dialer, target)
-    };
-    let mut delay = config.directions(5)[0].take().unwrap();
-    let mut slot_delay_us = |slot: i64| {
-        delay.reset();
-        delay.pass(slot * 1_000) - slot * 1_000
-    };
-    let slow = (0..).find(|slot| slot_delay_us(*slot) > slot_delay_us(*slot + 1) + 1_500).unwrap();
-    let ((mut blocked, mut blocked_out), (mut other, mut other_out)) = (open(), open());
-    clock.sleep(Duration::from_millis(slow.unsigned_abs())).await;
-    blocked.write_all(b"a").await.unwrap();
-    clock.sleep(Duration::from_millis(1)).await;
-    other.write_all(b"b").await.unwrap();
-    blocked.write_all(b"c").await.unwrap();
-    let arrivals = async |stream: &mut DuplexStream, bytes: usize| {
-        let mut times = Vec::new();
-        for _ in 0..bytes {
-            stream.read_u8().await.unwrap();
-            times.push(clock.now_us().cast_signed());
-        }
-        times
-    };
-    let (first, second) = tokio::join!(arrivals(&mut blocked_out, 2), arrivals(&mut other_out, 1));
-    assert_eq!(second, [(slow + 1) * 1_000 + slot_delay_us(slow + 1)], "connections must not block each other");
-    assert_eq!(first, [slow * 1_000 + slot_delay_us(slow); 2], "a slow message must block later messages");
+#[test]
+fn connections_share_delays_without_blocking_each_other() {
+    Clock::simulate(async |clock| {
+        // The second connection sends while the first is blocked by a long delay.
+        let variables =
+            [("PROXY_TO", "f1:80"), ("DELAY_SEED", "5"), ("DELAY", "uniform(0,3)"), ("REPLICATION_COHERENCE_MS", "1")];
+        let config = Arc::new(config(&variables).unwrap());
+        let (commands, state) = watch::channel(LinkState::default());
+        commands.send_modify(|state| state.apply(Order::Epoch, 0));
+        let open = || {
+            let link = Link { config: Arc::clone(&config), seed: 5, clock, state: state.clone() };
+            let ((dialer, dialer_end), (target, target_end)) = (duplex(64), duplex(64));
+            tokio::spawn(forward(dialer_end, async { Ok(target_end) }, link));
+            (dialer, target)
+        };
+        let mut delay = config.directions(5)[0].take().unwrap();
+        let mut slot_delay_us = |slot: i64| {
+            delay.reset();
+            delay.pass(slot * 1_000) - slot * 1_000
+        };
+        let slow = (0..).find(|slot| slot_delay_us(*slot) > slot_delay_us(*slot + 1) + 1_500).unwrap();
+        let ((mut blocked, mut blocked_out), (mut other, mut other_out)) = (open(), open());
+        clock.sleep(Duration::from_millis(slow.unsigned_abs())).await;
+        blocked.write_all(b"a").await.unwrap();
+        clock.sleep(Duration::from_millis(1)).await;
+        other.write_all(b"b").await.unwrap();
+        blocked.write_all(b"c").await.unwrap();
+        let arrivals = async |stream: &mut DuplexStream, bytes: usize| {
+            let mut times = Vec::new();
+            for _ in 0..bytes {
+                stream.read_u8().await.unwrap();
+                times.push(clock.now_us().cast_signed());
+            }
+            times
+        };
+        let (first, second) = tokio::join!(arrivals(&mut blocked_out, 2), arrivals(&mut other_out, 1));
+        assert_eq!(second, [(slow + 1) * 1_000 + slot_delay_us(slow + 1)], "connections must not block each other");
+        assert_eq!(first, [slow * 1_000 + slot_delay_us(slow); 2], "a slow message must block later messages");
+    })
+    .unwrap();
 }
 
 #[tokio::test(start_paused = true)]
