@@ -19,19 +19,15 @@ pub mod mesh;
 mod tests;
 
 use std::future::Future;
-use std::sync::Arc;
 
 use connection::{Link, Socket};
 pub use control::Order;
 use futures_util::FutureExt;
 use link::LinkState;
 pub use link::{ProxyConfig, WriteSource};
-use rand::Rng;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tracing::warn;
-
-use crate::clock::Clock;
 
 const MAX_QUEUED_COMMANDS: usize = 16;
 
@@ -57,10 +53,8 @@ struct Proxy {
 
 impl Proxy {
     fn new(listener: TcpListener, config: ProxyConfig) -> Self {
-        let seed = config.seed.unwrap_or_else(|| rand::rng().next_u64());
-        let (sender, state) = watch::channel(LinkState::default());
-        let link = Link { config: Arc::new(config), seed, clock: Clock::monotonic(), state };
-        Self { listener, link, state: sender, open: mpsc::channel(1) }
+        let (state, link) = Link::open(config);
+        Self { listener, link, state, open: mpsc::channel(1) }
     }
 
     /// Forwards connections and applies commands. Never returns.
@@ -83,9 +77,8 @@ impl Proxy {
             warn!("cannot set TCP_NODELAY, which may add latency: {error}");
         }
         let (link, open) = (self.link.clone(), self.open.0.clone());
-        let connect = connection::connect(self.link.config.to.clone(), link.state.clone());
         tokio::spawn(async move {
-            connection::forward(dialer, connect, link).await;
+            link.serve(dialer).await;
             drop(open);
         });
     }

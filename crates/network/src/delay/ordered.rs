@@ -36,8 +36,10 @@ pub struct OrderedDirection {
 
 impl OrderedDirection {
     /// Creates one direction of a link, with no messages queued. `stream` names the random stream, such as
-    /// `link-f1/write`. `coherence` is the slot length, which is at least 1 µs.
-    pub fn new(delay: Distribution, seed: u64, stream: &str, coherence: Duration) -> Self {
+    /// `link-f1/write`. `coherence` is the slot length, which is at least 1 µs. `None` selects the
+    /// [default](Self::default_coherence).
+    pub fn new(delay: Distribution, seed: u64, stream: &str, coherence: Option<Duration>) -> Self {
+        let coherence = coherence.unwrap_or_else(|| Self::default_coherence(&delay));
         let coherence_us = coherence.as_micros().clamp(1, i64::MAX as u128) as i64;
         Self { delay, stream: named_stream(seed, stream), coherence_us, last_departure_us: None, current: None }
     }
@@ -94,7 +96,6 @@ impl OrderedLink {
     pub fn new(delays: &LinkDelays, follower: u32, seed: u64, coherence: Option<Duration>) -> Self {
         let direction = |delay: &Distribution, name: &str| {
             let stream = format!("link-f{}/{name}", u64::from(follower) + 1);
-            let coherence = coherence.unwrap_or_else(|| OrderedDirection::default_coherence(delay));
             OrderedDirection::new(delay.clone(), seed, &stream, coherence)
         };
         Self { write: direction(&delays.write, "write"), ack: delays.ack.as_ref().map(|delay| direction(delay, "ack")) }
@@ -112,7 +113,7 @@ mod tests {
     }
 
     fn named(delay: &str, stream: &str, coherence_ms: u64) -> OrderedDirection {
-        OrderedDirection::new(delay.parse().unwrap(), 42, stream, Duration::from_millis(coherence_ms))
+        OrderedDirection::new(delay.parse().unwrap(), 42, stream, Some(Duration::from_millis(coherence_ms)))
     }
 
     /// The delays of the first slots.
@@ -198,7 +199,7 @@ mod tests {
     #[test]
     fn no_slot_is_shorter_than_a_microsecond() {
         let delay = "constant(1)".parse().unwrap();
-        assert_eq!(OrderedDirection::new(delay, 1, "a", Duration::ZERO).pass(7), 1_007);
+        assert_eq!(OrderedDirection::new(delay, 1, "a", Some(Duration::ZERO)).pass(7), 1_007);
     }
 
     proptest! {

@@ -43,6 +43,20 @@ pub(super) struct Link {
     pub(super) state: watch::Receiver<LinkState>,
 }
 
+impl Link {
+    /// Creates an open link, and the sender through which commands change its state.
+    pub(super) fn open(config: ProxyConfig) -> (watch::Sender<LinkState>, Self) {
+        let seed = config.seed.unwrap_or_else(rand::random);
+        let (sender, state) = watch::channel(LinkState::default());
+        (sender, Self { config: Arc::new(config), seed, clock: Clock::monotonic(), state })
+    }
+
+    /// Connects to the node behind the proxy, and forwards the dialer's connection to it.
+    pub(super) fn serve(self, dialer: TcpStream) -> impl Future<Output = ()> {
+        forward(dialer, connect(self.config.to.clone(), self.state.clone()), self)
+    }
+}
+
 /// How a connection has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum End {
@@ -177,7 +191,7 @@ fn forward_next<S: Socket>(
 }
 
 /// Connects to the node behind a proxy once the link is open.
-pub(super) async fn connect(to: String, mut state: watch::Receiver<LinkState>) -> io::Result<TcpStream> {
+async fn connect(to: String, mut state: watch::Receiver<LinkState>) -> io::Result<TcpStream> {
     state.wait_for(LinkState::is_open).await.map_err(io::Error::other)?;
     let node = timeout(CONNECT_TIMEOUT, TcpStream::connect(&to)).await??;
     node.set_nodelay(true)?;

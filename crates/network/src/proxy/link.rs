@@ -62,9 +62,7 @@ impl ProxyConfig {
     /// Returns the delay models for writes and for acknowledgements. A direction without a delay is `None`.
     pub(super) fn directions(&self, seed: u64) -> [Option<OrderedDirection>; 2] {
         [(&self.write_delay, "write"), (&self.ack_delay, "ack")].map(|(delay, direction)| {
-            let delay = delay.as_ref()?;
-            let coherence = self.coherence.unwrap_or_else(|| OrderedDirection::default_coherence(delay));
-            Some(OrderedDirection::new(delay.clone(), seed, &format!("{}/{direction}", self.name), coherence))
+            Some(OrderedDirection::new(delay.clone()?, seed, &format!("{}/{direction}", self.name), self.coherence))
         })
     }
 }

@@ -12,12 +12,11 @@ use std::io::{self, Read, Write};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rand::Rng;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tracing::debug;
 
-use super::connection::{self, Link};
+use super::connection::Link;
 use super::control::{self, Order};
 use super::handshake;
 use super::link::{LinkState, ProxyConfig, WriteSource};
@@ -130,12 +129,7 @@ pub async fn run(listener: TcpListener, control: TcpListener, config: MeshConfig
 async fn serve(listener: TcpListener, config: MeshConfig, mut commands: mpsc::Receiver<control::Request<MeshCommand>>) {
     let MeshConfig { members, target, routes } = config;
     let clock = Clock::monotonic();
-    let open = |config: ProxyConfig| {
-        let seed = config.seed.unwrap_or_else(|| rand::rng().next_u64());
-        let (sender, state) = watch::channel(LinkState::default());
-        (sender, Link { config: Arc::new(config), seed, clock, state })
-    };
-    let (paths, routes): (Vec<_>, Vec<_>) = routes.into_iter().map(open).unzip();
+    let (paths, routes): (Vec<_>, Vec<_>) = routes.into_iter().map(Link::open).unzip();
     let mut links = vec![LinkState::default(); members.len()];
     let router = Arc::new(Router { members, target, routes });
     loop {
@@ -176,9 +170,7 @@ impl Router {
         // its own address in the member list. Both are treated as connections from the target to itself, which are
         // never delayed or cut.
         let member = handshake::identify(&dialer, &self.members).await?.unwrap_or(self.target);
-        let link = self.routes[member].clone();
-        let connect = connection::connect(link.config.to.clone(), link.state.clone());
-        connection::forward(dialer, connect, link).await;
+        self.routes[member].clone().serve(dialer).await;
         Ok(())
     }
 }

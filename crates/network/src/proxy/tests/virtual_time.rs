@@ -7,6 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, duplex, spl
 use tokio::time::timeout;
 
 use super::*;
+use crate::clock::Clock;
 use crate::proxy::connection::forward;
 
 impl Socket for DuplexStream {
