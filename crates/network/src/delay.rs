@@ -33,7 +33,7 @@ pub const MAX_FOLLOWERS: u16 = 1_000;
 
 /// A direction of the link between a leader and a follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LinkPath {
+enum LinkPath {
     /// The write, from the leader to the follower.
     Write,
     /// The acknowledgement, from the follower to the leader.
@@ -42,16 +42,11 @@ pub enum LinkPath {
 
 /// Returns the delay in microseconds of write `write_id` in one direction of a link. `follower` is a zero-based index.
 ///
-/// The result depends only on the arguments, and not on call order, quorum, platform or library versions. `seed`
-/// selects the ChaCha8 key, `write_id` the stream and `follower` the block. The first 64 bits of the block determine
-/// the write delay, and the next 64 bits the acknowledgement delay.
-pub(crate) fn seeded_delay_us(
-    seed: u64,
-    write_id: u64,
-    follower: u32,
-    path: LinkPath,
-    distribution: &Distribution,
-) -> u32 {
+/// With a seed, the result depends only on the arguments, and not on call order, quorum, platform or library versions.
+/// `seed` selects the ChaCha8 key, `write_id` the stream and `follower` the block. The first 64 bits of the block
+/// determine the write delay, and the next 64 bits the acknowledgement delay.
+fn draw_us(seed: Option<u64>, write_id: u64, follower: u32, path: LinkPath, distribution: &Distribution) -> u32 {
+    let Some(seed) = seed else { return distribution.pick_us(rand::random()) };
     let word = match path {
         LinkPath::Write => 0,
         LinkPath::Ack => 2,
@@ -100,7 +95,7 @@ impl LinkDelays {
     /// Samples the write and acknowledgement delays for one write and follower. The result is reproducible only if
     /// `seed` is set.
     pub fn draw(&self, seed: Option<u64>, write_id: u64, follower: u16) -> Delays {
-        let draw = |delay: &Distribution, path| draw_us(delay, seed, write_id, follower.into(), path);
+        let draw = |delay: &Distribution, path| draw_us(seed, write_id, follower.into(), path, delay);
         Delays {
             write_us: draw(&self.write, LinkPath::Write),
             ack_us: self.ack.as_ref().map_or(0, |ack| draw(ack, LinkPath::Ack)),
@@ -110,13 +105,6 @@ impl LinkDelays {
     /// Samples the delay of a follower's catch-up pass, independently of all write delays. `pass` counts from 0.
     pub fn draw_for_pass(&self, seed: Option<u64>, pass: u64, follower: u16) -> Duration {
         let block = u32::from(MAX_FOLLOWERS) + u32::from(follower);
-        Duration::from_micros(draw_us(&self.write, seed, pass, block, LinkPath::Write).into())
-    }
-}
-
-fn draw_us(delay: &Distribution, seed: Option<u64>, stream: u64, block: u32, path: LinkPath) -> u32 {
-    match seed {
-        Some(seed) => seeded_delay_us(seed, stream, block, path, delay),
-        None => delay.pick_us(rand::rng().next_u64()),
+        Duration::from_micros(draw_us(seed, pass, block, LinkPath::Write, &self.write).into())
     }
 }

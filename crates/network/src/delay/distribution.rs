@@ -57,14 +57,15 @@ pub(super) enum Values<'a> {
 /// A weighted component of a mixture.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Part {
-    weight: f64,
-    distribution: Distribution,
+    /// The weight relative to the other components.
+    pub(super) weight: f64,
+    pub(super) distribution: Distribution,
 }
 
 impl Part {
     const MIN_WEIGHT: f64 = 0.000_001;
 
-    /// The valid range of [`Part::weight`].
+    /// The valid range of a weight.
     pub const WEIGHT: Number = Number::plain("weight", "a weight", Self::MIN_WEIGHT, 1_000_000.0);
 
     /// Creates a component. Its weight is relative to the other components.
@@ -83,23 +84,13 @@ impl Part {
         let Values::Parts(parts) = distribution.values() else {
             return Ok(vec![Self::new(weight, distribution)?]);
         };
-        let total: f64 = parts.iter().map(Self::weight).sum();
+        let total: f64 = parts.iter().map(|part| part.weight).sum();
         let mut spread = Vec::new();
         for part in parts {
             let share = (weight * part.weight / total).max(Self::MIN_WEIGHT);
             spread.push(Self::new(share, part.distribution.clone().plus(distribution.extra))?);
         }
         Ok(spread)
-    }
-
-    /// The weight relative to the other components.
-    pub fn weight(&self) -> f64 {
-        self.weight
-    }
-
-    /// The component's distribution.
-    pub fn distribution(&self) -> &Distribution {
-        &self.distribution
     }
 }
 

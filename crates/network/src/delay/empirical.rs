@@ -19,24 +19,15 @@ struct Empirical {
     quantiles: Vec<Millis>,
 }
 
-impl Empirical {
-    /// Fails unless there are 2 to [`MAX_QUANTILES`] quantiles in ascending order.
-    fn new(quantiles: Vec<Millis>) -> Result<Self, String> {
-        if !(2..=MAX_QUANTILES).contains(&quantiles.len()) {
-            return Err(format!(
-                "an empirical distribution has 2 to {MAX_QUANTILES} quantiles, not {}",
-                quantiles.len()
-            ));
-        }
-        if let Some(pair) = quantiles.windows(2).find(|pair| pair[0] > pair[1]) {
-            return Err(format!("the quantiles of a distribution must ascend, but {} follows {}", pair[1], pair[0]));
-        }
-        Ok(Self { quantiles })
-    }
-}
-
+/// Fails unless there are 2 to [`MAX_QUANTILES`] quantiles in ascending order.
 pub(super) fn table(quantiles: Vec<Millis>) -> Result<Distribution, String> {
-    Ok(Distribution::new(&FAMILY, Empirical::new(quantiles)?))
+    if !(2..=MAX_QUANTILES).contains(&quantiles.len()) {
+        return Err(format!("an empirical distribution has 2 to {MAX_QUANTILES} quantiles, not {}", quantiles.len()));
+    }
+    if let Some(pair) = quantiles.windows(2).find(|pair| pair[0] > pair[1]) {
+        return Err(format!("the quantiles of a distribution must ascend, but {} follows {}", pair[1], pair[0]));
+    }
+    Ok(Distribution::new(&FAMILY, Empirical { quantiles }))
 }
 
 impl Member for Empirical {
@@ -152,8 +143,8 @@ mod tests {
     #[test]
     fn invalid_tables_are_rejected() {
         let millis = |values: &[f64]| values.iter().map(|ms| Millis::try_from(*ms).unwrap()).collect::<Vec<_>>();
-        assert!(Empirical::new(millis(&[1.0])).unwrap_err().contains("2 to 1001 quantiles, not 1"));
-        assert!(Empirical::new(vec![Millis::ZERO; MAX_QUANTILES + 1]).is_err());
-        assert!(Empirical::new(millis(&[1.0, 3.0, 2.0])).unwrap_err().contains("ascend, but 2 follows 3"));
+        assert!(table(millis(&[1.0])).unwrap_err().contains("2 to 1001 quantiles, not 1"));
+        assert!(table(vec![Millis::ZERO; MAX_QUANTILES + 1]).is_err());
+        assert!(table(millis(&[1.0, 3.0, 2.0])).unwrap_err().contains("ascend, but 2 follows 3"));
     }
 }

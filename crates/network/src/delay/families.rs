@@ -1,6 +1,6 @@
 //! The registry of distribution families, and the families that have a closed form.
 
-use labctl_text::truncated;
+use labctl_text::{list_of_choices, truncated};
 
 use super::distribution::{Distribution, Family, Member, Parameters, Values, short};
 use super::parameter::Number;
@@ -17,13 +17,8 @@ impl Family {
     /// Fails if the name is unknown. The message lists the valid names.
     pub fn named(name: &str) -> Result<&'static Self, String> {
         FAMILIES.iter().copied().find(|family| family.name == name).ok_or_else(|| {
-            let mut names: Vec<&str> = FAMILIES.iter().map(|family| family.name).collect();
-            let last = names.pop().unwrap_or_default();
-            format!(
-                "a distribution must be {} or {last}, not `{}`",
-                names.join(", "),
-                truncated(name, MAX_QUOTED_CHARS)
-            )
+            let names = list_of_choices(FAMILIES.iter().map(|family| family.name));
+            format!("a distribution must be {names}, not `{}`", truncated(name, MAX_QUOTED_CHARS))
         })
     }
 }

@@ -30,7 +30,7 @@ impl fmt::Display for Distribution {
         let parameters = match self.values() {
             Values::Numbers(numbers) => joined(&numbers, f64::to_string),
             Values::Quantiles(quantiles) => joined(quantiles, Millis::to_string),
-            Values::Parts(parts) => joined(parts, |part| format!("{}*{}", part.weight(), part.distribution())),
+            Values::Parts(parts) => joined(parts, |part| format!("{}*{}", part.weight, part.distribution)),
         };
         write!(f, "{}({parameters})", self.family().name)
     }
@@ -132,8 +132,8 @@ impl Serialize for Distribution {
 impl Serialize for Part {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut object = serializer.serialize_map(None)?;
-        object.serialize_entry(Self::WEIGHT.key, &self.weight())?;
-        write_json(self.distribution(), &mut object)?;
+        object.serialize_entry(Self::WEIGHT.key, &self.weight)?;
+        write_json(&self.distribution, &mut object)?;
         object.end()
     }
 }

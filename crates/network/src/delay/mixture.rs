@@ -5,8 +5,16 @@ use super::empirical::as_measured;
 
 pub(super) static FAMILY: Family = Family { name: "mixture", parameters: Parameters::Parts(of) };
 
+/// Fails if there are no parts, more than [`MAX_PARTS`], or if one is a mixture.
 pub(super) fn of(parts: Vec<Part>) -> Result<Distribution, String> {
-    Ok(Distribution::new(&FAMILY, Mixture::new(parts)?))
+    if !(1..=MAX_PARTS).contains(&parts.len()) {
+        return Err(format!("a mixture must have 1 to {MAX_PARTS} parts, not {}", parts.len()));
+    }
+    if parts.iter().any(|part| matches!(part.distribution.values(), Values::Parts(_))) {
+        return Err("a part of a mixture must not be a mixture; list its parts instead".to_owned());
+    }
+    let total = parts.iter().map(|part| part.weight).sum();
+    Ok(Distribution::new(&FAMILY, Mixture { parts, total }))
 }
 
 const MAX_PARTS: usize = 16;
@@ -19,35 +27,23 @@ struct Mixture {
 }
 
 impl Mixture {
-    /// Fails if there are no parts, more than [`MAX_PARTS`], or if one is a mixture.
-    fn new(parts: Vec<Part>) -> Result<Self, String> {
-        if !(1..=MAX_PARTS).contains(&parts.len()) {
-            return Err(format!("a mixture must have 1 to {MAX_PARTS} parts, not {}", parts.len()));
-        }
-        if parts.iter().any(|part| matches!(part.distribution().values(), Values::Parts(_))) {
-            return Err("a part of a mixture must not be a mixture; list its parts instead".to_owned());
-        }
-        let total = parts.iter().map(Part::weight).sum();
-        Ok(Self { parts, total })
-    }
-
     /// Whether each part is a table that starts where the previous one ends, as for one large sample.
     fn is_one_sample(&self) -> bool {
-        let is_table = |part: &Part| matches!(part.distribution().values(), Values::Quantiles(_));
+        let is_table = |part: &Part| matches!(part.distribution.values(), Values::Quantiles(_));
         let adjoins =
-            |pair: &[Part]| pair[0].distribution().upper_bound_ms() == Some(pair[1].distribution().quantile_ms(0.0));
+            |pair: &[Part]| pair[0].distribution.upper_bound_ms() == Some(pair[1].distribution.quantile_ms(0.0));
         self.parts.iter().all(is_table) && self.parts.windows(2).all(adjoins)
     }
 
     /// The weighted mean of a function of the parts.
     fn weighted_mean(&self, f: impl Fn(&Distribution) -> f64) -> f64 {
-        self.parts.iter().map(|part| part.weight() * f(part.distribution())).sum::<f64>() / self.total
+        self.parts.iter().map(|part| part.weight * f(&part.distribution)).sum::<f64>() / self.total
     }
 
     /// Finds by bisection the smallest `x` that satisfies the monotonic `predicate`. The result must be between the
     /// minimum and maximum of `part_bound` over all parts.
     fn solve(&self, part_bound: impl Fn(&Distribution) -> f64, predicate: impl Fn(f64) -> bool) -> f64 {
-        let bounds = self.parts.iter().map(|part| part_bound(part.distribution()));
+        let bounds = self.parts.iter().map(|part| part_bound(&part.distribution));
         let (mut low, mut high) =
             bounds.fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), x| (low.min(x), high.max(x)));
         if low >= high || predicate(low) {
@@ -78,7 +74,7 @@ impl Member for Mixture {
             return as_measured(self);
         }
         let part =
-            |part: &Part| format!("{} % {}", short(part.weight() / self.total * 100.0), part.distribution().in_words());
+            |part: &Part| format!("{} % {}", short(part.weight / self.total * 100.0), part.distribution.in_words());
         self.parts.iter().map(part).collect::<Vec<_>>().join(" or ")
     }
 
@@ -99,27 +95,27 @@ impl Member for Mixture {
     }
 
     fn upper_bound_ms(&self) -> Option<f64> {
-        self.parts.iter().try_fold(0.0_f64, |bound, part| Some(bound.max(part.distribution().upper_bound_ms()?)))
+        self.parts.iter().try_fold(0.0_f64, |bound, part| Some(bound.max(part.distribution.upper_bound_ms()?)))
     }
 
     fn has_point_masses(&self) -> bool {
-        !self.parts.iter().all(|part| part.distribution().is_continuous())
+        !self.parts.iter().all(|part| part.distribution.is_continuous())
     }
 
     fn corners_ms(&self) -> Vec<f64> {
-        self.parts.iter().flat_map(|part| part.distribution().corners_ms()).collect()
+        self.parts.iter().flat_map(|part| part.distribution.corners_ms()).collect()
     }
 
     /// Selects a part with `unit`, then rescales the remainder to a uniform sample for that part.
     fn draw_ms(&self, unit: f64) -> f64 {
         let mut remainder = unit * self.total;
         for part in &self.parts {
-            if remainder < part.weight() {
-                return part.distribution().draw_ms(remainder / part.weight());
+            if remainder < part.weight {
+                return part.distribution.draw_ms(remainder / part.weight);
             }
-            remainder -= part.weight();
+            remainder -= part.weight;
         }
         // This is reached only if rounding put the sample at the upper end of the last part.
-        self.parts[self.parts.len() - 1].distribution().draw_ms(1.0_f64.next_down())
+        self.parts[self.parts.len() - 1].distribution.draw_ms(1.0_f64.next_down())
     }
 }

@@ -16,7 +16,7 @@ const DISK: &str = "mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.4644808743
 
 #[test]
 fn known_draws_never_change() {
-    let draws = |path, text| -> Vec<u32> { (0..5).map(|f| seeded_delay_us(42, 0, f, path, &parse(text))).collect() };
+    let draws = |path, text| -> Vec<u32> { (0..5).map(|f| draw_us(Some(42), 0, f, path, &parse(text))).collect() };
     assert_eq!(draws(LinkPath::Write, "uniform(0,1000)"), [681_896, 771_249, 575_393, 38_454, 202_636]);
     assert_eq!(draws(LinkPath::Write, "1500+uniform(0,1000)"), [2_181_896, 2_271_249, 2_075_393, 1_538_454, 1_702_636]);
     assert_eq!(draws(LinkPath::Write, "constant(5)"), [5_000; 5]);
@@ -31,7 +31,7 @@ fn known_draws_never_change() {
 #[test]
 fn the_mean_is_the_middle_of_the_range() {
     let n = 20_000_u32;
-    let drawn = |write| u64::from(seeded_delay_us(7, write, 3, LinkPath::Write, &uniform_0_to_1000_ms()));
+    let drawn = |write| u64::from(draw_us(Some(7), write, 3, LinkPath::Write, &uniform_0_to_1000_ms()));
     let sum: u64 = (0..u64::from(n)).map(drawn).sum();
     // Five standard errors of the mean of U(0, 1): 5 / sqrt(12 n) = 0.0102.
     let mean = sum as f64 / f64::from(n) / 1e6;
@@ -191,7 +191,7 @@ proptest! {
     fn draws_follow_the_distribution(distribution in any_distribution(), p in 0.05..0.95, seed: u64) {
         let x = distribution.quantile_ms(p);
         let n = 1_000_u32;
-        let draw = |i| f64::from(seeded_delay_us(seed, i, 0, LinkPath::Write, &distribution)) / 1_000.0;
+        let draw = |i| f64::from(draw_us(Some(seed), i, 0, LinkPath::Write, &distribution)) / 1_000.0;
         let up_to = |x: f64| (0..u64::from(n)).filter(|i| draw(*i) <= x).count() as f64 / f64::from(n);
         let error = 5.0 * (0.25 / f64::from(n)).sqrt();
         prop_assert!(up_to(x + 0.000_6) >= distribution.cdf(x - 0.000_6) - error);
@@ -202,7 +202,7 @@ proptest! {
     fn a_draw_is_pure_and_independent_of_the_order_of_draws(
         seed: u64, write: u64, follower in 0_u16..1_000, distribution in any_distribution(),
     ) {
-        let draw = |path| seeded_delay_us(seed, write, follower.into(), path, &distribution);
+        let draw = |path| draw_us(Some(seed), write, follower.into(), path, &distribution);
         let drawn = [LinkPath::Write, LinkPath::Ack].map(draw);
         prop_assert!(drawn.iter().all(|us| *us <= 3_600_000_000));
         let link = LinkDelays { write: distribution.clone(), ack: Some(distribution) };
@@ -214,7 +214,7 @@ proptest! {
     #[test]
     fn each_follower_write_direction_and_catch_up_pass_gets_a_different_delay(seed: u64, write in 0_u64..u64::MAX) {
         let wide = parse("uniform(0,3600000)");
-        let sample = |w, f, path| Duration::from_micros(seeded_delay_us(seed, w, f, path, &wide).into());
+        let sample = |w, f, path| Duration::from_micros(draw_us(Some(seed), w, f, path, &wide).into());
         let link = LinkDelays { write: wide.clone(), ack: None };
         let mut seen = [
             sample(write, 0, LinkPath::Write), sample(write, 0, LinkPath::Ack), sample(write, 1, LinkPath::Write), sample(write, 1, LinkPath::Ack),
@@ -243,7 +243,7 @@ fn without_a_seed_delays_differ_from_call_to_call() {
 
 #[test]
 fn weibull_draws_and_quantiles_match_known_values() {
-    let draws = |text| [0, 1, 2, 3, 4].map(|f| seeded_delay_us(42, 0, f, LinkPath::Write, &parse(text)));
+    let draws = |text| [0, 1, 2, 3, 4].map(|f| draw_us(Some(42), 0, f, LinkPath::Write, &parse(text)));
     // With shape 1, a Weibull distribution is the exponential distribution.
     assert_eq!(draws("weibull(100,1)"), draws("exponential(100)"));
     assert_eq!(draws("weibull(100,2)"), [107_022, 121_455, 92_552, 19_802, 47_586]);
