@@ -90,7 +90,7 @@ pub struct Trace<R> {
 impl<R: Copy> Trace<R> {
     /// A trace that keeps the last `capacity` records.
     pub fn new(capacity: usize) -> Self {
-        Self { ring: Mutex::new(Ring::new(capacity)) }
+        Self { ring: Mutex::new(Ring { segments: VecDeque::new(), first: 0, next: 0, capacity: capacity as u64 }) }
     }
 
     /// Appends a record, evicting the oldest record if the trace is full.
@@ -108,7 +108,10 @@ impl<R: Copy> Trace<R> {
     /// Returns the first sequence number read and up to `limit` records in `from..end`. If record `from` has been
     /// evicted, reading starts at the oldest retained record.
     pub fn read(&self, from: u64, end: u64, limit: usize) -> (u64, Vec<R>) {
-        self.lock().read(from, end, limit)
+        let ring = self.lock();
+        let from = from.max(ring.first);
+        let end = end.min(ring.next).min(from.saturating_add(limit as u64));
+        (from, (from..end).filter_map(|number| ring.get(number).copied()).collect())
     }
 
     fn lock(&self) -> MutexGuard<'_, Ring<R>> {
@@ -138,7 +141,11 @@ impl Trace<Sending> {
     /// Returns the sequence number of the first pending record at or after `from`, or the end of the trace if there is
     /// none.
     pub fn first_pending(&self, from: u64) -> u64 {
-        self.lock().position(from, |record| record.outcome == Outcome::Pending)
+        let ring = self.lock();
+        let mut numbers = from.max(ring.first)..ring.next;
+        numbers
+            .find(|number| ring.get(*number).is_some_and(|record| record.outcome == Outcome::Pending))
+            .unwrap_or(ring.next)
     }
 
     fn update(&self, seq: Seq, update: impl FnOnce(&mut Sending)) {
@@ -165,10 +172,6 @@ struct Ring<T> {
 }
 
 impl<T: Copy> Ring<T> {
-    fn new(capacity: usize) -> Self {
-        Self { segments: VecDeque::new(), first: 0, next: 0, capacity: capacity as u64 }
-    }
-
     /// Appends an item and returns its sequence number. Evicts the oldest item if the buffer is full.
     fn push(&mut self, item: T) -> u64 {
         let number = self.next;
@@ -197,20 +200,6 @@ impl<T: Copy> Ring<T> {
     fn get_mut(&mut self, number: u64) -> Option<&mut T> {
         let (segment, offset) = self.locate(number)?;
         self.segments.get_mut(segment)?.get_mut(offset)
-    }
-
-    /// See [`Trace::read`].
-    fn read(&self, from: u64, end: u64, limit: usize) -> (u64, Vec<T>) {
-        let from = from.max(self.first);
-        let end = end.min(self.next).min(from.saturating_add(limit as u64));
-        (from, (from..end).filter_map(|number| self.get(number).copied()).collect())
-    }
-
-    /// Returns the sequence number of the first retained item at or after `from` that matches, or `self.next` if none
-    /// does.
-    fn position(&self, from: u64, predicate: impl Fn(&T) -> bool) -> u64 {
-        let mut numbers = from.max(self.first)..self.next;
-        numbers.find(|number| self.get(*number).is_some_and(&predicate)).unwrap_or(self.next)
     }
 
     fn locate(&self, number: u64) -> Option<(usize, usize)> {
@@ -281,35 +270,38 @@ mod tests {
         fn retains_the_newest_items_with_their_sequence_numbers(
             capacity in 0_usize..3_000, pushes in 0_u64..9_000, from in 0_u64..9_500, limit in 0_usize..2_000,
         ) {
-            let mut ring = Ring::new(capacity);
+            let trace = Trace::new(capacity);
             for number in 0..pushes {
-                prop_assert_eq!(ring.push(number), number);
+                prop_assert_eq!(trace.push(number), Seq(number));
             }
             let first = pushes.saturating_sub(capacity as u64);
-            prop_assert_eq!((ring.first, ring.next), (first, pushes));
+            prop_assert_eq!(trace.bounds(), (first, pushes));
             let expected: Vec<u64> = (from.max(first)..pushes).take(limit).collect();
-            prop_assert_eq!(ring.read(from, u64::MAX, limit), (from.max(first), expected));
+            prop_assert_eq!(trace.read(from, u64::MAX, limit), (from.max(first), expected));
+            let mut ring = trace.lock();
             prop_assert_eq!(ring.get_mut(from).copied(), (first..pushes).contains(&from).then_some(from));
             prop_assert!(ring.segments.len() as u64 <= capacity as u64 / SEGMENT_ITEMS + 2);
         }
     }
 
     #[test]
-    fn an_item_is_found_by_its_number() {
-        let mut ring = Ring::new(100);
-        for number in 0..150_u64 {
-            ring.push(number);
+    fn the_first_pending_record_is_found() {
+        let trace = Trace::new(100);
+        for number in 0..150 {
+            let seq = trace.push(sending());
+            if number % 10 != 3 {
+                trace.ended(seq, Outcome::Failed, 1);
+            }
         }
-        let found = [0, 60, 70, 149].map(|from| ring.position(from, |number| number % 10 == 3));
-        assert_eq!(found, [53, 63, 73, 150]);
+        assert_eq!([0, 60, 70, 149].map(|from| trace.first_pending(from)), [53, 63, 73, 150]);
     }
 
     #[test]
     fn a_read_stops_before_its_end() {
-        let mut ring = Ring::new(100);
+        let trace = Trace::new(100);
         for number in 0..50_u64 {
-            ring.push(number);
+            trace.push(number);
         }
-        assert_eq!(ring.read(10, 12, 100), (10, vec![10, 11]));
+        assert_eq!(trace.read(10, 12, 100), (10, vec![10, 11]));
     }
 }

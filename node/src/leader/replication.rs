@@ -22,11 +22,11 @@ pub(super) struct Replicator {
     pub(super) clock: Clock,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) trace: Trace<Sending>,
-    in_flight: AtomicU64,
+    pub(super) in_flight: AtomicU64,
     /// Whether each follower's last replication failed. This limits warnings to changes of state.
     failing: Vec<AtomicBool>,
     /// One backlog per follower, or none if catch-up is disabled.
-    backlogs: Vec<Arc<Backlog>>,
+    pub(super) backlogs: Vec<Arc<Backlog>>,
 }
 
 impl Replicator {
@@ -57,20 +57,6 @@ impl Replicator {
             };
             tokio::spawn(worker.run());
         }
-    }
-
-    /// See [`Leader::in_flight`](super::Leader::in_flight).
-    pub(super) fn in_flight(&self) -> u64 {
-        // Read the counter first. A failed replication updates the backlog before it decrements the counter, so reading
-        // in this order cannot miss the failure.
-        let replications = self.in_flight.load(Ordering::Acquire);
-        replications + self.backlogs.iter().map(|backlog| backlog.pending()).sum::<u64>()
-    }
-
-    /// See [`Leader::unreachable`](super::Leader::unreachable).
-    pub(super) fn unreachable(&self) -> Vec<String> {
-        let followers = self.config.followers.iter().zip(&self.backlogs);
-        followers.filter(|(_, backlog)| backlog.is_unreachable()).map(|(url, _)| url.to_string()).collect()
     }
 
     /// Adds a message to the trace. It counts as in flight until the returned value is dropped.

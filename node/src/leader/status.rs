@@ -1,6 +1,7 @@
 //! The leader's state as `GET /health` and `GET /debug/trace` report it.
 
 use std::fmt;
+use std::sync::atomic::Ordering;
 
 use super::Leader;
 use crate::trace::{Sending, Trace};
@@ -13,14 +14,18 @@ impl Leader {
     /// failures. That takes up to about `CATCH_UP_ATTEMPTS` + 1 replication timeouts after the last write. On an
     /// ordered link, a sent message counts until its response arrives, which can add one more timeout.
     pub fn in_flight(&self) -> u64 {
-        self.replicator.in_flight()
+        // Read the counter first. A failed replication updates the backlog before it decrements the counter, so reading
+        // in this order cannot miss the failure.
+        let replications = self.replicator.in_flight.load(Ordering::Acquire);
+        replications + self.replicator.backlogs.iter().map(|backlog| backlog.pending()).sum::<u64>()
     }
 
     /// Returns the followers for which catch-up has failed `CATCH_UP_ATTEMPTS` times in a row. The leader keeps
     /// retrying them, and their entries count as in flight again once they respond. The list is empty if catch-up is
     /// disabled.
     pub fn unreachable(&self) -> Vec<String> {
-        self.replicator.unreachable()
+        let followers = self.config.followers.iter().zip(&self.replicator.backlogs);
+        followers.filter(|(_, backlog)| backlog.is_unreachable()).map(|(url, _)| url.to_string()).collect()
     }
 
     /// Returns the first sequence number and up to `limit` trace records in `from..end`; see [`Trace::read`].
