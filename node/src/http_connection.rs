@@ -131,14 +131,8 @@ fn drive(driver: &mut Option<Driver>, context: &mut Context<'_>) {
 
 /// Formats an error and its causes on one line.
 fn error_chain(error: &dyn Error) -> String {
-    let mut line = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        line.push_str(": ");
-        line.push_str(&error.to_string());
-        cause = error.source();
-    }
-    line
+    let chain = std::iter::successors(Some(error), |error| (*error).source());
+    chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
 /// A pool of idle connections to one peer. Clones share the pool.

@@ -13,7 +13,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use rand::Rng;
 use tokio::sync::{mpsc, oneshot};
 
 use super::replication::{Message, Replicator, TrackedMessage};
@@ -67,7 +66,7 @@ impl OrderedLinks {
     pub(super) fn start(replicator: &Arc<Replicator>) -> Self {
         let config = &replicator.config;
         let epoch_us = replicator.clock.now_us();
-        let seed = config.delay_seed.unwrap_or_else(|| rand::rng().next_u64());
+        let seed = config.delay_seed.unwrap_or_else(rand::random);
         let links = (0..).zip(&config.links).map(|(follower, delays)| {
             let OrderedLink { write, ack } = OrderedLink::new(delays, follower, seed, config.coherence);
             let (messages, queue) = mpsc::unbounded_channel();
