@@ -89,17 +89,12 @@ impl ShardMetadata {
         }
         let file = ShardFile { metadata: self.clone(), invocation: Some(invocation) };
         let text = serde_json::to_string_pretty(&file).unwrap_or_default() + "\n";
-        output::write(&path, text.as_bytes()).map_err(std::io::Error::from).map_err(io(&path, "write"))
+        Ok(output::write(&path, text.as_bytes()).map_err(|error| DataError::io(&path, "write")(error.into()))?)
     }
 }
 
-fn io(path: &Path, action: &'static str) -> impl FnOnce(std::io::Error) -> MergeError {
-    let path = path.to_owned();
-    move |source| DataError::Io { path, action, source }.into()
-}
-
 fn read(path: &Path) -> Result<ShardFile, MergeError> {
-    let bytes = fs::read(path).map_err(io(path, "read"))?;
+    let bytes = fs::read(path).map_err(DataError::io(path, "read"))?;
     let invalid = |error: serde_json::Error| {
         let (line, message) = (error.line() as u64, format!("invalid shard metadata: {error}"));
         DataError::Invalid { path: path.to_owned(), line, message }.into()
@@ -118,8 +113,8 @@ fn foreign(path: &Path, advice: &str) -> MergeError {
 /// If a shard is missing, incomplete, unreadable or from a different exploration.
 pub fn merged(folder: &Path) -> Result<(Vec<PointRow>, Option<Invocation>), MergeError> {
     let mut parts: BTreeMap<u32, (Shard, PathBuf)> = BTreeMap::new();
-    for entry in fs::read_dir(folder).map_err(io(folder, "read"))? {
-        let name = entry.map_err(io(folder, "read"))?.file_name();
+    for entry in fs::read_dir(folder).map_err(DataError::io(folder, "read"))? {
+        let name = entry.map_err(DataError::io(folder, "read"))?.file_name();
         if let Some(shard) = name.to_str().and_then(part_of_file) {
             parts.insert(shard.number, (shard, folder.join(name)));
         }

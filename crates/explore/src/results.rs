@@ -144,14 +144,7 @@ impl ResultsFile {
     /// # Errors
     /// If it cannot be read, or does not hold results of `explore`.
     pub fn read(path: &Path) -> Result<Vec<PointRow>, DataError> {
-        let bytes = match fs::read(path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(source) => return Err(DataError::Io { path: path.to_owned(), action: "read", source }),
-        };
-        let text = String::from_utf8_lossy(&bytes);
-        let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
-        Ok(parse(path, &text[..complete_len])?.0)
+        Ok(parse(path, complete_lines(&read_text(path)?))?.0)
     }
 
     /// Opens or creates a results file. Discards an incomplete last line, which a power failure can leave, and adds the
@@ -161,26 +154,19 @@ impl ResultsFile {
     /// If the file cannot be read or written, or does not hold results of `explore`.
     pub fn open(folder: &Path, name: &str) -> Result<Self, DataError> {
         let path = folder.join(name);
-        let io = |action| {
-            let path = path.clone();
-            move |source| DataError::Io { path, action, source }
-        };
+        let io = |action| DataError::io(&path, action);
         fs::create_dir_all(folder).map_err(io("create its directory"))?;
-        let text = match fs::read(&path) {
-            Ok(bytes) => String::from_utf8_lossy_owned(bytes),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
-            Err(error) => return Err(io("read")(error)),
-        };
-        let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
-        let (rows, is_current) = parse(&path, &text[..complete_len])?;
+        let text = read_text(&path)?;
+        let complete = complete_lines(&text);
+        let (rows, is_current) = parse(&path, complete)?;
         if !is_current {
             return Self::replace(path.clone(), rows).map_err(io("write"));
         }
         let mut file = OpenOptions::new().append(true).create(true).open(&path).map_err(io("write"))?;
-        if complete_len < text.len() {
-            file.set_len(complete_len as u64).map_err(io("write"))?;
+        if complete.len() < text.len() {
+            file.set_len(complete.len() as u64).map_err(io("write"))?;
         }
-        if complete_len == 0 {
+        if complete.is_empty() {
             file.write_all(format!("{}\n", PointRow::HEADER).as_bytes()).map_err(io("write"))?;
         }
         Ok(Self { path, file, rows })
@@ -209,10 +195,23 @@ impl ResultsFile {
     /// Appends a row in a single write.
     pub fn append(&mut self, row: PointRow) -> Result<(), DataError> {
         let written = line(&row).and_then(|line| self.file.write_all(&line));
-        written.map_err(|source| DataError::Io { path: self.path.clone(), action: "write", source })?;
+        written.map_err(DataError::io(&self.path, "write"))?;
         self.rows.push(row);
         Ok(())
     }
+}
+
+/// A missing file is empty.
+fn read_text(path: &Path) -> Result<String, DataError> {
+    match fs::read(path) {
+        Ok(bytes) => Ok(String::from_utf8_lossy_owned(bytes)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
+        Err(source) => Err(DataError::io(path, "read")(source)),
+    }
+}
+
+fn complete_lines(text: &str) -> &str {
+    text.trim_end_matches(|c| c != '\n')
 }
 
 /// A row as a line of the file.
@@ -234,16 +233,15 @@ fn parse(path: &Path, text: &str) -> Result<(Vec<PointRow>, bool), DataError> {
             "this file was not written by a compatible version of `labctl explore`; choose another folder with --out";
         return Err(invalid(1, message.to_owned()));
     }
-    let row = |record: &csv::StringRecord| {
-        let conditions: PointConditions = record.deserialize(Some(&headers))?;
-        let figures: PointMetrics = record.deserialize(Some(&headers))?;
-        Ok(PointRow { conditions, figures })
-    };
-    let read = csv.records().map(|record| {
-        let record = record?;
-        row(&record)
-    });
+    let mut rows = Vec::new();
     // The header is the first line, and no field has a line break.
-    let located = (2..).zip(read).map(|(line, row)| row.map_err(|error: csv::Error| invalid(line, error.to_string())));
-    Ok((located.collect::<Result<_, _>>()?, is_current))
+    for (line, record) in (2..).zip(csv.records()) {
+        let row = record.and_then(|record| parse_row(&record, &headers));
+        rows.push(row.map_err(|error| invalid(line, error.to_string()))?);
+    }
+    Ok((rows, is_current))
+}
+
+fn parse_row(record: &csv::StringRecord, headers: &csv::StringRecord) -> csv::Result<PointRow> {
+    Ok(PointRow { conditions: record.deserialize(Some(headers))?, figures: record.deserialize(Some(headers))? })
 }

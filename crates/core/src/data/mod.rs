@@ -254,7 +254,7 @@ impl DataError {
     }
 
     /// Returns a function that adds the path and the attempted action to an I/O error.
-    fn io(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Self + Copy {
+    pub fn io(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::Io { path: path.to_owned(), action, source }
     }
 }
