@@ -7,7 +7,7 @@ use super::grid::Point;
 use super::traces::{ReplayMetrics, TracedRun, to_u32};
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::Micros;
-use labctl_metrics::{RunConsistency, Sample, is_enough};
+use labctl_metrics::{PredictedLag, Prediction, RunConsistency, Sample, is_enough, predicted_visible_ms};
 use labctl_run::sim::{SimError, simulate_and};
 
 /// One run's contribution to its point.
@@ -151,20 +151,10 @@ pub struct PointMetrics {
     pub failover_loses: f64,
 }
 
-/// The predictions for a point. A field is `None` if its model does not apply.
-#[derive(Debug, Clone, Copy, PartialEq, Default)]
-pub struct Predicted {
-    /// Mean latency.
-    pub mean_ms: Option<f64>,
-    /// The probability of a stale read from a random follower at the time of the acknowledgement.
-    pub stale_at_ack: Option<f64>,
-    /// The time until 99% of such reads see a write.
-    pub t99_ms: Option<f64>,
-}
-
 impl PointMetrics {
     /// Aggregates runs, which must be ordered by run number, and attaches the predictions.
-    pub fn from_runs(runs: &[RunOutcome], predicted: Predicted) -> Self {
+    pub fn from_runs(point: &Point, runs: &[RunOutcome]) -> Self {
+        let Point { experiment, quorum, .. } = point;
         let gaps = pooled(runs, |run| &run.gaps_us);
         let latencies = pooled(runs, |run| &run.latencies_us);
         let lags = pooled(runs, |run| &run.lags_us);
@@ -182,17 +172,17 @@ impl PointMetrics {
             median_ms: ms(latencies.quantile_ms(0.5)),
             p95_ms: ms(latencies.quantile_ms(0.95)),
             p99_ms: ms(latencies.quantile_ms(0.99)),
-            predicted_mean_ms: ms(predicted.mean_ms),
+            predicted_mean_ms: ms(Prediction::new(experiment, *quorum).ok().map(|prediction| prediction.mean_ms())),
             pairs: mean(|run| run.pairs as f64),
             behind: mean(|run| run.behind as f64),
             diverged: mean(|run| run.diverged as f64),
             diverged_se: standard_error(runs.iter().map(|run| run.diverged as f64)).map(rounded),
             diverged_runs: sum(|run| u64::from(run.diverged > 0)),
             stale_at_ack: stale.map(rounded),
-            predicted_stale_at_ack: predicted.stale_at_ack.map(rounded),
+            predicted_stale_at_ack: PredictedLag::new(experiment, *quorum).behind.map(rounded),
             t99_ms: ms(visible_ms(&gaps, runs, 0.99)),
             t999_ms: ms(visible_ms(&gaps, runs, 0.999)),
-            predicted_t99_ms: ms(predicted.t99_ms),
+            predicted_t99_ms: ms(predicted_visible_ms(experiment, *quorum, 0.99)),
             lag_mean_ms: ms(lags.mean_ms()),
             lag_p99_ms: ms(lags.quantile_ms(0.99)),
             crash_loses_chance: mean(|run| run.losing),
@@ -229,10 +219,9 @@ fn average(values: impl Iterator<Item = f64>) -> Option<f64> {
 /// The standard error of the mean. `None` for fewer than two values.
 fn standard_error(values: impl Iterator<Item = f64> + Clone) -> Option<f64> {
     let mean = average(values.clone())?;
-    let n = values.clone().count();
-    let freedom = n.checked_sub(1).filter(|freedom| *freedom > 0)?;
+    let n = values.clone().count() as f64;
     let squares: f64 = values.map(|value| (value - mean).powi(2)).sum();
-    Some((squares / freedom as f64 / n as f64).sqrt())
+    if n > 1.0 { Some((squares / (n - 1.0) / n).sqrt()) } else { None }
 }
 
 /// Rounds to six decimals, which exceeds the precision of the results and keeps the file readable.

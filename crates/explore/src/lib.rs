@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, mpsc};
 use std::thread;
 
-pub use figures::{PointMetrics, Predicted, RunOutcome};
+pub use figures::{PointMetrics, RunOutcome};
 pub use grid::{Grid, Point};
 pub use parts::{MergeError, ShardMetadata, merged, part_file};
 pub use report::{ExplorationFiles, Invocation, warnings, write_report};

@@ -6,13 +6,12 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::figures::{PointMetrics, Predicted, RunOutcome};
+use super::figures::{PointMetrics, RunOutcome};
 use super::grid::Point;
 use labctl_core::config::{KeyOrder, Pacing, Rate};
 use labctl_core::data::DataError;
 use labctl_core::model::{LinkOrder, ReplicationOrder, as_uniform_ms};
 use labctl_core::output;
-use labctl_metrics::{PredictedLag, Prediction, predicted_visible_ms};
 
 /// The name of the results file of an unsharded exploration.
 pub const NAME: &str = "points.csv";
@@ -119,14 +118,7 @@ impl PointRow {
 
     /// Aggregates a point's runs, which must be ordered by run number.
     pub fn of(point: &Point, runs: &[RunOutcome]) -> serde_json::Result<Self> {
-        let experiment = &point.experiment;
-        let predicted = Predicted {
-            mean_ms: Prediction::new(experiment, point.quorum).ok().map(|prediction| prediction.mean_ms()),
-            stale_at_ack: PredictedLag::new(experiment, point.quorum).behind,
-            t99_ms: predicted_visible_ms(experiment, point.quorum, 0.99),
-        };
-        let figures = PointMetrics::from_runs(runs, predicted);
-        Ok(Self { conditions: PointConditions::of(point)?, figures })
+        Ok(Self { conditions: PointConditions::of(point)?, figures: PointMetrics::from_runs(point, runs) })
     }
 }
 

@@ -86,7 +86,7 @@ fn replay_agrees_with_the_full_analysis() {
                 "W = {w}"
             );
             let read = &Staleness::of(&run).reads[0];
-            let figures = PointMetrics::from_runs(std::slice::from_ref(&outcome), Predicted::default());
+            let figures = PointMetrics::from_runs(&point, std::slice::from_ref(&outcome));
             let traced = read.from_trace.as_ref();
             assert_eq!(figures.t99_ms, traced.and_then(|stats| stats.p99).and_then(|after| after.ms), "W = {w}");
             assert_eq!(figures.t999_ms, traced.and_then(|stats| stats.p999).and_then(|after| after.ms), "W = {w}");
@@ -116,7 +116,7 @@ fn built_in_experiments_agree_with_staleness() {
         let point = Point { name: name.clone(), experiment, quorum: 2.try_into().unwrap(), seeds: 1 };
         let cancel = CancellationToken::new();
         let outcome = RunOutcome::simulate(&point, 0, &cancel).unwrap();
-        let explored = PointMetrics::from_runs(&[outcome], Predicted::default());
+        let explored = PointMetrics::from_runs(&point, &[outcome]);
 
         let run = simulate(name, &point.run(0), point.quorum, &cancel).unwrap();
         let traced = Staleness::of(&run).reads.remove(0).from_trace.unwrap();
