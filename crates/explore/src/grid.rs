@@ -99,15 +99,13 @@ fn set_pacing(experiment: &mut Experiment, pacing: Pacing) {
 
 /// Replaces each condition with one variant per value.
 fn vary<T: Clone>(conditions: &mut Vec<Experiment>, values: &[T], set: impl Fn(&mut Experiment, T)) {
-    let varied = conditions.drain(..).flat_map(|condition| {
-        let with = |value: &T| {
-            let mut condition = condition.clone();
-            set(&mut condition, value.clone());
-            condition
-        };
-        values.iter().map(with).collect::<Vec<_>>()
-    });
-    *conditions = varied.collect();
+    for condition in std::mem::take(conditions) {
+        for value in values {
+            let mut varied = condition.clone();
+            set(&mut varied, value.clone());
+            conditions.push(varied);
+        }
+    }
 }
 
 impl Point {

@@ -99,17 +99,15 @@ fn collect<E: From<SimError>>(
     done: mpsc::Receiver<Done>,
     finished: &mut impl FnMut(&Point, Vec<RunOutcome>) -> Result<(), E>,
 ) -> Result<(), E> {
-    let mut waiting: BTreeMap<usize, BTreeMap<u64, RunOutcome>> = BTreeMap::new();
-    let mut points = work.points.iter().enumerate();
-    let mut current = points.next();
+    let mut waiting = vec![BTreeMap::new(); work.points.len()];
+    let mut next = 0;
     for (index, number, outcome) in done {
-        waiting.entry(index).or_default().insert(number, outcome?);
-        while let Some((index, point)) = current {
-            if waiting.get(&index).map_or(0, BTreeMap::len) as u64 != point.seeds {
-                break;
-            }
-            finished(point, waiting.remove(&index).unwrap_or_default().into_values().collect())?;
-            current = points.next();
+        waiting[index].insert(number, outcome?);
+        while let Some(point) = work.points.get(next)
+            && waiting[next].len() as u64 == point.seeds
+        {
+            finished(point, std::mem::take(&mut waiting[next]).into_values().collect())?;
+            next += 1;
         }
     }
     Ok(())

@@ -44,9 +44,8 @@ pub(super) const LATENCY: Measure = Measure {
         separate simulations for ordered links with jitter. Each panel has its own scale.",
     one_scale: false,
     value: |point| {
-        let value = point.figures.mean_ms?;
-        let interval = point.figures.mean_se_ms.map(|error| around(value, error));
-        Some((value, interval))
+        let mean_ms = point.figures.mean_ms?;
+        Some((mean_ms, point.figures.mean_se_ms.map(|error| around(mean_ms, error))))
     },
     predicted: |point| point.figures.predicted_mean_ms,
     format_value: |ms| format!("{} ms", fixed(ms, 1)),
@@ -165,16 +164,12 @@ impl Trend {
             format!("{} {verb} from {from} at W = {} to {to} at W = {}", measure.subject, first.0, last.0)
         };
         let zeros = line_ends.iter().filter(|ends| ends.is_zero).count();
-        let elsewhere = match zeros {
-            0 => String::new(),
-            _ => format!(
-                "; {} at every W in {} of {}",
-                format_value(0.0),
-                zeros,
-                count(line_ends.len() as u64, "condition")
-            ),
-        };
-        Self { sentence, place: format!("{name}{elsewhere}") }
+        let mut place = name.clone();
+        if zeros > 0 {
+            let all = count(line_ends.len() as u64, "condition");
+            place += &format!("; {} at every W in {zeros} of {all}", format_value(0.0));
+        }
+        Self { sentence, place }
     }
 }
 

@@ -113,14 +113,12 @@ pub fn warnings(points: &[PointRow]) -> Vec<String> {
         ));
     }
     if lost > 0 {
+        let verb = if lost == 1 { "was" } else { "were" };
+        let writes = count(lost, "write");
         warnings
-            .push(format!("{} not acknowledged. The latency statistics cover only acknowledged writes.", were(lost)));
+            .push(format!("{writes} {verb} not acknowledged. The latency statistics cover only acknowledged writes."));
     }
     warnings
-}
-
-fn were(writes: u64) -> String {
-    format!("{} {}", count(writes, "write"), if writes == 1 { "was" } else { "were" })
 }
 
 fn figure(measure: &Measure, points: &[PointRow], figures: &mut Figures) -> Result<Block, ReportError> {
