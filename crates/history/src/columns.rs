@@ -43,17 +43,6 @@ impl Columns {
         Ok(Self { required: positions, expected: expected.next().filter(|_| expected.next().is_none()) })
     }
 
-    /// Parses the read, write or delete on `line`. `cell` returns the text at a position.
-    ///
-    /// # Errors
-    /// If a cell is invalid, or the row is a compare-and-set, which only [`Self::add_row`] accepts.
-    pub fn parse<'a>(&self, line: usize, cell: impl Fn(usize) -> &'a str) -> Result<Operation<&'a str>, InputError> {
-        match parse_cells(line, self.required.map(cell))? {
-            (Function::Cas, _) => Err(InputError::new(line, "a compare-and-set needs one column named `expected`")),
-            (_, operation) => Ok(operation),
-        }
-    }
-
     /// Adds the row on `line` to a history. `cell` returns the text at a position. Surrounding spaces are significant in
     /// keys and values.
     ///
@@ -65,10 +54,12 @@ impl Columns {
         line: usize,
         cell: impl Fn(usize) -> &'a str,
     ) -> Result<(), InputError> {
-        let Some(expected) = self.expected else { return history.push(self.parse(line, cell)?) };
-        match parse_cells(line, self.required.map(&cell))? {
-            (Function::Cas, operation) => history.push_cas(operation, Some(cell(expected))),
-            (_, operation) => history.push(operation),
+        match (parse_cells(line, self.required.map(&cell))?, self.expected) {
+            ((Function::Cas, operation), Some(expected)) => history.push_cas(operation, Some(cell(expected))),
+            ((Function::Cas, _), None) => {
+                Err(InputError::new(line, "a compare-and-set needs one column named `expected`"))
+            }
+            ((_, operation), _) => history.push(operation),
         }
     }
 }

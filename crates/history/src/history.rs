@@ -312,13 +312,13 @@ impl HistoryBuilder {
             ));
         }
         let end = validated_end(&operation).map_err(|message| InputError::new(line, message))?;
-        let session = sessions.intern(&operation.session.text);
-        let key = keys.intern_in(scope(0, &operation.key), &operation.key.text);
+        let session = sessions.intern(0, &operation.session.text);
+        let key = keys.intern(scope(0, &operation.key), &operation.key.text);
         let value = operation.value.unwrap_or_default();
         let is_initial = value.is_absent();
         let needs_initial = expected.as_ref().unwrap_or(&value).is_absent();
-        let value = values.intern_in(scope(key, &value), &value.text);
-        let expected = expected.map(|expected| values.intern_in(scope(key, &expected), &expected.text));
+        let value = values.intern(scope(key, &value), &value.text);
+        let expected = expected.map(|expected| values.intern(scope(key, &expected), &expected.text));
         entries.push(Entry {
             line,
             start,

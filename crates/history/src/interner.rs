@@ -22,11 +22,7 @@ struct Symbol {
 }
 
 impl Interner {
-    pub(crate) fn intern(&mut self, text: &str) -> u32 {
-        self.intern_in(0, text)
-    }
-
-    pub(crate) fn intern_in(&mut self, scope: u32, text: &str) -> u32 {
+    pub(crate) fn intern(&mut self, scope: u32, text: &str) -> u32 {
         let hash = self.hash(scope, text);
         if let Some(id) = self.find_hashed(hash, scope, text) {
             return id;

@@ -1,6 +1,7 @@
 //! Turns a violation into a counterexample with an explanation in words.
 
 use hashbrown::HashSet;
+use labctl_text::list_of_choices;
 
 use super::anomaly::Anomaly;
 use super::search::Proof;
@@ -144,12 +145,10 @@ impl List<'_> {
                 sources.insert(0, "the initial state".to_owned());
             }
             let (subject, result) = (self.subject(observer), self.result(observer));
-            sentences.push(match sources.split_last() {
-                None => format!("{subject} {result}, which no operation can explain in time."),
-                Some((only, [])) => format!("{subject} {result}, which only {only} can explain."),
-                Some((last, rest)) => {
-                    format!("{subject} {result}, which only {} or {last} can explain.", rest.join(", "))
-                }
+            sentences.push(if sources.is_empty() {
+                format!("{subject} {result}, which no operation can explain in time.")
+            } else {
+                format!("{subject} {result}, which only {} can explain.", list_of_choices(sources))
             });
         }
         sentences.push("Any other write of these values was overwritten too early or started too late.".to_owned());

@@ -40,22 +40,14 @@ impl<'a> Form<'a> {
         self.text.starts_with(['[', '(']).then(|| self.children())
     }
 
-    /// The elements of a vector or list of length two.
-    pub(crate) fn as_pair(self) -> Option<[Self; 2]> {
+    /// The elements of a vector or list of length `N`.
+    pub(crate) fn as_array<const N: usize>(self) -> Option<[Self; N]> {
         let mut elements = self.as_sequence()?;
-        match [elements.next_form(), elements.next_form(), elements.next_form()] {
-            [Ok(Some(first)), Ok(Some(second)), Ok(None)] => Some([first, second]),
-            _ => None,
+        let mut array = [self; N];
+        for element in &mut array {
+            *element = elements.next_form().ok()??;
         }
-    }
-
-    /// The elements of a vector or list of length three.
-    pub(crate) fn as_triple(self) -> Option<[Self; 3]> {
-        let mut elements = self.as_sequence()?;
-        match [elements.next_form(), elements.next_form(), elements.next_form(), elements.next_form()] {
-            [Ok(Some(first)), Ok(Some(second)), Ok(Some(third)), Ok(None)] => Some([first, second, third]),
-            _ => None,
-        }
+        matches!(elements.next_form(), Ok(None)).then_some(array)
     }
 
     /// The alternating keys and values of a map, or the elements of a set.

@@ -71,7 +71,7 @@ impl Layout {
         if function == Function::Cas
             && self.keys == Keys::InValue
             && event.key.is_none()
-            && let Some([key, expected, value]) = event.value.and_then(Form::as_triple)
+            && let Some([key, expected, value]) = event.value.and_then(Form::as_array::<3>)
         {
             return Ok(Arguments { key: to_key(key)?, expected: Some(to_value(expected)?), value: to_value(value)? });
         }
@@ -82,7 +82,7 @@ impl Layout {
             (Function::Read | Function::Write, Some(value)) => (None, to_value(value)?),
             (Function::Write, None) => return Err(InputError::new(event.line, "this write has no :value")),
             (Function::Cas, _) => {
-                let Some([expected, value]) = value.and_then(Form::as_pair) else {
+                let Some([expected, value]) = value.and_then(Form::as_array::<2>) else {
                     let shape = if self.keys == Keys::InValue { "[key [expected new]]" } else { "[expected new]" };
                     return Err(InputError::new(event.line, format!("the :value of a :cas must be {shape}")));
                 };
@@ -97,7 +97,7 @@ impl Layout {
         function: Function,
         event: &Event<'a>,
     ) -> Result<(Option<Form<'a>>, Option<Form<'a>>), InputError> {
-        let pair = event.value.and_then(Form::as_pair);
+        let pair = event.value.and_then(Form::as_array::<2>);
         let reads_a_key = pair.is_some() && function == Function::Read && event.event_type == "invoke";
         let line = self.line;
         let problem = match (self.keys, event.key, pair) {
@@ -123,8 +123,8 @@ fn to_key(form: Form<'_>) -> Result<Value<'_>, InputError> {
 
 /// A compare-and-set with a key is `[key [expected new]]` or `[key expected new]`.
 fn has_key_in_value(function: Function, value: Option<Form<'_>>) -> bool {
-    match value.and_then(Form::as_pair) {
-        Some([_, rest]) => function != Function::Cas || rest.as_pair().is_some(),
-        None => function == Function::Cas && value.and_then(Form::as_triple).is_some(),
+    match value.and_then(Form::as_array::<2>) {
+        Some([_, rest]) => function != Function::Cas || rest.as_array::<2>().is_some(),
+        None => function == Function::Cas && value.and_then(Form::as_array::<3>).is_some(),
     }
 }

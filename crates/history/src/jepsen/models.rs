@@ -36,7 +36,7 @@ pub(super) fn find_other_model(mut events: Events<'_>) -> Option<InputError> {
 /// Refuses a value such as `[[:r 1 nil] [:w 2 5]]`, which some workloads send under the name `:read` or `:write`.
 pub(super) fn refuse_transaction(event: &Event<'_>) -> Result<(), InputError> {
     let nested = event.value.filter(|value| value.text.bytes().skip(1).any(|byte| byte == b'['));
-    let step = nested.and_then(first_element).filter(|step| step.as_pair().is_none());
+    let step = nested.and_then(first_element).filter(|step| step.as_array::<2>().is_none());
     match step.and_then(first_element).map(Form::name) {
         Some("r" | "w" | "read" | "write" | "append") if !event.is_nemesis() => {
             Err(refusal(event.line, TRANSACTIONS, "this value is a list of reads and writes"))
