@@ -10,7 +10,8 @@ use crate::model::parse_time;
 
 /// A point in a run at which a fault starts or ends.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+// The order is chronological only between two writes or two times.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Trigger {
     /// When the write with this zero-based number starts. 0 means before the first write.
@@ -27,6 +28,10 @@ pub enum Trigger {
 pub struct Elapsed(u32);
 
 impl Trigger {
+    pub(super) fn is_time(self) -> bool {
+        matches!(self, Self::After(_))
+    }
+
     /// Whether the trigger fires before the first write.
     pub fn is_before_load(self) -> bool {
         matches!(self, Self::Write(0) | Self::After(Elapsed(0)))

@@ -10,7 +10,7 @@ use crate::model::NodeId;
 #[derive(Default)]
 pub(super) struct Schedule<'a> {
     /// The faults of a group are disjoint and ordered by their start, so a new fault need not be compared with all.
-    groups: BTreeMap<Group, BTreeMap<Position, &'a Fault>>,
+    groups: BTreeMap<Group, BTreeMap<Trigger, &'a Fault>>,
 }
 
 /// Faults with the same target, whose starts are comparable and whose ends are comparable.
@@ -23,26 +23,10 @@ struct Group {
     ends_at_time: Option<bool>,
 }
 
-/// A write number or a time in milliseconds. The two have no order in a run.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Position {
-    is_time: bool,
-    value: u128,
-}
-
-impl From<Trigger> for Position {
-    fn from(trigger: Trigger) -> Self {
-        match trigger {
-            Trigger::Write(write) => Self { is_time: false, value: write.into() },
-            Trigger::After(elapsed) => Self { is_time: true, value: elapsed.duration().as_millis() },
-        }
-    }
-}
-
 impl<'a> Schedule<'a> {
     /// Adds a fault, or returns an earlier fault that it may overlap.
     pub(super) fn add(&mut self, fault: &'a Fault) -> Result<(), &'a Fault> {
-        let start = Position::from(fault.at);
+        let start = fault.at;
         for group in self.groups.values() {
             // If the starts are not comparable, the new fault must end before the group's first fault begins.
             let nearest = [group.range(..=start).next_back(), group.range(start..).next(), group.first_key_value()];
@@ -54,8 +38,8 @@ impl<'a> Schedule<'a> {
             node: fault.node,
             is_on_node: fault.kind.hides_the_node(),
             is_on_links: fault.kind.works_on_links(),
-            starts_at_time: start.is_time,
-            ends_at_time: fault.until.map(|until| Position::from(until).is_time),
+            starts_at_time: start.is_time(),
+            ends_at_time: fault.until.map(Trigger::is_time),
         };
         self.groups.entry(group).or_default().insert(start, fault);
         Ok(())
@@ -74,8 +58,7 @@ fn share_target(a: &Fault, b: &Fault) -> bool {
 }
 
 fn ends_before(first: &Fault, second: &Fault) -> bool {
-    let start = Position::from(second.at);
-    first.until.map(Position::from).is_some_and(|end| end.is_time == start.is_time && end <= start)
+    first.until.is_some_and(|end| end.is_time() == second.at.is_time() && end <= second.at)
 }
 
 #[cfg(test)]

@@ -55,11 +55,11 @@ impl Setting for Vec<Fault> {
 /// Reads one table and records its source locations under `fault_path`. A zone fault expands to one fault per node.
 fn read_fault(fault_path: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Vec<Fault> {
     let size = fields.size;
-    let node = (!fields.has("zone")).then(|| ("node", node_names(size)));
-    let needed = [Some(("at", accepted_triggers(size))), node, Some(("kind", FaultEvent::kinds()))];
-    for (key, accepted) in needed.into_iter().flatten() {
-        fields.require(key, &accepted, problems);
+    fields.require("at", &accepted_triggers(size), problems);
+    if !fields.has("zone") {
+        fields.require("node", &node_names(size), problems);
     }
+    fields.require("kind", &FaultEvent::kinds(), problems);
     let at = read_trigger(fields, "at", problems);
     let until = read_trigger(fields, "until", problems);
     let node = fields.parsed("node", &node_names(size), problems, |value| {
@@ -182,11 +182,7 @@ fn read_trigger(fields: &mut Fields<'_>, key: &'static str, problems: &mut Probl
 
 /// Whether `until` is, or may be, after `at`: a write and a time cannot be compared.
 fn may_follow(at: Trigger, until: Trigger) -> bool {
-    match (at, until) {
-        (Trigger::Write(at), Trigger::Write(until)) => at < until,
-        (Trigger::After(at), Trigger::After(until)) => at < until,
-        _ => !until.is_before_load(),
-    }
+    if at.is_time() == until.is_time() { at < until } else { !until.is_before_load() }
 }
 
 /// Reports faults that may overlap: one must end before the other begins.
