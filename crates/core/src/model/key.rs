@@ -9,11 +9,11 @@ use std::sync::{LazyLock, Mutex};
 
 use hashbrown::{HashMap, HashSet};
 use labctl_network::poison::ignore_poison;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 /// A key name, interned because a run has far fewer keys than rows. Interned names are never freed.
-#[derive(Debug, Clone, Copy, Eq, PartialOrd, Ord, Serialize)]
-#[serde(transparent)]
+#[derive(Debug, Clone, Copy, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "String")]
 pub struct Key(&'static String);
 
 static INTERNED: LazyLock<Mutex<HashSet<Key>>> = LazyLock::new(Mutex::default);
@@ -37,12 +37,6 @@ impl Hash for Key {
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.as_str().hash(state);
-    }
-}
-
-impl<'de> Deserialize<'de> for Key {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer).map(Self::from)
     }
 }
 

@@ -28,6 +28,16 @@ pub fn network_delay(generator: &mut SchemaGenerator) -> Schema {
     })
 }
 
+/// A kind of fault. Its name and settings are not listed, so that a new kind does not change the schema.
+pub fn fault_kind(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": "object",
+        "required": ["kind"],
+        "properties": { "kind": { "type": "string" } },
+        "additionalProperties": true
+    })
+}
+
 /// A number of milliseconds.
 pub fn millis(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "number", "minimum": 0 })

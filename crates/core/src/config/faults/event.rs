@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::config::setting::choice;
 use crate::model::one_of;
 
-/// The start or end of an injected fault.
+/// The kind of fault that started, or `restart`, `resume` or `heal` if a fault ended.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(with = "String"))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FaultEvent {
@@ -63,17 +64,3 @@ impl FaultEvent {
 }
 
 choice!(FaultEvent);
-
-#[cfg(feature = "schema")]
-impl schemars::JsonSchema for FaultEvent {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "FaultEvent".into()
-    }
-
-    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({
-            "description": "The kind of fault that started, or `restart`, `resume` or `heal` if a fault ended.",
-            "type": "string"
-        })
-    }
-}

@@ -7,7 +7,12 @@ use super::event::FaultEvent;
 use crate::config::setting::choice;
 use crate::model::NodeAction;
 
-/// A kind of fault with its settings.
+/// The name of a kind of fault, and its settings.
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(schema_with = "crate::model::schema::fault_kind")
+)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum FaultKind {
@@ -141,22 +146,5 @@ impl FaultKind {
             Self::Slow { delay_ms } => Some(*delay_ms),
             _ => None,
         }
-    }
-}
-
-#[cfg(feature = "schema")]
-impl schemars::JsonSchema for FaultKind {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "FaultKind".into()
-    }
-
-    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({
-            "description": "The name of a kind of fault, and its settings.",
-            "type": "object",
-            "required": ["kind"],
-            "properties": { "kind": { "type": "string" } },
-            "additionalProperties": true
-        })
     }
 }
