@@ -65,12 +65,8 @@ impl fmt::Display for Clients {
             (ReadTarget::Sticky, _) => f.write_str("one fixed follower per session"),
             (ReadTarget::Single, _) => f.write_str("follower f1"),
             (ReadTarget::Random, [ReadQuorum::ONE]) => f.write_str("a random follower"),
-            (ReadTarget::Random, [quorum]) => write!(f, "{quorum} random followers"),
-            (ReadTarget::Random, [quorums @ .., last]) => {
-                let quorums: Vec<String> = quorums.iter().map(ToString::to_string).collect();
-                write!(f, "{} or {last} random followers", quorums.join(", "))
-            }
             (ReadTarget::Random, []) => f.write_str("random followers"),
+            (ReadTarget::Random, quorums) => write!(f, "{} random followers", labctl_text::list_of_choices(quorums)),
         }?;
         if let Some(level) = &self.read_level {
             write!(f, " at level {level:?}")?;

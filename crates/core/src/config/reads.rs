@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use labctl_text::list;
 use serde::{Deserialize, Serialize};
 
 use super::setting::{choice, is_default, settings};
@@ -41,15 +42,14 @@ settings! {
 
 impl fmt::Display for Reads {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let list = |items: Vec<String>| items.join(", ");
-        write!(f, "reads from R = {}", list(self.replicas.iter().map(ToString::to_string).collect()))?;
+        write!(f, "reads from R = {}", list(&self.replicas))?;
         for (what, delay) in [("requests", &self.request_delay), ("responses", &self.response_delay)] {
             if let Some(delay) = delay {
                 write!(f, "; {what} {}", delay.in_words())?;
             }
         }
         if !self.at_ms.is_empty() {
-            write!(f, "; {} ms after the acknowledgement", list(self.at_ms.iter().map(ToString::to_string).collect()))?;
+            write!(f, "; {} ms after the acknowledgement", list(&self.at_ms))?;
         }
         match self.probe {
             Probing::Auto => {}

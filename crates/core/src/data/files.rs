@@ -29,9 +29,8 @@ const MAX_MESSAGE_CHARS: usize = 300;
 
 /// Creates a single-line error. Control characters are escaped because the message may quote the file.
 pub(super) fn invalid(path: &Path, line: u64, message: &str) -> DataError {
-    let escape = |c: char| if c.is_control() { c.escape_debug().to_string() } else { c.to_string() };
-    let message = message.chars().take(MAX_MESSAGE_CHARS).map(escape).collect();
-    DataError::Invalid { path: path.to_owned(), line, message }
+    let start: String = message.chars().take(MAX_MESSAGE_CHARS).collect();
+    DataError::Invalid { path: path.to_owned(), line, message: labctl_text::escaped_name(start.as_bytes()) }
 }
 
 fn open(path: &Path) -> Result<File, DataError> {

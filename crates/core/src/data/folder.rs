@@ -10,6 +10,7 @@ use super::own_files::{RESULT_FILES, RUN_FOLDERS, foreign_in_run, is_file_manage
 use super::{ARCHIVE_PREFIX, Checksums, DataError, LabArchive, Lock, Manifest, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
+use crate::output::folder_of;
 use crate::programs::shell_word;
 
 /// The directory for additional rounds, which has one numbered subdirectory per round.
@@ -229,10 +230,9 @@ impl DataFolder {
         let path = self.path();
         let flag = if is_data_option { "--data " } else { "" };
         if read::manifest(path).is_ok() {
-            let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
             return Some(format!(
                 "this folder contains a single run; pass its parent folder instead: `{flag}{}`",
-                shell_word(&parent.to_string_lossy())
+                shell_word(&folder_of(path).to_string_lossy())
             ));
         }
         if let Some(misnamed) = self.misnamed().first() {

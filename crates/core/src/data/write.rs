@@ -17,7 +17,7 @@ use super::{
     RunData, Snapshot, WriteRow, at_once, read,
 };
 use crate::model::{Columns, Project};
-use crate::output::sync_folder;
+use crate::output::{folder_of, sync_folder};
 use crate::platform::exchange;
 
 /// The tables whose saved order cannot be restored by sorting.
@@ -33,7 +33,7 @@ impl RunData {
 
     /// Writes the run to a hidden staging directory next to `path`.
     pub fn stage(&self, path: &Path) -> Result<StagedRun, DataError> {
-        fs::create_dir_all(parent(path)).map_err(DataError::io(path, "create its parent folder"))?;
+        fs::create_dir_all(folder_of(path)).map_err(DataError::io(path, "create its parent folder"))?;
         let folder = staging::create_next_to(path).map_err(DataError::io(path, "create a staging folder"))?;
         let mut run = Cow::Borrowed(self);
         if !self.manifest.config.system.settings.secrets().is_empty() {
@@ -114,19 +114,19 @@ impl StagedRun {
         let archive_reason = archive_reason(path)?;
         let name = [PathBuf::from(path.file_name().unwrap_or_default())];
         let what = format!("{} {}", name[0].display(), archive_reason.as_deref().unwrap_or_default());
-        let earlier = ArchiveRequest { folder: parent(path), names: &name, is_own: true, what: &what };
+        let earlier = ArchiveRequest { folder: folder_of(path), names: &name, is_own: true, what: &what };
         let kept = if archive_reason.is_some() { Some(earlier.set_aside()?) } else { None };
         replace(self.folder.path(), path).map_err(|source| {
             kept.iter().for_each(|kept| earlier.put_back(kept));
             DataError::io(path, "put the finished run in place")(source)
         })?;
-        sync(parent(path))?;
+        sync(folder_of(path))?;
         Ok(kept.map(|kept| kept.join(&name[0])))
     }
 
     /// Keeps a run that could not take the place of the earlier results, in an archive of its own. Returns that archive.
     pub fn keep_aside(self) -> Result<PathBuf, DataError> {
-        let archive = next_archive_path(parent(&self.path), None);
+        let archive = next_archive_path(folder_of(&self.path), None);
         let names = [PathBuf::from(self.path.file_name().unwrap_or_default())];
         make_folder(&archive)?;
         fs::rename(self.folder.path(), archive.join(&names[0])).map_err(DataError::io(&archive, "keep the run"))?;
@@ -172,10 +172,6 @@ fn write_manifest(folder: &Path, manifest: &Manifest) -> Result<(), DataError> {
         project: Option<&'a Project>,
     }
     write_json(&folder.join("manifest.json"), &WithProject { manifest, project: manifest.project.as_ref() })
-}
-
-fn parent(path: &Path) -> &Path {
-    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 fn write_snapshot(folder: &Path, snapshot: &Snapshot) -> Result<(), DataError> {

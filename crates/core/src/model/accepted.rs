@@ -33,11 +33,7 @@ pub fn one_of(words: &[impl AsRef<str>]) -> String {
 
 /// Formats alternatives as `"a", "b" or "c"`.
 pub fn either(words: &[impl AsRef<str>]) -> String {
-    let quoted: Vec<String> = words.iter().map(|word| format!("\"{}\"", word.as_ref())).collect();
-    match quoted.as_slice() {
-        [leading @ .., last] if !leading.is_empty() => format!("{} or {last}", leading.join(", ")),
-        all => all.concat(),
-    }
+    labctl_text::list_of_choices(words.iter().map(|word| format!("\"{}\"", word.as_ref())))
 }
 
 /// Declares an integer type that accepts one inclusive range, in TOML, JSON and on the command
