@@ -87,10 +87,10 @@ pub struct SystemSettings {
     pub(super) origin: Option<Box<(PathBuf, ExperimentName)>>,
     /// The source location of each key, such as `experiments.toml:12:8`. Manifests omit it.
     #[serde(skip)]
-    places: BTreeMap<String, String>,
+    pub(super) places: BTreeMap<String, String>,
     /// Whether `{env:NAME}` has a value. Only the user's own configuration file may read the environment.
     #[serde(skip)]
-    reads_environment: bool,
+    pub(super) reads_environment: bool,
     /// The configuration file from which a recipe takes its masked values. Manifests omit it.
     #[serde(skip)]
     pub(super) values_from: Option<Box<Path>>,
@@ -170,11 +170,6 @@ impl SystemSettings {
         for place in self.places.values_mut() {
             *place = format!("{}:{place}", path.display());
         }
-    }
-
-    /// Records the `line:column` of each key.
-    pub(super) fn set_places(&mut self, places: BTreeMap<String, String>) {
-        self.places = places;
     }
 
     /// The source location of a key, such as `experiments.toml:12:8`, or `None` if the key was omitted.
@@ -268,10 +263,6 @@ impl SystemSettings {
             return Err(VariableError::NotAllowed(name.to_owned()));
         }
         env::var(name).map_err(|_| VariableError::NotSet(name.to_owned()))
-    }
-
-    pub(super) fn allow_environment(&mut self) {
-        self.reads_environment = true;
     }
 
     /// The values that must not be saved or printed: those that [`Self::masked`] replaces, those from the environment, and

@@ -105,7 +105,7 @@ impl fmt::Display for UnsupportedSetting {
 
 /// The systems available to a file's experiments: its tables and the built-in kinds.
 pub(super) struct SystemTables<'k> {
-    kinds: &'k dyn SystemKinds,
+    pub(super) kinds: &'k dyn SystemKinds,
     pub(super) tables: BTreeMap<SystemName, SystemConfig>,
     /// Names of invalid tables. Experiments that use them get no additional error.
     unusable: Vec<String>,
@@ -166,11 +166,6 @@ impl<'k> SystemTables<'k> {
         Some(SystemConfig { name: name.clone(), kind: name, settings })
     }
 
-    /// See [`SystemKinds::has_followers_by_quorum`].
-    pub(super) fn has_followers_by_quorum(&self, system: &SystemConfig) -> bool {
-        self.kinds.has_followers_by_quorum(system.kind.as_str())
-    }
-
     /// Runs [`SystemKinds::check`] on the experiment at `path`, and adds a source location to each problem.
     pub(super) fn check(
         &self,
@@ -212,7 +207,7 @@ fn read_system(
         table.finish(problems);
         settings
     })?;
-    settings.set_places(problems.places_below(&format!("system.{name}.")));
+    settings.places = problems.places_below(&format!("system.{name}."));
     Some(SystemConfig { name, kind, settings })
 }
 

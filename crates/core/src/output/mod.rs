@@ -20,6 +20,7 @@ use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
 pub use self::staged::StagedFile;
+pub use self::temporary::remove_stale_files;
 
 /// Linux's limit on the length of a chain of symbolic links.
 const MAX_LINKS: usize = 40;
@@ -85,16 +86,11 @@ pub fn write_all<'a>(files: impl IntoIterator<Item = (impl AsRef<Path>, &'a [u8]
             && let Ok(target) = target_of(path.as_ref())
             && folders.insert(folder_of(&target).to_owned())
         {
-            temporary::remove_stale(folder_of(&target));
+            remove_stale_files(folder_of(&target));
         }
         staged.push(StagedFile::new(path.as_ref(), content)?);
     }
     StagedFile::commit_all(staged)
-}
-
-/// Removes the temporary files that a killed labctl left in `folder`.
-pub fn remove_stale_files(folder: &Path) {
-    temporary::remove_stale(folder);
 }
 
 /// The absolute path of the file that a write to `path` replaces or creates.

@@ -22,7 +22,7 @@ fn create_locked(path: &Path, mode: u32) -> io::Result<File> {
         return Err(ErrorKind::AlreadyExists.into());
     }
     let file = File::options().write(true).create_new(true).mode(mode).open(path)?;
-    // On a file system without locks, `remove_stale` removes nothing.
+    // On a file system without locks, `remove_stale_files` removes nothing.
     let _ = file.lock();
     // Another labctl may have removed the file before it was locked.
     if file.metadata()?.nlink() == 0 { Err(ErrorKind::AlreadyExists.into()) } else { Ok(file) }
@@ -36,8 +36,8 @@ fn is_temporary(path: &Path) -> bool {
         && !random.chars().all(|c| c.is_ascii_lowercase())
 }
 
-/// Errors are ignored, because a stale file does no harm.
-pub(super) fn remove_stale(folder: &Path) {
+/// Removes the temporary files that a killed labctl left in `folder`. Errors are ignored, because a stale file does no harm.
+pub fn remove_stale_files(folder: &Path) {
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();
         if is_temporary(&path)

@@ -58,7 +58,7 @@ impl Config {
         let mut config = Self::from_bytes(read_bytes(path)?, path, kinds)?;
         let measured = config.experiments.values_mut().map(|experiment| &mut experiment.system);
         for system in config.systems.values_mut().chain(measured) {
-            system.settings.allow_environment();
+            system.settings.reads_environment = true;
             // Without the file, a recipe still works if variables supply its credentials.
             if let Some(file) = system.settings.values_from.clone().filter(|file| file.exists())
                 && let Some(own) = Self::from_bytes(read_bytes(&file)?, &file, kinds)?.systems.get(&system.name)
@@ -269,7 +269,7 @@ fn read_experiment(
     };
     let system = systems.choose(fields, problems);
     let mut default = Experiment { system: system.clone().unwrap_or_default(), ..Experiment::default() };
-    if systems.has_followers_by_quorum(&default.system) && !fields.has("followers") {
+    if systems.kinds.has_followers_by_quorum(default.system.kind.as_str()) && !fields.has("followers") {
         default = default.with_followers_by_quorum(fields.peek(&["quorums"]));
         fields.size.followers = default.followers;
     } else {

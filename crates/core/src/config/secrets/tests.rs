@@ -201,7 +201,7 @@ fn settings_cannot_read_the_environment_by_default() {
     let mut settings = SystemSettings::of(&json!({ "environment": { "A": "{env:PATH}" } }));
     assert_eq!(settings.resolved(), Err(VariableError::NotAllowed("PATH".to_owned())));
     assert!(settings.secrets().is_empty());
-    settings.allow_environment();
+    settings.reads_environment = true;
     let resolved: Value = settings.resolved().unwrap().parse().unwrap();
     assert_eq!(resolved["environment"]["A"], std::env::var("PATH").unwrap());
 }
