@@ -3,7 +3,7 @@
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -36,16 +36,7 @@ pub(super) fn invalid(path: &Path, line: u64, message: &str) -> DataError {
 fn open(path: &Path) -> Result<File, DataError> {
     let io = DataError::io(path, "read");
     let mut file = File::open(path).map_err(|source| match source.kind() {
-        io::ErrorKind::NotFound => {
-            if let Some(nested) = nested(path) {
-                let what = format!(
-                    "missing; the file is one level too deep, in {}: move that folder up one level",
-                    nested.display()
-                );
-                return DataError::Missing { path: path.to_owned(), what };
-            }
-            DataError::Missing { path: path.to_owned(), what: DataError::MISSING_FROM_RUN.to_owned() }
-        }
+        io::ErrorKind::NotFound => DataError::Missing { path: path.to_owned(), what: why_missing(path) },
         _ => io(source),
     })?;
     let mut beginning = Vec::new();
@@ -54,11 +45,18 @@ fn open(path: &Path) -> Result<File, DataError> {
     refuse_pointer(&beginning).map_or(Ok(file), |refusal| Err(invalid(path, 1, refusal)))
 }
 
-/// Returns the nested directory, such as `W1/W1`, if the file was unpacked one level too deep.
-fn nested(path: &Path) -> Option<PathBuf> {
-    let folder = path.parent()?;
-    let nested = folder.join(folder.file_name()?);
-    nested.join(path.file_name()?).exists().then_some(nested)
+/// Explains a missing file. It may have been unpacked one level too deep, into a directory such as `W1/W1`.
+fn why_missing(path: &Path) -> String {
+    let folder = path.parent().unwrap_or(path);
+    if let (Some(run), Some(name)) = (folder.file_name(), path.file_name())
+        && folder.join(run).join(name).exists()
+    {
+        return format!(
+            "missing; the file is one level too deep, in {}: move that folder up one level",
+            folder.join(run).display()
+        );
+    }
+    DataError::MISSING_FROM_RUN.to_owned()
 }
 
 pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, DataError> {

@@ -132,11 +132,6 @@ fn resolve(run: &Path, relative: &str) -> Option<PathBuf> {
     Some(path)
 }
 
-/// The absolute distance of a timestamp from the start of the run.
-fn from_start(moment: Option<Micros>) -> Option<TimeSpan> {
-    moment.map(Micros::abs)
-}
-
 /// Returns an error message if any time exceeds [`TIME_LIMIT`].
 fn check_times(times: impl IntoIterator<Item = TimeSpan>) -> Option<String> {
     let is_out_of_range = times.into_iter().any(|time| time > TIME_LIMIT);
@@ -172,24 +167,21 @@ fn read_writes(path: &Path, manifest: &Manifest) -> Result<Vec<WriteRow>, DataEr
 
 /// Reads the leader's and the followers' traces. A system without tracing has neither file.
 fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Packed<ReplicationRow>, Packed<ArrivalRow>), DataError> {
-    let paths = ["replication.csv", "arrivals.csv"].map(|name| folder.join(name));
+    let [replication, arrivals] = ["replication.csv", "arrivals.csv"].map(|name| folder.join(name));
     if manifest.capabilities().trace {
-        let [replication, arrivals] = paths;
         let (replication, arrivals) =
             at_once(|| read_replication(&replication, manifest), || read_arrivals(&arrivals, manifest));
         return Ok((replication?, arrivals?));
     }
-    match paths.iter().find(|path| path.exists()) {
-        None => Ok(Default::default()),
-        Some(path) => {
-            let message = format!(
-                "unexpected trace: according to manifest.json, the system `{}` keeps no trace; remove this file if \
-                 it belongs to another run",
-                manifest.system_name()
-            );
-            Err(invalid(path, 1, &message))
-        }
-    }
+    let Some(path) = [replication, arrivals].into_iter().find(|path| path.exists()) else {
+        return Ok(Default::default());
+    };
+    let message = format!(
+        "unexpected trace: according to manifest.json, the system `{}` keeps no trace; remove this file if it belongs \
+         to another run",
+        manifest.system_name()
+    );
+    Err(invalid(&path, 1, &message))
 }
 
 fn read_replication(path: &Path, manifest: &Manifest) -> Result<Packed<ReplicationRow>, DataError> {
@@ -201,7 +193,7 @@ fn read_replication(path: &Path, manifest: &Manifest) -> Result<Packed<Replicati
             return Some(format!("version {} to {} appears twice", row.version, row.follower));
         }
         let delays = [Some(row.delay_us), row.ack_delay_us];
-        let times = delays.into_iter().chain([row.sent_us, row.acked_us].map(from_start)).flatten();
+        let times = delays.into_iter().chain([row.sent_us, row.acked_us].map(|time| time.map(Micros::abs))).flatten();
         check_follower(row.follower, manifest).or_else(|| check_times(times))
     })
 }
@@ -284,7 +276,7 @@ fn read_failover(folder: &Path, manifest: &Manifest) -> Result<Option<FailoverRe
     let nodes = failover.survivors.iter().map(|row| row.node).chain(failover.chosen);
     let times = [Some(failover.died_us), failover.promoted_us, failover.first_ack_us];
     let problem = nodes.filter_map(|node| check_follower(node, manifest)).next();
-    match problem.or_else(|| check_times(times.into_iter().filter_map(from_start))) {
+    match problem.or_else(|| check_times(times.into_iter().flatten().map(Micros::abs))) {
         Some(message) => Err(invalid(&path, 1, &message)),
         None => Ok(Some(failover)),
     }
