@@ -63,13 +63,8 @@ impl OrderedDirection {
         departure_us
     }
 
-    /// Clears the queue, so that later messages do not wait for earlier ones.
-    pub fn reset(&mut self) {
-        self.last_departure_us = None;
-    }
-
     /// Returns the delay of the slot that contains `at_us`.
-    fn draw_us(&mut self, at_us: i64) -> i64 {
+    pub(crate) fn draw_us(&mut self, at_us: i64) -> i64 {
         let slot = at_us.div_euclid(self.coherence_us).max(0).unsigned_abs();
         if let Some((_, delay_us)) = self.current.filter(|(current, _)| *current == slot) {
             return delay_us;
@@ -153,15 +148,14 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_message_blocks_later_messages_until_reset() {
+    fn a_slow_message_blocks_later_messages() {
         let two_delays = || direction("mixture(1*constant(10),1*constant(500))", 100);
         let (drawn, mut direction) = (draws(two_delays(), 40), two_delays());
         let late = (0..39).find(|slot| drawn[*slot] == 500_000 && drawn[slot + 1] == 10_000).unwrap();
         let entry_us = i64::try_from(late).unwrap() * 100_000;
         assert_eq!(direction.pass(entry_us), entry_us + 500_000);
         assert_eq!(direction.pass(entry_us + 100_000), entry_us + 500_000);
-        direction.reset();
-        assert_eq!(direction.pass(entry_us + 100_000), entry_us + 110_000);
+        assert_eq!(direction.draw_us(entry_us + 100_000), 10_000);
     }
 
     #[test]

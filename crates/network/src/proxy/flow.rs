@@ -171,13 +171,9 @@ impl Flow {
     fn push(&mut self, message: Message, state: &LinkState) {
         let now_us = self.clock.now_us();
         let added_us = if self.carries_writes { state.added_us() } else { 0 };
-        let drawn_us = self.delay.as_mut().map_or(0, |delay| {
-            let at_us = state.since_epoch_us(now_us);
-            // Only the slot's delay is needed here. The queue enforces ordering, including for the delay added by
-            // `slow`.
-            delay.reset();
-            (delay.pass(at_us) - at_us).unsigned_abs()
-        });
+        // Only the slot's delay is needed here. The queue enforces ordering, including for the delay added by `slow`.
+        let drawn_us =
+            self.delay.as_mut().map_or(0, |delay| delay.draw_us(state.since_epoch_us(now_us)).unsigned_abs());
         self.queue.push(message, now_us + drawn_us + added_us);
     }
 }

@@ -97,8 +97,7 @@ fn deliver(script: &Script, config: &ProxyConfig, from: Side, end_us: u64) -> Re
         let mut arrival_us = || {
             let drawn_us = delay.as_mut().map_or(0, |delay| {
                 let entry_us = epoch_us.map_or(-1, |epoch_us| at_us.cast_signed() - epoch_us);
-                delay.reset();
-                (delay.pass(entry_us) - entry_us).cast_unsigned()
+                delay.draw_us(entry_us).cast_unsigned()
             });
             let due_us = at_us + drawn_us + if carries_writes { added_us } else { 0 };
             previous_us = open_from(script, carries_writes, due_us.max(previous_us));
@@ -315,10 +314,7 @@ fn connections_share_delays_without_blocking_each_other() {
             (dialer, target)
         };
         let mut delay = config.directions(5)[0].take().unwrap();
-        let mut slot_delay_us = |slot: i64| {
-            delay.reset();
-            delay.pass(slot * 1_000) - slot * 1_000
-        };
+        let mut slot_delay_us = |slot: i64| delay.draw_us(slot * 1_000);
         let slow = (0..).find(|slot| slot_delay_us(*slot) > slot_delay_us(*slot + 1) + 1_500).unwrap();
         let ((mut blocked, mut blocked_out), (mut other, mut other_out)) = (open(), open());
         clock.sleep(Duration::from_millis(slow.unsigned_abs())).await;
