@@ -20,8 +20,6 @@ pub struct Timeline {
 #[derive(Debug, Clone)]
 pub struct Bar {
     pub label: String,
-    /// The start and end times in words.
-    pub period: String,
     /// The horizontal extent, within 0 to 1.
     pub span: (f64, f64),
     pub kind: Kind,
@@ -39,7 +37,6 @@ impl Timeline {
             let ranks = events(step).map(|event| order.partition_point(|other| *other < event));
             bars.push(Bar {
                 label: format!("{number}. session {}: {}", name(&step.operation.session), step.action()),
-                period: step.period(example.time_unit),
                 span: ranks.map(|rank| rank as f64 / (order.len() - 1) as f64).into(),
                 kind: step.operation.op,
                 is_violation: number == example.violating_operation,

@@ -7,7 +7,6 @@ use super::definition::{
 use super::rules::Rules;
 
 pub(super) const CASSANDRA: StoreModel = StoreModel {
-    words: "the level of W + 1 replicas",
     remark: "a write waits for any W + 1 replicas, and the coordinator is assumed to be one of them",
     successor: "any other node can coordinate the next write",
     tested: true,

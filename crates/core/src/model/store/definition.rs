@@ -10,8 +10,6 @@ pub struct StoreModel {
     /// The value of `--store`.
     pub name: &'static str,
     pub title: &'static str,
-    /// W in the store's own notation.
-    pub words: &'static str,
     /// A clause that explains what a write waits for.
     pub remark: &'static str,
     /// A clause that explains how a failed leader is replaced.
@@ -61,7 +59,6 @@ impl StoreModel {
         Self {
             name,
             title,
-            words: "",
             remark: "",
             successor: "",
             rules,

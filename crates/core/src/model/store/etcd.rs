@@ -5,7 +5,6 @@ use super::definition::{Instructions, SettingRequest, StoreModel};
 use super::rules::Rules;
 
 pub(super) const ETCD: StoreModel = StoreModel {
-    words: "a majority of 2 W + 1 members",
     remark: "a write always waits for a majority, so the number of members determines W",
     successor: "a majority elects a new leader, which has every committed write",
     supports: |quorum, followers| quorum == Rules::majority_quorum(followers),

@@ -7,7 +7,6 @@ use super::definition::{
 use super::rules::Rules;
 
 pub(super) const KAFKA: StoreModel = StoreModel {
-    words: "min.insync.replicas = W + 1",
     remark: "a write waits for every in-sync replica, so the slowest one determines the latency at any W",
     successor: "the controller chooses an in-sync replica or, since Kafka 4, an eligible leader replica. Both have every \
                 acknowledged write, but the last known leader, which is the last resort, may not",

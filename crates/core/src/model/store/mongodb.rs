@@ -5,7 +5,6 @@ use super::definition::{Instructions, SettingRequest, StoreModel};
 use super::rules::Rules;
 
 pub(super) const MONGODB: StoreModel = StoreModel {
-    words: "w: W + 1",
     remark: "`w` counts the primary as well as the secondaries",
     successor: "a majority elects the new primary, and writes that had not reached a majority may be rolled back",
     tested: true,

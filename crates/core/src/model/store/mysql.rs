@@ -5,7 +5,6 @@ use super::definition::{Instructions, SettingRequest, StoreModel};
 use super::rules::Rules;
 
 pub(super) const MYSQL: StoreModel = StoreModel {
-    words: "rpl_semi_sync_source_wait_for_replica_count = W",
     remark: "a commit waits until W replicas have written it to their relay logs",
     successor: "let every replica apply its relay log, then promote the one whose `gtid_executed` contains all the others",
     selects_followers: true,

@@ -7,7 +7,6 @@ use super::definition::{Instructions, SettingRequest, StoreModel};
 use super::rules::Rules;
 
 pub(super) const POSTGRES: StoreModel = StoreModel {
-    words: "ANY W (...)",
     remark: "a commit waits until W of the named standbys have flushed it to disk",
     // After a restart, the receive position falls back to the start of the WAL segment.
     successor: "promote the standby with the highest `greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())`, \

@@ -8,7 +8,6 @@ use super::rules::Rules;
 use crate::collections::CollectBTree as _;
 
 pub(super) const REDIS: StoreModel = StoreModel {
-    words: "WAIT W",
     remark: "`WAIT` returns when W replicas have the write in memory, or when it times out",
     successor: "Sentinel promotes by `replica-priority`, and prefers the most up-to-date replica only if priorities are equal",
     best_effort: true,

@@ -40,7 +40,7 @@ fn every_setting_can_be_prepared_verified_and_undone() {
     for store in STORES {
         let Instructions { prepare, apply, verify, undo, .. } = store.instructions(&request).unwrap();
         assert!([prepare, apply, verify, undo].iter().all(|steps| !steps.is_empty()), "{}", store.name);
-        assert!(![store.words, store.remark, store.successor].contains(&""), "{}", store.name);
+        assert!(![store.remark, store.successor].contains(&""), "{}", store.name);
     }
 }
 
