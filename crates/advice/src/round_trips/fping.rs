@@ -223,7 +223,7 @@ impl Targets {
                 for summary in summaries {
                     let counts = (u64::from(summary.received), u64::from(summary.lost()));
                     let host = summary.extremes.map(|extremes| MeasuredHost::with_extremes(&name, counts, extremes));
-                    hosts.add(host.unwrap_or_else(|| MeasuredHost::with_each(&name, Vec::new(), counts.1)), line)?;
+                    hosts.add(host.unwrap_or_else(|| MeasuredHost::with_lost(&name, counts.1)), line)?;
                 }
                 doubt_loss(&mut hosts, &name, line)?;
                 continue;

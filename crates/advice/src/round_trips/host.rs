@@ -9,28 +9,21 @@ pub(super) const ONLY_EXTREMES: &str =
     "for some hosts, only the minimum and maximum are known; the average does not determine the median";
 
 /// The round trips to one host.
-#[derive(Debug, Clone, PartialEq)]
-pub struct MeasuredHost {
+#[derive(Debug, Default)]
+pub(crate) struct MeasuredHost {
     /// The name in the file. In a table of regions it has the form `from -> to`.
-    pub name: String,
+    pub(crate) name: String,
     /// The number of probes that received a response.
-    pub answered: u64,
+    pub(crate) answered: u64,
     /// The number of probes that failed or timed out.
-    pub lost: u64,
+    pub(crate) lost: u64,
     /// Whether the file reports the number of probes. If not, `answered` is 1.
-    pub has_counts: bool,
-    pub times: RoundTimes,
+    pub(crate) has_counts: bool,
+    /// Ascending pairs of a fraction of the successful probes and the time in milliseconds within which they returned.
+    /// `None` unless the file has a summary instead of individual round trips.
+    pub(crate) quantiles: Option<Vec<(f64, f64)>>,
     /// Whether the times include the follower's disk flush.
-    pub has_disk: bool,
-}
-
-/// The round-trip times of the successful probes, in milliseconds.
-#[derive(Debug, Clone, PartialEq)]
-pub enum RoundTimes {
-    /// One time per probe, in the order of the file.
-    Each(Vec<f64>),
-    /// Ascending pairs of a fraction of the probes and the time within which they returned.
-    Quantiles(Vec<(f64, f64)>),
+    pub(crate) has_disk: bool,
 }
 
 /// Why a file cannot be read. It is displayed after the file name and a colon.
@@ -72,17 +65,15 @@ pub(super) fn whole(count: f64) -> u64 {
 }
 
 impl MeasuredHost {
-    /// A host with individual round trips.
-    pub(super) fn with_each(name: &str, times: Vec<f64>, lost: u64) -> Self {
-        let (name, answered) = (name.to_owned(), times.len() as u64);
-        Self { name, answered, lost, has_counts: true, times: RoundTimes::Each(times), has_disk: false }
+    /// A host that has responded to none of its probes.
+    pub(super) fn with_lost(name: &str, lost: u64) -> Self {
+        Self { name: name.to_owned(), lost, has_counts: true, ..Self::default() }
     }
 
     /// A host with quantiles but no probe count.
     pub(super) fn with_quantiles(name: &str, mut quantiles: Vec<(f64, f64)>) -> Self {
         quantiles.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let (name, times) = (name.to_owned(), RoundTimes::Quantiles(quantiles));
-        Self { name, answered: 1, lost: 0, has_counts: false, times, has_disk: false }
+        Self { name: name.to_owned(), answered: 1, quantiles: Some(quantiles), ..Self::default() }
     }
 
     /// A host with only a minimum and a maximum.
@@ -93,11 +84,10 @@ impl MeasuredHost {
 
     /// Merges another measurement of the same host. Returns `None` for summaries that cannot be combined.
     pub(super) fn join(&mut self, other: Self) -> Option<()> {
-        match (&mut self.times, other.times) {
-            (RoundTimes::Each(known), RoundTimes::Each(more)) => known.extend(more),
-            (RoundTimes::Quantiles(_), RoundTimes::Each(more)) if more.is_empty() => {}
-            (RoundTimes::Each(known), more) if known.is_empty() => self.times = more,
-            (RoundTimes::Quantiles(known), RoundTimes::Quantiles(more)) => {
+        match (&mut self.quantiles, other.quantiles) {
+            (_, None) => {}
+            (None, more) if self.answered == 0 => self.quantiles = more,
+            (Some(known), Some(more)) => {
                 let [(0.0, min), (1.0, max)] = known.as_mut_slice() else { return None };
                 let [(0.0, other_min), (1.0, other_max)] = more.as_slice() else { return None };
                 *min = min.min(*other_min);

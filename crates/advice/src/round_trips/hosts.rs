@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use labctl_core::config::saved_text::is_invisible;
 use labctl_core::input::{excerpt, without_passwords};
 
-use super::host::{MeasuredHost, RoundTimes, RoundTripsProblem, plausible, refuse};
+use super::host::{MeasuredHost, RoundTripsProblem, plausible, refuse};
 use super::rounds::{RawProbe, Rounds, assign_rounds};
 use crate::gap::Gap;
 use crate::replica::Probe;
@@ -28,7 +28,7 @@ pub struct Reading {
 }
 
 /// A host's measurements and what the file reveals about its identity.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Host {
     pub(crate) measured: MeasuredHost,
     pub(crate) probes: Vec<Probe>,
@@ -51,19 +51,7 @@ pub(crate) struct Host {
 
 impl Host {
     pub(super) fn new(name: &str) -> Self {
-        let measured = MeasuredHost::with_each(name, Vec::new(), 0);
-        Self {
-            measured,
-            probes: Vec::new(),
-            address: None,
-            standby_name: None,
-            is_standby: false,
-            may_be_subscriber: false,
-            has_own_run: false,
-            gap: None,
-            doubtful: 0,
-            error: None,
-        }
+        Self { measured: MeasuredHost::with_lost(name, 0), ..Self::default() }
     }
 
     /// Records a gap, unless the host already has one that leaves more open.
@@ -129,7 +117,7 @@ impl MeasuredHosts {
 
     /// Adds a summary of a host's probes.
     pub(super) fn add(&mut self, summary: MeasuredHost, line: usize) -> Result<(), RoundTripsProblem> {
-        if let RoundTimes::Quantiles(quantiles) = &summary.times {
+        if let Some(quantiles) = &summary.quantiles {
             quantiles.iter().try_for_each(|(_, ms)| plausible(*ms, line).map(drop))?;
             if !quantiles.is_sorted_by_key(|(_, ms)| ms) || quantiles.iter().any(|(p, _)| !(0.0..=1.0).contains(p)) {
                 return refuse(
@@ -153,14 +141,11 @@ impl MeasuredHosts {
     ) -> Result<(), RoundTripsProblem> {
         let index = self.index(name, line)?;
         let host = &mut self.hosts[index].measured;
-        match (&mut host.times, probe.ms) {
+        match probe.ms {
             _ if probe.is_repeat => {}
-            (_, None) => host.lost += 1,
-            (RoundTimes::Each(times), Some(ms)) => {
-                times.push(ms);
-                host.answered += 1;
-            }
-            (RoundTimes::Quantiles(_), Some(_)) => return Err(measured_twice(name, line)),
+            None => host.lost += 1,
+            Some(_) if host.quantiles.is_some() => return Err(measured_twice(name, line)),
+            Some(_) => host.answered += 1,
         }
         self.probes.push(RawProbe { host: index, tag, probe });
         Ok(())

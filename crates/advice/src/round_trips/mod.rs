@@ -28,8 +28,8 @@ use labctl_core::config::saved_text::refuse_pointer;
 use labctl_core::input::{MIB, NotText, decode, decode_lossy, with_line_feeds};
 
 pub(crate) use self::cloudping::region_round_trips;
+pub use self::host::RoundTripsProblem;
 use self::host::refuse;
-pub use self::host::{MeasuredHost, RoundTimes, RoundTripsProblem};
 pub use self::hosts::Reading;
 pub(crate) use self::hosts::{Host, canonical};
 use self::hosts::{MAX_SAMPLES, too_many};

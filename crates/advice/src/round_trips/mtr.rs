@@ -94,7 +94,7 @@ impl Hop {
         let lost = whole(f64::from(self.sent) * share).min(sent);
         let answered = sent - lost;
         if answered == 0 {
-            return hosts.add(MeasuredHost::with_each(target, Vec::new(), lost), line);
+            return hosts.add(MeasuredHost::with_lost(target, lost), line);
         }
         // `mtr -b` prints both the name and the address.
         if !self.host.split([' ', '(', ')']).any(|name| is_same_name(name, target)) {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTimes, RoundTripsProblem, plausible, refuse};
+use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTripsProblem, plausible, refuse};
 use super::hosts::{MAX_RECORDS, MeasuredHosts, Reading, check_size, too_many};
 use super::ping_line::{PingLine, classify};
 use super::text::{numbered, stem};
@@ -56,8 +56,6 @@ struct Run {
     is_windows: bool,
     /// The round trips by sequence number.
     replies: BTreeMap<u64, f64>,
-    /// The same round trips in order of arrival.
-    arrivals: Vec<f64>,
     first: Option<u64>,
     last: u64,
     /// Windows prints no sequence numbers. Each line without a time is a lost probe, up to the blank line before the
@@ -179,7 +177,6 @@ impl Run {
             return is_marked;
         }
         self.replies.insert(sequence, ms);
-        self.arrivals.push(ms);
         self.is_over = false;
         true
     }
@@ -269,11 +266,6 @@ impl Run {
         }
         for (sequence, probe) in probes {
             hosts.add_probe(name, probe, Some(sequence), self.line)?;
-        }
-        // Rounds need the probes in the order sent, but `RoundTimes::Each` lists them in the order of the file.
-        if let RoundTimes::Each(times) = &mut hosts.host(name, self.line)?.measured.times {
-            times.truncate(times.len() - self.arrivals.len());
-            times.extend(&self.arrivals);
         }
         Ok(())
     }

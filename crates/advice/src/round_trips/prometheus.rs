@@ -336,7 +336,7 @@ impl Histogram {
             _ => return Err(problem("has no bucket with le=\"+Inf\"; save all of its buckets")),
         };
         if total == 0.0 {
-            return Ok(MeasuredHost::with_each(&self.host, Vec::new(), self.lost()));
+            return Ok(MeasuredHost::with_lost(&self.host, self.lost()));
         }
         let mut before = 0.0;
         for (bound, series) in &self.buckets {

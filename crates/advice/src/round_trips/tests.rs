@@ -2,7 +2,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use super::{Reading, RoundTimes, read};
+use super::{Host, Reading, read};
 
 pub(crate) fn sample(file: &str) -> Vec<u8> {
     fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus/round_trips").join(file)).unwrap()
@@ -11,12 +11,14 @@ pub(crate) fn sample(file: &str) -> Vec<u8> {
 /// Formats one line per host: the counts of successful and lost probes, then each time or quantile.
 fn describe(found: &Reading) -> String {
     let mut text = found.form.to_owned();
-    for host in found.hosts.iter().map(|host| &host.measured) {
+    for Host { measured: host, probes, .. } in &found.hosts {
         let counts = if host.has_counts { format!("{}/{}", host.answered, host.lost) } else { "?".to_owned() };
         let disk = if host.has_disk { " with disk" } else { "" };
-        let times = match &host.times {
-            RoundTimes::Each(times) => times.iter().map(f64::to_string).collect::<Vec<_>>(),
-            RoundTimes::Quantiles(times) => times.iter().map(|(share, ms)| format!("{share}:{ms}")).collect(),
+        let times = match &host.quantiles {
+            None => Vec::from_iter(
+                probes.iter().filter(|probe| !probe.is_repeat).filter_map(|probe| Some(probe.ms?.to_string())),
+            ),
+            Some(times) => times.iter().map(|(share, ms)| format!("{share}:{ms}")).collect(),
         };
         write!(text, "\n{} {counts}{disk} {}", host.name, times.join(" ")).unwrap();
     }
@@ -29,7 +31,7 @@ fn read_text(text: &str) -> String {
 
 /// The sample files and their expected contents.
 pub(crate) const SAMPLES: [(&str, &str); 24] = [
-    ("ping-linux", "ping\ndb2 5/1 1.84 0.917 12.3 214 1.79\ndb3 2/2 8.1 8.02"),
+    ("ping-linux", "ping\ndb2 5/1 1.84 0.917 214 12.3 1.79\ndb3 2/2 8.1 8.02"),
     (
         "ping-linux-languages",
         "ping\ndb2 2/1 1.84 1.79\ndb3 2/0 8.1 120\ndb4 2/0 31.2 30.9\ndb5 1/1 44.1\n\

@@ -10,7 +10,7 @@ use crate::gap::Scope;
 use crate::question::{AdviceError, Question};
 use crate::remedy::Remedy;
 use crate::replica::{Delay, Replica, Summary};
-use crate::round_trips::{self, Host, MAX_FILE_BYTES, RoundTimes};
+use crate::round_trips::{self, Host, MAX_FILE_BYTES};
 
 /// Separates the two regions in the host names of a cloudping table.
 const ARROW: &str = " -> ";
@@ -91,15 +91,13 @@ fn replica(
     Host { measured, probes, standby_name, is_standby, has_own_run, gap, doubtful, .. }: Host,
 ) -> Result<Replica, AdviceError> {
     let sent = measured.answered.saturating_add(measured.lost);
-    let delay = match measured.times {
-        RoundTimes::Quantiles(quantiles) => {
+    let delay = match measured.quantiles {
+        Some(quantiles) => {
             let samples = if measured.has_counts { Some(sent) } else { None };
             Delay::Summary(Summary { quantiles, samples, lost: measured.lost, doubtful, floor_ms: None })
         }
-        RoundTimes::Each(_) if probes.iter().filter(|probe| !probe.is_repeat).count() as u64 == sent => {
-            Delay::Probes(probes)
-        }
-        RoundTimes::Each(_) => {
+        None if probes.iter().filter(|probe| !probe.is_repeat).count() as u64 == sent => Delay::Probes(probes),
+        None => {
             return Err(AdviceError(format!(
                 "{} has both individual probes and a separate summary; keep only one",
                 measured.name
