@@ -76,30 +76,24 @@ fn is_unresponsive(replica: &Replica) -> bool {
 /// Shares the preparation of the samples between all W.
 pub(crate) struct Evaluator<'a> {
     question: &'a Question,
-    all: Group<'a>,
-    without_nearest: Group<'a>,
+    all: Sampled<'a>,
+    without_nearest: Sampled<'a>,
     /// The followers that lost most of their probes.
     unresponsive: Vec<&'a Replica>,
 }
 
-struct Group<'a> {
-    replicas: Vec<&'a Replica>,
-    samples: Sampled<'a>,
-}
-
 impl<'a> Evaluator<'a> {
     pub(crate) fn new(question: &'a Question, voters: &[&'a Replica]) -> Self {
-        let group = |replicas: Vec<&'a Replica>| Group { samples: Sampled::new(&replicas), replicas };
         let unresponsive = voters.iter().copied().filter(|voter| is_unresponsive(voter)).collect();
         let mut others = voters.to_vec();
         if let Some(index) = nearest(voters) {
             others.remove(index);
         }
-        Self { question, all: group(voters.to_vec()), without_nearest: group(others), unresponsive }
+        Self { question, all: Sampled::new(voters), without_nearest: Sampled::new(&others), unresponsive }
     }
 
     pub(crate) fn has_rounds(&self) -> bool {
-        self.all.samples.has_rounds()
+        self.all.has_rounds()
     }
 
     pub(crate) fn row(&self, quorum: u32) -> QuorumRow {
@@ -206,7 +200,7 @@ impl<'a> Evaluator<'a> {
         (!reorders).then_some(if may_promote_other { u32::MAX } else { 1 })
     }
 
-    fn latency(&self, group: &Group<'_>, quorum: u32) -> WriteLatency {
+    fn latency(&self, group: &Sampled<'_>, quorum: u32) -> WriteLatency {
         let (store, available, total) = (self.question.store, group.replicas.len(), self.all.replicas.len());
         let awaited = if store.is_some_and(|store| store.waits_for_all) { available } else { quorum as usize };
         let round_trips = store.map_or(1, |store| store.max_round_trips);
@@ -214,7 +208,7 @@ impl<'a> Evaluator<'a> {
         match &self.question.basis {
             _ if quorum == 0 => WriteLatency::from_quantiles(|_| Estimate::exact(0.0)),
             _ if quorum as usize > available => WriteLatency::from_quantiles(|_| Estimate::exact(f64::INFINITY)),
-            Basis::RoundTrips => group.samples.latency(awaited, limits).with_round_trips(round_trips, limits),
+            Basis::RoundTrips => group.latency(awaited, limits).with_round_trips(round_trips, limits),
             Basis::Model(experiment) => {
                 predict(experiment, &group.replicas, awaited).with_round_trips(round_trips, limits)
             }

@@ -22,7 +22,7 @@ const CLEAR_LOSS_RATE: f64 = 0.02;
 
 /// The round trips to a set of followers.
 pub(crate) struct Sampled<'a> {
-    replicas: Vec<&'a Replica>,
+    pub(crate) replicas: Vec<&'a Replica>,
     /// Empty unless the probes are known to have been sent together.
     rounds: Rounds,
     /// `None` if every round is complete, because the rounds then contain all the evidence.
