@@ -148,13 +148,22 @@ impl Question {
         self.shortage().map_or(Ok(()), |reason| Err(AdviceError(format!("--survive: {reason}"))))
     }
 
+    /// The number of nodes that the `survive` limit allows to fail together.
+    pub fn failures(&self) -> u32 {
+        match self.limits.survive {
+            None => 0,
+            Some(Survive::Nodes(nodes)) => nodes,
+            Some(Survive::Zone) => {
+                1 + self.voters().iter().filter(|voter| voter.zone == self.leader_zone).count() as u32
+            }
+        }
+    }
+
     /// Why there are too few followers for the `survive` limit, if there are.
     pub fn shortage(&self) -> Option<String> {
+        self.limits.survive?;
         let voters = self.voters();
-        let failed = match self.limits.survive? {
-            Survive::Nodes(nodes) => u64::from(nodes),
-            Survive::Zone => 1 + voters.iter().filter(|voter| voter.zone == self.leader_zone).count() as u64,
-        };
+        let failed = u64::from(self.failures());
         let followers = voters.len() as u64;
         let (failure, place) = match voters.len() < self.replicas.len() {
             true => ("the leader's zone".to_owned(), " in other zones"),

@@ -1,7 +1,7 @@
 //! Checks whether the cluster's current replication setting meets the user's limits.
 
 use labctl_advice::{Question, QuorumRow, Replica, WriteLatency, evaluate};
-use labctl_core::config::{Expect, Survive};
+use labctl_core::config::Expect;
 use labctl_metrics::{LimitKind, LimitVerdict, decisive};
 use labctl_text::listed;
 
@@ -202,15 +202,4 @@ pub(crate) fn working_replicas<'a>(question: &'a Question, labels: &[String]) ->
 fn with_next_in_line(question: &Question, candidates: &[&Replica], quorum: u32) -> Option<WriteLatency> {
     let replicas = without_nearest(question, candidates.get(..=quorum as usize)?, quorum as usize);
     Some(evaluate(question, &replicas, quorum).latency)
-}
-
-/// The number of nodes that the `survive` limit allows to fail together.
-pub(crate) fn failures(question: &Question) -> u32 {
-    match question.limits.survive {
-        None => 0,
-        Some(Survive::Nodes(nodes)) => nodes,
-        Some(Survive::Zone) => {
-            1 + question.voters().iter().filter(|voter| voter.zone == question.leader_zone).count() as u32
-        }
-    }
 }

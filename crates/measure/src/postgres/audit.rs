@@ -10,7 +10,7 @@ use super::manager::{Manager, Provider};
 use super::names::WILDCARD;
 use super::patroni;
 use super::policy::policy;
-use crate::current::{Audit, failures, working_replicas};
+use crate::current::{Audit, working_replicas};
 use crate::fallback::Fallback;
 use crate::measurement::{ACK_TIMEOUT, Measurement};
 
@@ -156,7 +156,7 @@ impl Scope {
 
     pub(super) fn check(&self, measurement: &Measurement, question: &Question) -> Audit {
         let settings = &self.description.settings;
-        let must_survive = failures(question) > 0;
+        let must_survive = question.failures() > 0;
         let mut audit = Audit { policy: policy(&self.description), ..Audit::default() };
         audit.policy.warnings.splice(..0, describe_unlogged(&self.description.unlogged));
         let prompt = self.description.senders.iter().filter(|sender| {

@@ -11,7 +11,7 @@ use super::names::{WILDCARD, any_of};
 use super::policy::untimed_replay;
 use super::{patroni, steps};
 use crate::advisor::{Advisor, Plan};
-use crate::current::{Audit, Current, failures, working_replicas};
+use crate::current::{Audit, Current, working_replicas};
 use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
@@ -55,7 +55,7 @@ impl Advisor for Scope {
 fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
     let before = &scope.description;
     let mut base = before.clone();
-    if failures(question) > 0 {
+    if question.failures() > 0 {
         make_commits_synchronous(&mut base.settings);
     }
     for after in candidates(scope, base, measurement, question) {
@@ -77,7 +77,7 @@ fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &
         instructions
             .conditions
             .extend(audit.policy.unmeasured.map(|reason| format!("Real writes can be slower: {reason}.")));
-        if failures(question) > 0 {
+        if question.failures() > 0 {
             let doubts = audit.doubts.iter().map(|doubt| format!("The result will still be inconclusive: {doubt}."));
             instructions.conditions.extend(doubts);
         }

@@ -8,12 +8,12 @@ use labctl_text::{count, listed};
 use super::description::Description;
 use crate::advisor::{Advisor, Plan, step};
 use crate::configuration::{Configuration, Store};
-use crate::current::{Audit, Current, failures};
+use crate::current::{Audit, Current};
 use crate::measurement::Measurement;
 
 /// The highest `min-replicas-to-write` that allows writes after the failures. `None` if writes may stop.
 fn allowed_minimum(question: &Question) -> Option<u32> {
-    let failed = failures(question);
+    let failed = question.failures();
     (failed > 0 && !question.limits.writes_may_pause).then(|| (question.replicas.len() as u32).saturating_sub(failed))
 }
 
@@ -43,7 +43,7 @@ impl Advisor for Description {
             let replicas = listed(self.unpromotable());
             audit.policy.warnings.push(format!("WAIT counts {replicas}, which cannot be promoted (nofailover)."));
         }
-        if failures(question) > 0 {
+        if question.failures() > 0 {
             audit.doubts.extend(self.client_caveat(measurement));
             self.check_restart(&mut audit);
             self.check_failover(question, &mut audit);
@@ -79,7 +79,7 @@ impl Advisor for Description {
         if plan.quorum < self.min_wait(question) {
             allow_failover(&mut plan.instructions, self.unpromotable());
         }
-        if failures(question) > 0 && self.append_only == Some(false) && !self.manual_restart {
+        if question.failures() > 0 && self.append_only == Some(false) && !self.manual_restart {
             enable_append_only(&mut plan.instructions);
         }
         match (self.min_replicas, allowed_minimum(question)) {
@@ -123,7 +123,7 @@ impl Description {
 
     /// The smallest `WAIT` after which a write must be on a replica that survives the failures and can be promoted.
     fn min_wait(&self, question: &Question) -> u32 {
-        let failed = failures(question);
+        let failed = question.failures();
         let mut surviving: Vec<&String> = self.unpromotable().iter().collect();
         if question.limits.survive == Some(Survive::Zone) {
             for replica in question.replicas.iter().filter(|replica| replica.zone == question.leader_zone) {
@@ -137,7 +137,7 @@ impl Description {
     /// preferred to clearing their flag, which is usually set for a reason.
     fn raise_wait(&self, question: &Question, advice: &Advice) -> Option<Advice> {
         let min_wait = self.min_wait(question);
-        if min_wait == failures(question) {
+        if min_wait == question.failures() {
             return None;
         }
         let mut stricter = question.clone();
@@ -207,7 +207,7 @@ impl Description {
         if shards > 1 {
             audit.assume("the other shards", "The other shards of this Redis Cluster. Measure each primary.");
         }
-        if shards <= failures(question).saturating_mul(2) && !question.limits.writes_may_pause {
+        if shards <= question.failures().saturating_mul(2) && !question.limits.writes_may_pause {
             audit.doubts.push(format!(
                 "with {}, the primaries that remain may be too few to elect a replica; add shards, or pass \
                  --writes-may-pause if you fail over in another way",

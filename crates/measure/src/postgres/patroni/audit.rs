@@ -6,7 +6,7 @@ use labctl_advice::{Question, Replica};
 use labctl_text::listed;
 
 use super::{Member, Mode, Patroni};
-use crate::current::{Audit, failures};
+use crate::current::Audit;
 use crate::fallback::Fallback;
 use crate::latency::sort_slowest_first;
 use crate::measurement::Measurement;
@@ -43,8 +43,8 @@ pub(in crate::postgres) fn check(
         });
         return;
     }
-    if failures(question) > 0 {
-        check_failover(patroni, description, failures(question), audit);
+    if question.failures() > 0 {
+        check_failover(patroni, description, question.failures(), audit);
     }
     if patroni.mode == Mode::Off {
         check_own_names(patroni, settings, question, audit);
@@ -111,7 +111,7 @@ impl Patroni {
     /// The fallback in a synchronous mode. Strict mode has one only if a member that Patroni may choose remains.
     pub(in crate::postgres) fn fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
         let choices = self.choices(measurement, question, question.voters());
-        if self.is_strict && choices.len() as u32 <= failures(question).max(1) {
+        if self.is_strict && choices.len() as u32 <= question.failures().max(1) {
             return Fallback::None;
         }
         Fallback::LowersTo(self.is_strict.into())
@@ -174,8 +174,8 @@ fn check_failover(patroni: &Patroni, description: &Description, failed: u32, aud
 /// In strict mode, a new primary needs a standby. One that could not be promoted may be ahead, and must then be rewound.
 fn check_rewind(patroni: &Patroni, question: &Question, audit: &mut Audit) {
     let promotable = patroni.members.iter().filter(|member| patroni.may_promote(&member.name)).count() as u32;
-    let must_stay_writable = failures(question) > 0 && !question.limits.writes_may_pause;
-    if patroni.is_strict && !patroni.rewinds && must_stay_writable && promotable <= failures(question) {
+    let must_stay_writable = question.failures() > 0 && !question.limits.writes_may_pause;
+    if patroni.is_strict && !patroni.rewinds && must_stay_writable && promotable <= question.failures() {
         audit.doubts.push(
             "strict mode stops writes after a failover if the other standbys are ahead of the new primary and cannot \
              rewind; set postgresql.use_pg_rewind with patronictl edit-config, or pass --writes-may-pause"
@@ -188,7 +188,7 @@ fn check_rewind(patroni: &Patroni, question: &Question, audit: &mut Audit) {
 fn check_own_names(patroni: &Patroni, settings: &ServerSettings, question: &Question, audit: &mut Audit) {
     let list = settings.list();
     let has_spare = list.names.len() as u32 > list.quorum || list.names.iter().any(|name| name == WILDCARD);
-    if failures(question) > 0 && list.quorum > 0 && !has_spare && patroni.configured.contains_key(NAMES) {
+    if question.failures() > 0 && list.quorum > 0 && !has_spare && patroni.configured.contains_key(NAMES) {
         audit.faults.push("synchronous_mode is off, so a promoted standby would wait for itself".to_owned());
     }
     let is_patronis =
