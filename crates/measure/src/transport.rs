@@ -15,8 +15,17 @@ use crate::url::Url;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(crate) trait Duplex: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> Duplex for T {}
+/// A connection, whether encrypted or not.
+pub(crate) trait Duplex: AsyncRead + AsyncWrite + Unpin + Send {
+    /// The hash of the server's certificate, for SCRAM channel binding.
+    fn certificate_hash(&self) -> Option<Vec<u8>> {
+        None
+    }
+}
+
+impl Duplex for TcpStream {}
+
+impl Duplex for UnixStream {}
 
 pub(crate) type Stream = Box<dyn Duplex>;
 

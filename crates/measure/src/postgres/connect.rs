@@ -4,11 +4,8 @@
 
 use std::error::Error as _;
 use std::future::{Ready, ready};
-use std::io;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_postgres::Client;
 use tokio_postgres::config::{self, SslNegotiation};
 use tokio_postgres::error::SqlState;
@@ -38,26 +35,22 @@ pub(super) async fn log_in(settings: &Settings) -> Result<Client, Error> {
     result.map_err(|error| explain(settings, &error))
 }
 
-async fn open(settings: &Settings, wants_tls: bool) -> Result<Negotiated, Error> {
+/// Returns a stream that is ready for the startup message, whether encrypted or not.
+async fn open(settings: &Settings, wants_tls: bool) -> Result<Stream, Error> {
     let mut stream = settings.endpoint.connect().await?;
-    let Some(tls) = settings.tls.as_ref().filter(|_| wants_tls) else {
-        return Ok(Negotiated { stream, certificate_hash: None });
-    };
+    let Some(tls) = settings.tls.as_ref().filter(|_| wants_tls) else { return Ok(stream) };
     stream.write_all(&SSL_REQUEST).await.map_err(Error::disconnected)?;
-    let (stream, certificate_hash) = match stream.read_u8().await {
-        Ok(b'S') => tls.handshake(stream).await?,
-        Ok(b'N') if settings.mode < SslMode::Require => (stream, None),
-        Ok(b'N') => {
-            return Err(Error::invalid(
-                "sslmode requires TLS, but the server does not offer it; set ssl = on in postgresql.conf",
-            ));
-        }
-        _ => return Err(Error::Unavailable("the server did not respond like PostgreSQL; check the port".to_owned())),
-    };
-    Ok(Negotiated { stream, certificate_hash })
+    match stream.read_u8().await {
+        Ok(b'S') => tls.handshake(stream).await,
+        Ok(b'N') if settings.mode < SslMode::Require => Ok(stream),
+        Ok(b'N') => Err(Error::invalid(
+            "sslmode requires TLS, but the server does not offer it; set ssl = on in postgresql.conf",
+        )),
+        _ => Err(Error::Unavailable("the server did not respond like PostgreSQL; check the port".to_owned())),
+    }
 }
 
-async fn authenticate(settings: &Settings, stream: Negotiated) -> Result<Client, tokio_postgres::Error> {
+async fn authenticate(settings: &Settings, stream: Stream) -> Result<Client, tokio_postgres::Error> {
     let mut login = settings.login.clone();
     // With these values, tokio-postgres calls the connector without negotiating anything itself.
     login.ssl_mode(config::SslMode::Require).ssl_negotiation(SslNegotiation::Direct);
@@ -94,50 +87,20 @@ fn explain(settings: &Settings, error: &tokio_postgres::Error) -> Error {
     Error::Invalid(format!("cannot log in: {message}; {next_step}"))
 }
 
-/// A stream that is ready for the startup message, whether encrypted or not.
-struct Negotiated {
-    stream: Stream,
-    certificate_hash: Option<Vec<u8>>,
-}
-
 struct PassThrough;
 
-impl TlsConnect<Negotiated> for PassThrough {
-    type Stream = Negotiated;
+impl TlsConnect<Stream> for PassThrough {
+    type Stream = Stream;
     type Error = !;
-    type Future = Ready<Result<Negotiated, !>>;
+    type Future = Ready<Result<Stream, !>>;
 
-    fn connect(self, stream: Negotiated) -> Self::Future {
+    fn connect(self, stream: Stream) -> Self::Future {
         ready(Ok(stream))
     }
 }
 
-impl TlsStream for Negotiated {
+impl TlsStream for Stream {
     fn channel_binding(&self) -> ChannelBinding {
-        self.certificate_hash.clone().map_or_else(ChannelBinding::none, ChannelBinding::tls_server_end_point)
-    }
-}
-
-impl AsyncRead for Negotiated {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(context, buffer)
-    }
-}
-
-impl AsyncWrite for Negotiated {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
+        self.certificate_hash().map_or_else(ChannelBinding::none, ChannelBinding::tls_server_end_point)
     }
 }

@@ -113,7 +113,7 @@ async fn limit_of_clients(settings: &Settings) -> Option<&'static str> {
 
 async fn log_in(settings: &Settings, mut stream: Stream) -> Result<(MultiplexedConnection, Info), Error> {
     if let Some(tls) = &settings.tls {
-        (stream, _) = tls.handshake(stream).await?;
+        stream = tls.handshake(stream).await?;
     }
     // With these settings, the `redis` crate sends no commands of its own and applies no response timeout.
     // `transport::Driver` enforces the timeouts instead.

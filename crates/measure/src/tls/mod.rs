@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use labctl_core::input::{decode_lossy, read_file};
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -24,7 +25,7 @@ use self::certificate::Certificate;
 use self::refusal::explain;
 use self::verifier::Verifier;
 use crate::error::Error;
-use crate::transport::Stream;
+use crate::transport::{Duplex, Stream};
 use crate::url::{ConnectOptions, Url};
 
 pub(crate) const TLS_PARAMETERS: [&str; 4] = ["sslmode", "sslrootcert", "sslcert", "sslkey"];
@@ -125,12 +126,15 @@ impl Tls {
         Self::new(host, mode, url, options)
     }
 
-    /// Returns the encrypted stream, and the certificate hash for SCRAM channel binding.
-    pub(crate) async fn handshake(&self, stream: Stream) -> Result<(Stream, Option<Vec<u8>>), Error> {
-        let stream = self.connector.connect(self.host.clone(), stream).await.map_err(|error| explain(&error))?;
-        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let hash = certificate.and_then(|der| Certificate::parse(der)?.channel_binding());
-        Ok((Box::new(stream), hash))
+    /// Returns the encrypted stream.
+    pub(crate) async fn handshake(&self, stream: Stream) -> Result<Stream, Error> {
+        Ok(Box::new(self.connector.connect(self.host.clone(), stream).await.map_err(|error| explain(&error))?))
+    }
+}
+
+impl Duplex for TlsStream<Stream> {
+    fn certificate_hash(&self) -> Option<Vec<u8>> {
+        Certificate::parse(self.get_ref().1.peer_certificates()?.first()?)?.channel_binding()
     }
 }
 

@@ -92,7 +92,7 @@ impl Api {
     async fn get(&self, path: &str) -> Result<Value, Error> {
         let mut stream = self.endpoint.open().await.map_err(unavailable)?;
         if let Some(tls) = &self.tls {
-            (stream, _) = tls.handshake(stream).await?;
+            stream = tls.handshake(stream).await?;
         }
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(unavailable)?;
         tokio::spawn(connection);
