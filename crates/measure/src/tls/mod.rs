@@ -85,11 +85,11 @@ impl Tls {
     pub(crate) fn new(host: &str, mode: SslMode, url: &Url, options: &ConnectOptions) -> Result<Self, Error> {
         #[allow(deprecated, reason = "ring has no post-quantum key exchange, but builds much faster than aws-lc")]
         let provider = Arc::new(ring::default_provider());
-        let verifier = Verifier::new(
-            trusted_certificates(mode, url, options)?,
-            mode == SslMode::VerifyFull,
-            provider.signature_verification_algorithms,
-        );
+        let verifier = Verifier {
+            trusted: trusted_certificates(mode, url, options)?,
+            checks_name: mode == SslMode::VerifyFull,
+            algorithms: provider.signature_verification_algorithms,
+        };
         let versions: &[_] = match url.get("ssl_min_protocol_version").map(str::to_ascii_lowercase).as_deref() {
             None | Some("tlsv1" | "tlsv1.1" | "tlsv1.2") => rustls::ALL_VERSIONS,
             Some("tlsv1.3") => &[&version::TLS13],

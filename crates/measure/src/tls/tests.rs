@@ -28,7 +28,7 @@ fn der(pem: &[u8]) -> Vec<u8> {
 fn is_accepted(server: &[u8], ca: &[u8]) -> bool {
     #[allow(deprecated, reason = "the provider that labctl uses")]
     let algorithms = ring::default_provider().signature_verification_algorithms;
-    let verifier = Verifier::new(Some(vec![ca.to_vec().into()]), true, algorithms);
+    let verifier = Verifier { trusted: Some(vec![ca.to_vec().into()]), checks_name: true, algorithms };
     let host = "db1".try_into().unwrap();
     verifier.verify_server_cert(&server.into(), &[], &host, &[], UnixTime::since_unix_epoch(NOW)).is_ok()
 }

@@ -25,20 +25,12 @@ use super::refusal::Refusal;
 #[derive(Debug)]
 pub(super) struct Verifier {
     /// `None` if the user asked for encryption without authentication.
-    trusted: Option<Vec<CertificateDer<'static>>>,
-    checks_name: bool,
-    algorithms: WebPkiSupportedAlgorithms,
+    pub(super) trusted: Option<Vec<CertificateDer<'static>>>,
+    pub(super) checks_name: bool,
+    pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Verifier {
-    pub(super) fn new(
-        trusted: Option<Vec<CertificateDer<'static>>>,
-        checks_name: bool,
-        algorithms: WebPkiSupportedAlgorithms,
-    ) -> Self {
-        Self { trusted, checks_name, algorithms }
-    }
-
     /// Returns whether any issuer has name constraints.
     fn verify_chain(
         &self,
