@@ -58,17 +58,7 @@ impl Database for Settings {
         let driver = Driver::new(cancel)?;
         let (connection, server) = driver.log_in(self.timeout, connect(self))??;
         server.refuse_sentinel()?;
-        let mut session = Session {
-            connection,
-            driver,
-            key: Key::unique(),
-            grant: grant(self),
-            address: self.address(),
-            wait: self.wait,
-            manual_restart: self.manual_restart,
-            declared_min_replicas: self.declared_min_replicas,
-            server,
-        };
+        let mut session = Session { connection, driver, key: Key::unique(), settings: self.clone(), server };
         if let Some(select) = self.select() {
             session.request(&[select])?;
         }
@@ -145,7 +135,7 @@ async fn log_in(settings: &Settings, mut stream: Stream) -> Result<(MultiplexedC
         Ok(server) if is_rejected && settings.user.is_some() => server.refuse_sentinel().and(Err(rejected())),
         Ok(server) => Ok((connection, server)),
         Err(_) if is_rejected => Err(rejected()),
-        Err(error) if error.code().is_some() => Err(explain(&error, &grant(settings))),
+        Err(error) if error.code().is_some() => Err(explain(&error, settings)),
         Err(_) => Err(no_reply()),
     }
 }
@@ -177,11 +167,11 @@ fn grant(settings: &Settings) -> String {
     format!("ACL SETUSER {user} reset on >... ~labctl:* +info +set +wait +cluster|nodes{select}")
 }
 
-fn explain(error: &RedisError, grant: &str) -> Error {
+fn explain(error: &RedisError, settings: &Settings) -> Error {
     let detail = error.detail().unwrap_or_default().trim_end_matches('.');
     match error.code() {
         Some("NOAUTH") => Error::invalid("the server requires a password; set REDISCLI_AUTH"),
-        Some("NOPERM") => Error::Invalid(format!("{detail}; {}", probe_user::redis_advice(grant))),
+        Some("NOPERM") => Error::Invalid(format!("{detail}; {}", probe_user::redis_advice(&grant(settings)))),
         Some("ERR") => Error::Invalid(format!("{detail}; --dry-run lists the commands that the server must accept")),
         Some("READONLY" | "UNBLOCKED") => {
             Error::Unavailable("the primary has become a replica; measure the new primary".to_owned())
@@ -197,11 +187,7 @@ struct Session {
     connection: MultiplexedConnection,
     driver: Driver,
     key: Key,
-    grant: String,
-    address: String,
-    wait: u32,
-    manual_restart: bool,
-    declared_min_replicas: Option<u32>,
+    settings: Settings,
     /// The output of `INFO server`.
     server: Info,
 }
@@ -210,20 +196,20 @@ impl Session {
     fn cluster(&self) -> Result<Cluster, Error> {
         let replication = self.request(&[Command::ReplicationInfo])?;
         let min_replicas = match replication.good_replicas() {
-            Some(_) => self.min_replicas()?.or(self.declared_min_replicas),
+            Some(_) => self.min_replicas()?.or(self.settings.declared_min_replicas),
             None => Some(0),
         };
         let shard = self.shard()?;
         let description = Description {
-            wait: self.wait,
+            wait: self.settings.wait,
             min_replicas,
             append_only: Some(self.request(&[Command::PersistenceInfo])?.is_append_only()),
-            manual_restart: self.manual_restart,
+            manual_restart: self.settings.manual_restart,
             shards: shard.as_ref().map(|shard| shard.primaries),
             unpromotable: shard.map(|shard| shard.unpromotable),
             acknowledging_clients: replication.acknowledging_clients(),
         };
-        info::cluster(self.address.clone(), &self.server, &replication, description)
+        info::cluster(self.settings.address(), &self.server, &replication, description)
     }
 
     fn shard(&self) -> Result<Option<Shard>, Error> {
@@ -252,7 +238,7 @@ impl Session {
     }
 
     fn request(&self, commands: &[Command<'_>]) -> Result<Info, Error> {
-        self.driver.run(send(&self.connection, commands))?.map_err(|error| explain(&error, &self.grant))
+        self.driver.run(send(&self.connection, commands))?.map_err(|error| explain(&error, &self.settings))
     }
 }
 
@@ -264,7 +250,7 @@ impl Client for Session {
         let responses = self.driver.run(async { tokio::try_join!(biased; local, send(&self.connection, &wait)) })?;
         let ((written, committed_at), polled) = match responses {
             Err(error) if error.code() == Some("NOREPLICAS") => return Err(self.explain_refusal()?),
-            responses => responses.map_err(|error| explain(&error, &self.grant))?,
+            responses => responses.map_err(|error| explain(&error, &self.settings))?,
         };
         Ok(Write { position: written.offset()?, committed_at, acknowledged: polled.positions() })
     }

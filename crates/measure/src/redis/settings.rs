@@ -10,6 +10,7 @@ use crate::url::{ConnectOptions, Url};
 
 const PARAMETERS: [&str; 7] = ["host", "port", "user", "password", "dbname", "db", "connect_timeout"];
 
+#[derive(Clone)]
 pub(crate) struct Settings {
     pub(super) endpoint: Endpoint,
     pub(super) tls: Option<Tls>,
