@@ -36,9 +36,7 @@ pub trait Client {
     }
 
     /// Repeats the discovery of [`Database::connect`]. Without this, a setting cannot pass.
-    fn read_cluster(&mut self) -> Result<Option<Cluster>, Error> {
-        Ok(None)
-    }
+    fn read_cluster(&self) -> Result<Cluster, Error>;
 }
 
 /// A write that the primary has committed locally.

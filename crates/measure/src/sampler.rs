@@ -127,7 +127,7 @@ impl Sampler {
         result?;
 
         self.measurement.lagging = self.find_lagging(schedule, REPLAY_GRACE)?;
-        self.measurement.afterwards = self.client.read_cluster()?;
+        self.measurement.afterwards = Some(self.client.read_cluster()?);
         Ok(())
     }
 

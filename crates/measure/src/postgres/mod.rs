@@ -217,8 +217,8 @@ impl Client for Session {
         Ok(positions(&self.query(&[APPLIED])?))
     }
 
-    fn read_cluster(&mut self) -> Result<Option<Cluster>, Error> {
-        self.describe(&self.read_catalog()?).map(Some)
+    fn read_cluster(&self) -> Result<Cluster, Error> {
+        self.describe(&self.read_catalog()?)
     }
 }
 

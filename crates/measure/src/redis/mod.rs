@@ -62,7 +62,7 @@ impl Database for Settings {
         if let Some(select) = self.select() {
             session.request(&[select])?;
         }
-        let cluster = session.cluster()?;
+        let cluster = session.read_cluster()?;
         if let Some(shard) = session.shard()? {
             let key = session.key.within(&shard);
             session.key =
@@ -193,25 +193,6 @@ struct Session {
 }
 
 impl Session {
-    fn cluster(&self) -> Result<Cluster, Error> {
-        let replication = self.request(&[Command::ReplicationInfo])?;
-        let min_replicas = match replication.good_replicas() {
-            Some(_) => self.min_replicas()?.or(self.settings.declared_min_replicas),
-            None => Some(0),
-        };
-        let shard = self.shard()?;
-        let description = Description {
-            wait: self.settings.wait,
-            min_replicas,
-            append_only: Some(self.request(&[Command::PersistenceInfo])?.is_append_only()),
-            manual_restart: self.settings.manual_restart,
-            shards: shard.as_ref().map(|shard| shard.primaries),
-            unpromotable: shard.map(|shard| shard.unpromotable),
-            acknowledging_clients: replication.acknowledging_clients(),
-        };
-        info::cluster(self.settings.address(), &self.server, &replication, description)
-    }
-
     fn shard(&self) -> Result<Option<Shard>, Error> {
         if !self.server.is_cluster() {
             return Ok(None);
@@ -259,7 +240,22 @@ impl Client for Session {
         Ok(self.request(&[Command::ReplicationInfo])?.positions())
     }
 
-    fn read_cluster(&mut self) -> Result<Option<Cluster>, Error> {
-        self.cluster().map(Some)
+    fn read_cluster(&self) -> Result<Cluster, Error> {
+        let replication = self.request(&[Command::ReplicationInfo])?;
+        let min_replicas = match replication.good_replicas() {
+            Some(_) => self.min_replicas()?.or(self.settings.declared_min_replicas),
+            None => Some(0),
+        };
+        let shard = self.shard()?;
+        let description = Description {
+            wait: self.settings.wait,
+            min_replicas,
+            append_only: Some(self.request(&[Command::PersistenceInfo])?.is_append_only()),
+            manual_restart: self.settings.manual_restart,
+            shards: shard.as_ref().map(|shard| shard.primaries),
+            unpromotable: shard.map(|shard| shard.unpromotable),
+            acknowledging_clients: replication.acknowledging_clients(),
+        };
+        info::cluster(self.settings.address(), &self.server, &replication, description)
     }
 }
