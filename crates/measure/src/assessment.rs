@@ -7,7 +7,7 @@ use labctl_metrics::{LimitKind, LimitVerdict, QuorumChoice};
 use labctl_text::capitalized;
 
 use crate::advisor::{Advisor, Plan, Undescribed};
-use crate::configuration::{Configuration, Store};
+use crate::configuration::Configuration;
 use crate::current::{Audit, Current};
 use crate::evidence::EvidenceGaps;
 use crate::fallback::Fallback;
@@ -217,10 +217,10 @@ fn describe_change(start: &Cluster, end: &Cluster) -> Option<String> {
 
 /// The rules for a cluster, without the parts that `--exclude` names.
 fn advisor_for(configuration: &Configuration, excluded: &[String]) -> Result<Box<dyn Advisor>, AdviceError> {
-    match &configuration.0 {
-        Store::Postgres(description) => Ok(Box::new(Scope::new(description, excluded))),
-        Store::Redis(description) if excluded.is_empty() => Ok(Box::new(description.clone())),
-        Store::Redis(_) => {
+    match configuration {
+        Configuration::Postgres(description) => Ok(Box::new(Scope::new(description, excluded))),
+        Configuration::Redis(description) if excluded.is_empty() => Ok(Box::new(description.clone())),
+        Configuration::Redis(_) => {
             Err(AdviceError::new("--exclude applies only to PostgreSQL, because WAIT counts every replica"))
         }
     }

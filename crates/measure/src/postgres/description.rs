@@ -10,7 +10,7 @@ use super::patroni::Patroni;
 use crate::probe_user;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Description {
+pub struct Description {
     pub(crate) settings: ServerSettings,
     pub(super) senders: Vec<Sender>,
     #[serde(default)]

@@ -7,7 +7,7 @@ use tokio_postgres::SimpleQueryRow;
 use super::description::{Description, Override, Sender, ServerSettings, Setting, Source, create_role};
 use super::manager::Manager;
 use super::policy::policy;
-use crate::configuration::{Configuration, Store};
+use crate::configuration::Configuration;
 use crate::error::Error;
 use crate::measurement::{Cluster, Standby};
 use crate::probe_user;
@@ -100,7 +100,7 @@ pub(super) fn cluster(address: String, catalog: &Catalog, description: Descripti
         policy: policy(&description),
         notes: Vec::new(),
         side_effects,
-        configuration: Some(Configuration(Store::Postgres(Box::new(description)))),
+        configuration: Some(Configuration::Postgres(Box::new(description))),
     }
 }
 

@@ -11,7 +11,7 @@ use labctl_metrics::LimitVerdict;
 use super::description::{Description, Override, Sender, ServerSettings, Setting, Source};
 use super::manager::Manager;
 use super::policy::policy;
-use crate::configuration::{Configuration, Store};
+use crate::configuration::Configuration;
 use crate::saved::MEASUREMENT_FILE;
 use crate::{Assessment, Cluster, Measurement, Round, Standby};
 
@@ -45,7 +45,7 @@ pub(super) fn measurement(names: &str, change: impl FnOnce(&mut ServerSettings))
         store: "postgres".to_owned(),
         standbys: standbys.into(),
         policy: policy(&description),
-        configuration: Some(Configuration(Store::Postgres(Box::new(description)))),
+        configuration: Some(Configuration::Postgres(Box::new(description))),
         ..Cluster::default()
     };
     let round = Round { local_ms: 1.0, acknowledged_ms: vec![Some(2.0), Some(10.0), Some(30.0)], resolution_ms: 0.5 };

@@ -7,7 +7,7 @@ use labctl_text::{count, listed};
 
 use super::description::Description;
 use crate::advisor::{Advisor, Plan, step};
-use crate::configuration::{Configuration, Store};
+use crate::configuration::Configuration;
 use crate::current::{Audit, Current};
 use crate::measurement::Measurement;
 
@@ -151,9 +151,7 @@ impl Description {
     /// offset is 0 until the primary's first write.
     fn client_caveat(&self, measurement: &Measurement) -> Option<String> {
         let clients = match measurement.afterwards.as_ref().and_then(|end| end.configuration.as_ref()) {
-            Some(Configuration(Store::Redis(end))) if !end.acknowledging_clients.is_empty() => {
-                &end.acknowledging_clients
-            }
+            Some(Configuration::Redis(end)) if !end.acknowledging_clients.is_empty() => &end.acknowledging_clients,
             _ => &self.acknowledging_clients,
         };
         if clients.is_empty() {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Description {
+pub struct Description {
     /// The number that the application passes to `WAIT`, as declared by the user.
     pub(crate) wait: u32,
     /// `min-replicas-to-write`, or `None` if it is in effect but was neither read nor declared.

@@ -8,7 +8,7 @@ use labctl_core::model::store::{info_field, info_replicas};
 
 use super::description::Description;
 use crate::client::Positions;
-use crate::configuration::{Configuration, Store};
+use crate::configuration::Configuration;
 use crate::error::Error;
 use crate::measurement::{Cluster, Policy, Standby};
 
@@ -135,7 +135,7 @@ pub(super) fn cluster(
         policy: Policy { setting, quorum: wait, candidates, warnings: vec![warning.to_owned()], ..Policy::default() },
         notes: vec!["Lock waits in the application and the disk flush of WAITAOF are not included.".to_owned()],
         side_effects: Vec::new(),
-        configuration: Some(Configuration(Store::Redis(description))),
+        configuration: Some(Configuration::Redis(description)),
     })
 }
 

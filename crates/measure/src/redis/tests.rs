@@ -7,7 +7,7 @@ use labctl_metrics::LimitVerdict;
 
 use super::description::Description;
 use super::info::{Info, cluster};
-use crate::configuration::{Configuration, Store};
+use crate::configuration::Configuration;
 use crate::{Assessment, Measurement, Round};
 
 /// Replicas r:1, r:2 and so on. `None` stands for a file that does not record which of them can be promoted.
@@ -85,7 +85,7 @@ fn a_client_that_acknowledges_at_either_end_of_the_run_withdraws_only_the_pass_o
         let mut measurement = shard(2, Some(0), wait);
         assert!(!serde_json::to_string(&measurement).unwrap().contains("acknowledging_clients"));
         let cluster = if is_at_end { measurement.afterwards.as_mut().unwrap() } else { &mut measurement.cluster };
-        if let Some(Configuration(Store::Redis(description))) = &mut cluster.configuration {
+        if let Some(Configuration::Redis(description)) = &mut cluster.configuration {
             description.acknowledging_clients = vec!["c:0".to_owned()];
         }
         let saved: Measurement = serde_json::from_str(&serde_json::to_string(&measurement).unwrap()).unwrap();
@@ -116,7 +116,7 @@ fn undo_restores_the_earlier_wait() {
 #[test]
 fn advice_names_the_command_that_accepts_a_flag() {
     let mut measurement = shard(2, Some(0), 1);
-    if let Some(Configuration(Store::Redis(description))) = &mut measurement.cluster.configuration {
+    if let Some(Configuration::Redis(description)) = &mut measurement.cluster.configuration {
         description.append_only = Some(false);
         description.min_replicas = None;
     }
