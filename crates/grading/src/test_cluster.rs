@@ -13,7 +13,6 @@ use labctl_run::visibility::{Goal, Patience, Shown, Sought, shows, until_shown};
 use labctl_text::list;
 use rand::RngExt as _;
 
-use crate::descriptions::Vocabulary;
 use crate::finding::{Checked, Finding};
 use crate::mapping::is_append_log;
 use crate::step_status::StepStatus;
@@ -264,14 +263,6 @@ impl<'a> TestCluster<'a> {
         })
     }
 
-    pub(crate) fn words(&self) -> Vocabulary {
-        Vocabulary { is_log: self.is_append_log(), quorum: self.quorum }
-    }
-
-    pub(crate) fn describe(&self, write: &PlannedWrite) -> String {
-        self.words().write(write)
-    }
-
     /// Whether the mapping defines a read request.
     pub(crate) async fn has_read_request(&self, key: &str) -> bool {
         self.session.explain(ProbeStep::Read(NodeId::Leader, key)).await.is_some()
@@ -302,7 +293,7 @@ impl<'a> TestCluster<'a> {
             Shown::No => Ok(false),
             Shown::Failed(error) => {
                 let rule = "every node must return its data, by a read or a dump";
-                Err(Finding::suspected(self.words().read(node, write), error.to_string(), rule))
+                Err(Finding::suspected(self.describe_read(node, write), error.to_string(), rule))
             }
             Shown::NoRequest => {
                 Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}")))

@@ -33,7 +33,7 @@ pub(super) async fn concurrent_writes(cluster: &TestCluster<'_>, is_spent: &mut 
         if has_succeeded { acknowledged.push(write) } else { failed.push(write) }
     }
     let shortfall = await_copies(cluster, &acknowledged, &failed, end).await;
-    let sent = cluster.words().writes(SIZE, "concurrent");
+    let sent = cluster.describe_writes(SIZE, "concurrent");
     if !shortfall.lost.is_empty() {
         let lost = per_follower(&shortfall.lost);
         let got = format!("successful writes that were still missing after {} s: {lost}", LOSS_BOUND.as_secs());

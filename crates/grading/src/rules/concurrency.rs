@@ -193,7 +193,7 @@ impl Burst {
             _ => format!("{} timed out", self.timeouts),
         };
         let got = format!("{outcome}, although one write alone takes {} ms", self.alone.as_millis());
-        let sent = cluster.words().writes(BURST_WRITES as usize, "concurrent");
+        let sent = cluster.describe_writes(BURST_WRITES as usize, "concurrent");
         Finding::suspected(sent, got, CONCURRENT_RULE)
     }
 }

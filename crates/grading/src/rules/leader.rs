@@ -21,13 +21,13 @@ pub(crate) async fn keeps_writes(cluster: &TestCluster<'_>, writes: &[PlannedWri
     if missing == 0 {
         return Ok(());
     }
-    let words = cluster.words();
-    let got = format!("a leader that lacks {missing} of the {} {}", writes.len(), words.either("values", "messages"));
-    let rule = words.either(
+    let got =
+        format!("a leader that lacks {missing} of the {} {}", writes.len(), cluster.store_or_log("values", "messages"));
+    let rule = cluster.store_or_log(
         "the leader must keep each value after writes to other keys",
         "the leader must keep each message after later writes",
     );
-    Err(Finding::suspected(words.writes(writes.len(), "successful"), got, rule).hint(words.either(
+    Err(Finding::suspected(cluster.describe_writes(writes.len(), "successful"), got, rule).hint(cluster.store_or_log(
         "the leader does not store its own copy, a write replaces its whole store, or the stored keys or values refer to \
          memory that later requests reuse",
         "the leader does not append to its own log, or lists only its latest messages",

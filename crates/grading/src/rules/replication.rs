@@ -25,7 +25,7 @@ pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addr
     it counts itself, or the followers return their data neither by a read nor by a dump";
 
 pub(super) fn overlap_cause(cluster: &TestCluster<'_>) -> &'static str {
-    cluster.words().either(
+    cluster.store_or_log(
         "a write that is sent alone is stored, so overlapping writes interfere: the followers keep one version for all \
          keys and discard late writes, or the leader's writes share a variable, a task or a queue",
         "a write that is sent alone is stored, so overlapping writes interfere: the followers discard a message that \
@@ -52,7 +52,7 @@ pub(crate) async fn replicated_keys(cluster: &TestCluster<'_>) -> Checked<Vec<Pl
     if missing.is_empty() {
         return Ok(writes);
     }
-    let sent = cluster.words().writes(WRITES, "successful");
+    let sent = cluster.describe_writes(WRITES, "successful");
     if !cluster.has_shown.load(Ordering::Relaxed) {
         let cause = if cluster.required_acks() == 0 {
             "the leader skips replication if it need not wait"
@@ -189,7 +189,7 @@ pub(crate) async fn own_copies(cluster: &TestCluster<'_>) -> Checked {
     cluster.kill(&[NodeId::Leader]).await?;
     for node in followers {
         if !cluster.shows(node, &write).await.is_yes() {
-            let sent = format!("{}, before and after the leader was killed", cluster.words().read(node, &write));
+            let sent = format!("{}, before and after the leader was killed", cluster.describe_read(node, &write));
             return Err(Finding::suspected(
                 sent,
                 "only the first read returned the value",
