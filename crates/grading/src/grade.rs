@@ -274,6 +274,7 @@ mod tests {
 
     use super::*;
     use crate::CHECKS;
+    use crate::finding::Finding;
 
     fn grade(verdicts: &[(CheckName, CheckVerdict)]) -> Grade {
         let mut checks = Vec::new();
@@ -287,7 +288,7 @@ mod tests {
     #[test]
     fn results_merge_by_check_in_the_order_of_the_list() {
         assert!(CHECKS.is_sorted_by_key(|check| check.name));
-        let fails = CheckVerdict::fails("sent", "got", "rule", None);
+        let fails = CheckVerdict::from(Finding::proven("sent", "got", "rule"));
         let mut merged = grade(&[(CheckName::Replication, fails.clone()), (CheckName::NotEarly, fails.clone())]);
         merged.record(grade(&[(CheckName::NotEarly, CheckVerdict::Passes), (CheckName::Values, fails.clone())]));
         let expected = [
@@ -370,7 +371,7 @@ mod tests {
         assert_eq!(kept.summary(&marking), "earlier result kept for 1 of 1 checks (clone failed)");
         assert!(kept.awaits(name) && !kept.is_final(&marking));
 
-        kept.record(grade(&[(name, CheckVerdict::fails("sent", "got", "rule", None))]));
+        kept.record(grade(&[(name, CheckVerdict::from(Finding::proven("sent", "got", "rule")))]));
         assert_eq!((kept.report.points(&marking), kept.summary(&marking).as_str()), ((0, 20), "replication"));
         assert!(!kept.awaits(name) && kept.is_final(&marking));
     }

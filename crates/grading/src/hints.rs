@@ -39,12 +39,13 @@ mod tests {
 
     use super::*;
     use crate::CHECKS;
+    use crate::finding::Finding;
 
     /// The refined hint of the first failure. Each failure is a check, its rule and its hint; all other checks pass.
     fn hint(failures: &[(CheckName, &str, &str)]) -> String {
         let mut checks: Vec<_> = CHECKS.iter().map(|check| check.report(CheckVerdict::Passes)).collect();
         for (name, rule, hint) in failures {
-            checks[*name as usize].verdict = CheckVerdict::fails("sent", "got", *rule, Some(hint));
+            checks[*name as usize].verdict = CheckVerdict::from(Finding::proven("sent", "got", *rule).hint(hint));
         }
         let settings = SystemSettings::of(&json!({ "environment": { "ROLE": "{role}", "ACKS": "{quorum}" } }));
         refine(&mut checks, &SystemConfig { settings, ..SystemConfig::default() });

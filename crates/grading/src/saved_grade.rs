@@ -103,6 +103,7 @@ mod tests {
 
     use super::*;
     use crate::checks::CHECKS;
+    use crate::finding::Finding;
     use crate::verdict::NodeReport;
 
     /// The saved grade of a node that passes every check but `replication`.
@@ -126,7 +127,8 @@ mod tests {
             "500 \"{}/src/app.py:3\" (file:///srv2/app/node.js:7) in /usr/lib/python3, not /kv/a\nits log: secret",
             root.display()
         );
-        let verdict = CheckVerdict::fails("PUT /tmp/a.b?t=hunter2hunter2", got, "a rule", Some("a cause"));
+        let verdict =
+            CheckVerdict::from(Finding::proven("PUT /tmp/a.b?t=hunter2hunter2", got, "a rule").hint("a cause"));
         let (grade, check) = saved(&verdict, &Marking::default(), &root);
         assert_eq!(
             check.evidence,
@@ -139,7 +141,7 @@ mod tests {
     #[test]
     fn hidden_reasons_are_not_saved() {
         let marking = Marking { hide_reasons: [CheckName::Replication].into(), ..Marking::default() };
-        let (_, check) = saved(&CheckVerdict::fails("a", "b", "c", None), &marking, Path::new("."));
+        let (_, check) = saved(&CheckVerdict::from(Finding::proven("a", "b", "c")), &marking, Path::new("."));
         assert_eq!((check.outcome, check.evidence.as_str()), (TestOutcome::Failed, HIDDEN));
     }
 

@@ -39,16 +39,6 @@ pub struct BrokenRule {
 }
 
 impl CheckVerdict {
-    pub fn fails(
-        sent: impl Into<String>,
-        got: impl Into<String>,
-        rule: impl Into<String>,
-        usually: Option<&str>,
-    ) -> Self {
-        let usually = usually.map(str::to_owned);
-        Self::Fails(BrokenRule { sent: sent.into(), got: got.into(), rule: rule.into(), usually })
-    }
-
     pub(crate) fn not_judged(why: impl Into<String>) -> Self {
         Self::NotJudged { why: why.into() }
     }
@@ -251,6 +241,7 @@ impl CheckReport {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::finding::Finding;
 
     fn check(is_required: bool, verdict: CheckVerdict) -> CheckReport {
         CheckReport {
@@ -266,7 +257,7 @@ mod tests {
 
     #[test]
     fn only_required_checks_decide_the_verdict() {
-        let fails = || CheckVerdict::fails("s", "g", "r", None);
+        let fails = || CheckVerdict::from(Finding::proven("s", "g", "r"));
         let verdict =
             |checks: Vec<CheckReport>| NodeReport { node: String::new(), repeat: String::new(), checks }.verdict();
         let passes = || check(true, CheckVerdict::Passes);
@@ -282,7 +273,7 @@ mod tests {
     fn hidden_evidence_is_not_shown_by_the_check_that_borrows_it() {
         let marking = Marking { hide_reasons: [CheckName::NoQuorum].into(), ..Marking::default() };
         for (rule, is_hidden) in [(NO_QUORUM, true), ("its own rule", false)] {
-            let failed = check(true, CheckVerdict::fails("s", "g", rule, None));
+            let failed = check(true, CheckVerdict::from(Finding::proven("s", "g", rule)));
             assert_eq!(CheckReport { check: CheckName::NotEarly, ..failed }.is_hidden(&marking), is_hidden);
         }
     }

@@ -143,6 +143,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::finding::Finding;
     use crate::{CHECKS, NodeReport};
 
     fn results(verdict: CheckVerdict, failed_seeds: &[u64]) -> Grade {
@@ -159,7 +160,7 @@ mod tests {
             let was_busy = running.get() > 1;
             tokio::time::sleep(Duration::from_millis(5)).await;
             let is_busy = running.replace(running.get() - 1) > 1 || was_busy;
-            let fails = CheckVerdict::fails("sent", "got", "rule", None);
+            let fails = CheckVerdict::from(Finding::proven("sent", "got", "rule"));
             match task.index {
                 0 if is_busy => results(fails, &[1, 2]),
                 1 if is_busy => results(CheckVerdict::not_judged("the subnet is in use"), &[]),
@@ -181,7 +182,7 @@ mod tests {
     fn an_advisory_failure_is_withheld_only_with_a_required_one() {
         let passes =
             Passes { marking: &Marking::default(), deadline: None, notify: |_| (), stop: &CancellationToken::new() };
-        let fails = || CheckVerdict::fails("sent", "got", "rule", None);
+        let fails = || CheckVerdict::from(Finding::proven("sent", "got", "rule"));
         for (required, expected) in [(fails(), "not judged"), (CheckVerdict::Passes, "fails")] {
             let mut grade = results(required, &[1, 2]);
             let advisory = CHECKS.iter().find(|check| !check.is_required).unwrap();

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::*;
 use crate::checks::not_judged;
+use crate::finding::Finding;
 use crate::grade::PENDING;
 use crate::rules::delay::DELAY_RULE;
 use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport};
@@ -16,7 +17,7 @@ fn node(name: &str, failed: &[CheckName]) -> NodeReport {
         if !failed.contains(&check.name) {
             return check.report(CheckVerdict::Passes);
         }
-        let verdict = CheckVerdict::fails("k = <b>\"&\u{7}", "ok\nGrade :=>> 100", check.title, None);
+        let verdict = CheckVerdict::from(Finding::proven("k = <b>\"&\u{7}", "ok\nGrade :=>> 100", check.title));
         CheckReport { seeds: vec![7, 8, 9], failed_seeds: vec![7, 9], ..check.report(verdict) }
     };
     NodeReport {
@@ -96,10 +97,14 @@ fn one_root_cause_is_explained_once() {
     let sequential = node("ada", &[CheckName::NotLate, CheckName::AtOnce, CheckName::SlowFollower]);
     assert_eq!(sequential.summary(&Marking::default()), "at-once");
     let mut undelayed = sequential.clone();
-    undelayed.checks[CheckName::AtOnce as usize].verdict = CheckVerdict::fails("sent", "got", DELAY_RULE, None);
+    undelayed.checks[CheckName::AtOnce as usize].verdict =
+        CheckVerdict::from(Finding::proven("sent", "got", DELAY_RULE));
     assert_eq!(undelayed.summary(&Marking::default()), "not-late, at-once");
     let mut crashed = node("bob", &[]);
-    crashed.checks.iter_mut().for_each(|check| check.verdict = CheckVerdict::fails("start", "crash", "rule", None));
+    crashed
+        .checks
+        .iter_mut()
+        .for_each(|check| check.verdict = CheckVerdict::from(Finding::proven("start", "crash", "rule")));
     for nodes in [[sequential], [crashed]] {
         for format in STUDENT_FORMATS {
             assert_eq!(render(format, &nodes).matches("repeat:").count(), 1, "{format}");

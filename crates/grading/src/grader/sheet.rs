@@ -79,11 +79,12 @@ impl Sheet {
 mod tests {
     use super::*;
     use crate::CHECKS;
+    use crate::finding::Finding;
 
     #[test]
     fn a_check_is_decided_once_and_reported_at_its_lowest_failure() {
         let (check, mut sheet) = (&CHECKS[0], Sheet::default());
-        let fails = |sent| check.report(CheckVerdict::fails(sent, "got", "rule", None));
+        let fails = |sent| check.report(CheckVerdict::from(Finding::proven(sent, "got", "rule")));
         let [one, two, three] = [Quorum::constant(1), Quorum::constant(2), Quorum::constant(3)];
         for quorum in [one, two, three] {
             sheet.add(check, quorum);
