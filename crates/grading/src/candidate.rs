@@ -55,20 +55,6 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// The nodes of an experiment that has just been measured, for its integration tests.
-    pub(crate) fn for_tests(
-        name: &ExperimentName,
-        experiment: Experiment,
-        long_delay: Distribution,
-        formation: Formation,
-    ) -> Self {
-        Self { long_delay: Some(long_delay), formation, ..Self::new(name.clone(), experiment) }
-    }
-
-    fn new(name: ExperimentName, experiment: Experiment) -> Self {
-        Self { label: name.to_string(), name, experiment, ..Self::default() }
-    }
-
     /// Records that a run of this command has lost writes, so that one more loss confirms it.
     pub fn record_loss(&self) {
         self.formation.record_loss();
@@ -147,7 +133,9 @@ impl Assignment<'_> {
             command: self.command(folder, mapping).to_string(),
             long_delay: shorten_delay(&mut experiment)?,
             marking: self.config.marking.clone(),
-            ..Candidate::new(self.name.clone(), experiment)
+            name: self.name.clone(),
+            experiment,
+            ..Candidate::default()
         })
     }
 

@@ -80,8 +80,14 @@ async fn run_tests(
     AfterRuns { backend, prior, nodes }: AfterRuns,
     cancel: &CancellationToken,
 ) -> anyhow::Result<IntegrationTests> {
-    let long_delay = network(experiment, IntegrationTest::Healthy).delay;
-    let candidate = Candidate::for_tests(name, settings(experiment), long_delay, prior.formation);
+    // The nodes of the experiment that has just been measured.
+    let candidate = Candidate {
+        name: name.clone(),
+        experiment: settings(experiment),
+        long_delay: Some(network(experiment, IntegrationTest::Healthy).delay),
+        formation: prior.formation,
+        ..Candidate::default()
+    };
     let run = GradingRun::new(&candidate, &prior.sources, experiment.seed, |_| {}, cancel.child_token());
     run.known().has_started = prior.has_started;
     let steps = run.plan_tests();
