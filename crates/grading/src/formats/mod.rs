@@ -96,8 +96,9 @@ impl OutputFile {
         self.path.contains(NODE_PLACEHOLDER)
     }
 
+    /// Whether this is a single JSON file from which grading can resume.
     fn is_record(&self) -> bool {
-        self.resumable_path().is_some_and(|path| !is_stream(path))
+        self.format.kind == Kind::Record && !self.is_per_node() && !is_stream(self.path())
     }
 
     /// Checks that this output can contain the grades of a class.
@@ -114,12 +115,6 @@ impl OutputFile {
             );
         }
         Ok(())
-    }
-
-    /// The path, if this is a single JSON file from which grading can resume.
-    #[must_use]
-    pub(crate) fn resumable_path(&self) -> Option<&Path> {
-        (self.format.kind == Kind::Record && !self.is_per_node()).then(|| Path::new(&self.path))
     }
 
     /// Whether writing this output would replace the existing file `input`.
