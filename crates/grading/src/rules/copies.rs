@@ -111,11 +111,7 @@ struct Gains(Mutex<BTreeMap<NodeId, Duration>>);
 
 /// After the longest delay, reports the followers that lack some.
 async fn report_wait(cluster: &TestCluster<'_>, gains: &Gains) -> ! {
-    let Some(status) = cluster.status else {
-        loop {
-            pending::<()>().await
-        }
-    };
+    let Some(status) = cluster.status else { pending::<!>().await };
     cluster.clock.sleep(cluster.longest_delay()).await;
     loop {
         cluster.clock.sleep(STATUS_INTERVAL).await;
