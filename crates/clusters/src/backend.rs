@@ -12,9 +12,6 @@ use labctl_core::model::{ContainerSpec, NodeSpec};
 
 /// A backend that can be selected, but has not been prepared yet.
 pub trait BackendKind: Debug + Sync {
-    /// The name used in configuration files and messages.
-    fn name(&self) -> &'static str;
-
     /// The display name, such as `Docker Compose`.
     fn title(&self) -> &'static str;
 

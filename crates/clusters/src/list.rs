@@ -224,10 +224,6 @@ mod tests {
     struct Chosen(String);
 
     impl BackendKind for Candidate {
-        fn name(&self) -> &'static str {
-            self.name
-        }
-
         fn title(&self) -> &'static str {
             self.name
         }
@@ -340,11 +336,14 @@ mod tests {
 
     #[test]
     fn backend_names_match_the_configuration_values() {
-        let names: Vec<&str> = BACKENDS.iter().map(|(_, kind)| kind.name()).collect();
+        let names = [crate::compose::NAME, crate::process::NAME, labctl_core::model::VIRTUAL_TIME, crate::swarm::NAME];
         let choices: Vec<String> = BACKENDS.iter().map(|(choice, _)| choice.to_string()).collect();
-        assert_eq!(names, choices);
-        let virtual_time: Vec<&str> =
-            BACKENDS.iter().filter(|(choice, _)| !choice.starts_nodes()).map(|(_, kind)| kind.name()).collect();
+        assert_eq!(choices, names);
+        let virtual_time: Vec<String> = BACKENDS
+            .iter()
+            .filter(|(choice, _)| !choice.starts_nodes())
+            .map(|(choice, _)| choice.to_string())
+            .collect();
         assert_eq!(virtual_time, [labctl_core::model::VIRTUAL_TIME]);
     }
 

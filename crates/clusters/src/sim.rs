@@ -11,10 +11,6 @@ use labctl_core::model::VIRTUAL_TIME;
 pub(super) struct SimKind;
 
 impl BackendKind for SimKind {
-    fn name(&self) -> &'static str {
-        VIRTUAL_TIME
-    }
-
     fn title(&self) -> &'static str {
         "virtual time"
     }

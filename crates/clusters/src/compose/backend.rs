@@ -21,10 +21,6 @@ use labctl_core::model::{ContainerSpec, ImageSource};
 pub(crate) struct ComposeKind;
 
 impl BackendKind for ComposeKind {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn title(&self) -> &'static str {
         "Docker Compose"
     }

@@ -56,7 +56,7 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 
 /// The name of this backend in files and messages.
-const NAME: &str = "compose";
+pub(crate) const NAME: &str = "compose";
 
 /// A Compose project with one container per node and proxy.
 #[derive(Debug)]

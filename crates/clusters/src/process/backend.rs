@@ -28,10 +28,6 @@ struct LocalProcesses {
 }
 
 impl BackendKind for ProcessKind {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn title(&self) -> &'static str {
         "local processes"
     }

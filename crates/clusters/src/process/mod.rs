@@ -45,7 +45,7 @@ use labctl_core::platform;
 use labctl_core::programs::find_program;
 
 /// The name of this backend in files and messages.
-const NAME: &str = "process";
+pub(crate) const NAME: &str = "process";
 
 /// The time between SIGTERM and SIGKILL for a proxy.
 const STOP_LIMIT: Duration = Duration::from_secs(2);

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use self::cluster::{NAME, Swarm, SwarmCluster};
+use self::cluster::{Swarm, SwarmCluster};
 use self::machines::{Machines, manager_id};
 use super::{
     Backend, BackendKind, BackendRequest, CleanupReport, Cluster, ClusterError, ClusterSpec, Deployment, Docker,
@@ -23,6 +23,8 @@ use crate::Isolation;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
+/// The name of this backend in files and messages.
+pub(crate) const NAME: &str = "swarm";
 const ONLY_RUN: &str = "the `swarm` backend publishes no ports, so it supports only `labctl run`; \
                         for this command, pass --backend compose";
 
@@ -30,10 +32,6 @@ const ONLY_RUN: &str = "the `swarm` backend publishes no ports, so it supports o
 pub(super) struct SwarmKind;
 
 impl BackendKind for SwarmKind {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn title(&self) -> &'static str {
         "Docker Swarm"
     }
