@@ -15,9 +15,6 @@ pub trait BackendKind: Debug + Sync {
     /// The display name, such as `Docker Compose`.
     fn title(&self) -> &'static str;
 
-    /// The reason to show when `auto` prefers this backend to the others.
-    fn reason_for_auto(&self) -> &'static str;
-
     /// Checks the backend's prerequisites for `labctl doctor`.
     fn examine(&self) -> Result<Vec<DoctorLine>, ClusterError> {
         Ok(Vec::new())

@@ -10,6 +10,7 @@ use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use super::compose::ComposeKind;
 use super::docker::set_variables;
 use super::host::Host;
+use super::process::ProcessKind;
 use super::{Cluster, ClusterError, ClusterSpec};
 use crate::ImageLimit;
 use labctl_core::collections::CollectBTree as _;
@@ -19,7 +20,7 @@ use labctl_core::model::{BackendFacts, Endpoints, Hosting, NodeAction, NodeId, N
 /// All backends, in the order in which `auto` tries those that are eligible.
 pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] = &[
     (BackendChoice::Compose, &ComposeKind),
-    (BackendChoice::Process, &super::process::ProcessKind),
+    (BackendChoice::Process, &ProcessKind),
     (BackendChoice::Sim, &super::sim::SimKind),
     (BackendChoice::Swarm, &super::swarm::SwarmKind),
 ];
@@ -53,9 +54,9 @@ pub fn choose(
         ));
     }
     match BACKENDS.iter().find(|(named, _)| *named == choice) {
-        Some(named) if !is_possible(named, hosting) => Err(ClusterError::Setup(impossible(named))),
+        Some(_) if !is_possible(choice, hosting) => Err(ClusterError::Setup(impossible(choice))),
         Some((_, kind)) => Ok(kind.prepare(request, None)?),
-        None => first_available(BACKENDS, Host::this(), hosting, request),
+        None => first_available(&ComposeKind, &ProcessKind, Host::this(), hosting, request),
     }
 }
 
@@ -64,52 +65,41 @@ pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, available: &[Ba
     if matches!(hosting, Hosting::Running(_)) && choice.runs_as() != Some(RunsAs::VirtualTime) {
         return Some("the nodes that are already running");
     }
-    let is_named = |(named, _): &&Entry| *named == choice;
-    let named = BACKENDS.iter().any(|entry| is_named(&entry));
-    let is_asked_for = |entry: &&Entry| if named { is_named(entry) } else { entry.0.is_automatic() };
-    let wanted = BACKENDS.iter().filter(is_asked_for);
+    let is_auto = choice == BackendChoice::Auto;
+    let wanted = BACKENDS.iter().filter(|(named, _)| *named == choice || is_auto && named.is_automatic());
     let (_, kind) = wanted
-        .filter(|entry| is_possible(entry, hosting) && available.contains(&entry.0))
-        .min_by_key(|entry| may_need_source_build(entry, Host::this()))?;
+        .filter(|(named, _)| is_possible(*named, hosting) && available.contains(named))
+        .min_by_key(|(named, _)| may_need_source_build(*named, Host::this()))?;
     Some(kind.title())
 }
 
-type Entry = (BackendChoice, &'static dyn BackendKind);
-
-/// Prepares the first available backend that `auto` may use. Returns the last error if there is none.
+/// Prepares `containers` if they are available, and `processes` otherwise. Returns the last error if neither is.
 fn first_available(
-    backends: &[Entry],
+    containers: &dyn BackendKind,
+    processes: &dyn BackendKind,
     host: Host,
     hosting: &Hosting,
     request: &BackendRequest<'_>,
 ) -> Result<Arc<dyn Backend>, ClusterError> {
-    let mut untried = backends.iter().filter(|(choice, _)| choice.is_automatic());
-    // The reason why the previous backend was skipped.
-    let mut passed_over = None;
-    while let Some(entry) = untried.next() {
-        if !is_possible(entry, hosting) {
-            passed_over = Some(impossible(entry));
-            continue;
-        }
-        let others: Vec<&Entry> = untried.clone().collect();
-        let is_last = !others.iter().any(|other| is_possible(other, hosting));
-        if !is_last && may_need_source_build(entry, host) {
-            passed_over = Some(SOURCE_BUILD.to_owned());
-            continue;
-        }
-        let only_one = || others.first().filter(|_| is_last).map(|other| impossible(other));
-        let reason = passed_over.or_else(only_one).unwrap_or_else(|| entry.1.reason_for_auto().to_owned());
-        match entry.1.prepare(request, Some(reason)) {
-            Err(Refusal::NotHere { found, error }) if !is_last => {
+    let in_containers = is_possible(BackendChoice::Compose, hosting);
+    let as_processes = is_possible(BackendChoice::Process, hosting);
+    // The reason why the containers were skipped.
+    let passed_over = match (in_containers, as_processes) {
+        (false, false) => return Err(ClusterError::Setup(impossible(BackendChoice::Process))),
+        (true, false) => return Ok(containers.prepare(request, Some(impossible(BackendChoice::Process)))?),
+        (false, true) => impossible(BackendChoice::Compose),
+        (true, true) if may_need_source_build(BackendChoice::Compose, host) => SOURCE_BUILD.to_owned(),
+        (true, true) => match containers.prepare(request, Some("a Docker engine is available".to_owned())) {
+            Err(Refusal::NotHere { found, error }) => {
                 if let ClusterError::Unusable { advice, .. } = error {
                     (request.tell)(&format!("to run the nodes in containers, {advice}"));
                 }
-                passed_over = Some(found);
+                found
             }
             prepared => return Ok(prepared?),
-        }
-    }
-    Err(ClusterError::Setup(passed_over.unwrap_or_default()))
+        },
+    };
+    Ok(processes.prepare(request, Some(passed_over))?)
 }
 
 /// Why `auto` prefers local processes on macOS.
@@ -117,12 +107,12 @@ const SOURCE_BUILD: &str = "this is the default on macOS; for containers, add `-
                             compile labctl's node for Linux";
 
 /// Whether the backend may first have to pull a Rust image and compile the node, which takes minutes.
-fn may_need_source_build((choice, _): &Entry, host: Host) -> bool {
+fn may_need_source_build(choice: BackendChoice, host: Host) -> bool {
     host == Host::MacOs && choice.runs_as() == Some(RunsAs::Containers)
 }
 
 /// Whether the system can run on this backend.
-fn is_possible((choice, _): &Entry, hosting: &Hosting) -> bool {
+fn is_possible(choice: BackendChoice, hosting: &Hosting) -> bool {
     match (hosting, choice.runs_as()) {
         (Hosting::Started { containers, .. }, Some(RunsAs::Containers)) => containers.is_some(),
         (Hosting::Started { processes, .. }, Some(RunsAs::Processes)) => *processes,
@@ -131,7 +121,7 @@ fn is_possible((choice, _): &Entry, hosting: &Hosting) -> bool {
 }
 
 /// The message for a system that cannot run on this backend.
-fn impossible((choice, _): &Entry) -> String {
+fn impossible(choice: BackendChoice) -> String {
     let place = choice.runs_as().map(|runs_as| runs_as.to_string()).unwrap_or_default();
     format!("the system is not configured to run {place}")
 }
@@ -228,10 +218,6 @@ mod tests {
             self.name
         }
 
-        fn reason_for_auto(&self) -> &'static str {
-            "it is there"
-        }
-
         fn prepare(&self, _: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
             let found = format!("no {}", self.name);
             match self.is_available {
@@ -285,12 +271,7 @@ mod tests {
             tell: &|_| {},
             cancel: &never,
         };
-        let list: [Entry; 3] = [
-            (BackendChoice::Compose, containers),
-            (BackendChoice::Process, processes),
-            (BackendChoice::Sim, &super::super::sim::SimKind),
-        ];
-        match first_available(&list, host, hosting, &request) {
+        match first_available(containers, processes, host, hosting, &request) {
             Ok(backend) => backend.describe(),
             Err(error) => format!("error: {error}"),
         }
@@ -322,7 +303,7 @@ mod tests {
             [(true, true), (false, true), (true, false), (false, false)].map(|(first, second)| hosting(first, second));
         let [containers, processes] = &AVAILABLE;
         let [no_containers, no_processes] = &UNAVAILABLE;
-        assert_eq!(chosen(containers, processes, &both), "containers: it is there");
+        assert_eq!(chosen(containers, processes, &both), "containers: a Docker engine is available");
         let reason = "containers: the system is not configured to run as local processes";
         assert_eq!(chosen(containers, processes, &only_containers), reason);
         let reason = "processes: the system is not configured to run in containers";

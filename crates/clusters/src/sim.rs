@@ -15,10 +15,6 @@ impl BackendKind for SimKind {
         "virtual time"
     }
 
-    fn reason_for_auto(&self) -> &'static str {
-        "it is built into labctl"
-    }
-
     fn prepare(&self, _: &BackendRequest<'_>, _: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
         Ok(Arc::new(*self))
     }

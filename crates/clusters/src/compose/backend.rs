@@ -25,10 +25,6 @@ impl BackendKind for ComposeKind {
         "Docker Compose"
     }
 
-    fn reason_for_auto(&self) -> &'static str {
-        "a Docker engine is available"
-    }
-
     fn examine(&self) -> Result<Vec<DoctorLine>, ClusterError> {
         let found = |what, detail| DoctorLine { what, detail, advice: None };
         let used = engine_variables().into_iter().map(|variable| found("docker", format!("using {variable}")));

@@ -32,10 +32,6 @@ impl BackendKind for ProcessKind {
         "local processes"
     }
 
-    fn reason_for_auto(&self) -> &'static str {
-        "local processes need no container engine"
-    }
-
     fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
         let first = request.nodes.first();
         let is_users_file = matches!(

@@ -36,10 +36,6 @@ impl BackendKind for SwarmKind {
         "Docker Swarm"
     }
 
-    fn reason_for_auto(&self) -> &'static str {
-        "it was named"
-    }
-
     fn prepare(&self, request: &BackendRequest<'_>, _: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
         let BackendRequest { nodes, tell: notify, cancel, .. } = *request;
         let refuse = |why: &str| ClusterError::Setup(why.to_owned());
