@@ -36,11 +36,6 @@ pub(crate) struct Call {
     error_lines: usize,
 }
 
-struct Printed {
-    stdout: Vec<u8>,
-    stderr: Vec<u8>,
-}
-
 impl Call {
     /// Creates a command that inherits labctl's environment and times out after `limit`.
     pub(crate) fn new(program: impl Into<OsString>, limit: Duration) -> Self {
@@ -116,12 +111,12 @@ impl Call {
         progress: &dyn Fn(Duration),
         cancel: &CancellationToken,
     ) -> Result<String, ClusterError> {
-        Ok(String::from_utf8_lossy(&self.run(progress, cancel)?.stdout).trim_end().to_owned())
+        Ok(String::from_utf8_lossy(&self.run(progress, cancel)?).trim_end().to_owned())
     }
 
-    /// Like [`Self::read`], but returns stderr.
+    /// Like [`Self::read`], but returns the output unchanged.
     pub(crate) fn printed(&self, cancel: &CancellationToken) -> Result<Vec<u8>, ClusterError> {
-        self.run(&|_| {}, cancel).map(|printed| printed.stderr)
+        self.run(&|_| {}, cancel)
     }
 
     /// Starts the program with piped stdin and stdout, inherited stderr and no timeout.
@@ -134,8 +129,9 @@ impl Call {
         start().map_err(|source| ClusterError::Spawn { command: self.line(), source })
     }
 
-    /// Runs the program to completion. A non-zero exit status is an error.
-    fn run(&self, progress: &dyn Fn(Duration), cancel: &CancellationToken) -> Result<Printed, ClusterError> {
+    /// Runs the program to completion, and returns its stdout, or both streams if they are merged.
+    /// A non-zero exit status is an error.
+    fn run(&self, progress: &dyn Fn(Duration), cancel: &CancellationToken) -> Result<Vec<u8>, ClusterError> {
         if cancel.is_cancelled() {
             return Err(ClusterError::Interrupted);
         }
@@ -146,7 +142,7 @@ impl Call {
         let stdout = stdout.into_bytes().map_err(spawn_error)?;
         let stderr = stderr.into_bytes().map_err(spawn_error)?;
         match status {
-            Some(status) if status.success() => Ok(Printed { stdout, stderr }),
+            Some(status) if status.success() => Ok(if self.merged { stderr } else { stdout }),
             Some(status) => {
                 // The `docker` script that Docker Desktop leaves in WSL prints its remedy on stdout.
                 let output = if stderr.trim_ascii().is_empty() { stdout } else { stderr };
