@@ -2,7 +2,7 @@
 //!
 //! On Linux the supervisor is a subreaper, so neither `setsid` nor a double fork removes a process from its tree.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -108,14 +108,13 @@ fn subtree(root: Pid, processes: impl Iterator<Item = ProcessEntry>) -> Vec<Proc
     for member in processes {
         children.entry(member.parent.as_raw_nonzero().get()).or_default().push(member);
     }
-    let (mut found, mut open, mut seen) = (Vec::new(), vec![root], BTreeSet::new());
+    let mut found = Vec::new();
+    let mut open = vec![root];
     while let Some(parent) = open.pop() {
-        // PID reuse during the scan could create a cycle.
-        if seen.insert(parent.as_raw_nonzero()) {
-            let members = children.remove(&parent.as_raw_nonzero().get()).unwrap_or_default();
-            open.extend(members.iter().map(|member| member.pid));
-            found.extend(members);
-        }
+        // PID reuse during the scan could create a cycle, so the children of each process are taken only once.
+        let members = children.remove(&parent.as_raw_nonzero().get()).unwrap_or_default();
+        open.extend(members.iter().map(|member| member.pid));
+        found.extend(members);
     }
     found
 }
