@@ -72,27 +72,17 @@ impl Drop for OwnedFolder {
     }
 }
 
-/// A directory whose owner has exited.
-#[derive(Debug)]
-pub(super) struct OrphanedFolder {
-    /// The directory may already have been removed.
-    pub(super) path: PathBuf,
-    mark: PathBuf,
-}
-
-impl OrphanedFolder {
-    /// Removes the directory and its marker. Another labctl process may be removing them at the same time.
-    pub(super) fn remove(&self) -> io::Result<()> {
-        remove(&self.path)?;
-        match fs::remove_file(&self.mark) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            done => done,
-        }
+/// Removes an [`orphaned`] directory and its marker. Another labctl process may be removing them at the same time.
+pub(super) fn remove_orphaned(folder: &Path) -> io::Result<()> {
+    remove(folder)?;
+    match fs::remove_file(folder.with_added_extension(MARK)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        done => done,
     }
 }
 
-/// The current user's directories whose owner is known to have exited.
-pub(super) fn orphaned() -> Vec<OrphanedFolder> {
+/// The current user's directories whose owner is known to have exited. Some may already have been removed.
+pub(super) fn orphaned() -> Vec<PathBuf> {
     let places = Vec::from_iter(std::iter::once(env::temp_dir()).chain(platform::memory_dir().map(PathBuf::from)));
     let entries = places.iter().flat_map(fs::read_dir).flatten().flatten();
     let marks = entries.map(|entry| entry.path()).filter(|path| {
@@ -104,7 +94,7 @@ pub(super) fn orphaned() -> Vec<OrphanedFolder> {
         let owner = fs::read_link(mark).ok().filter(|_| is_own);
         owner.is_some_and(|owner| Owner::from(&*owner.to_string_lossy()).fate() == OwnerStatus::Gone)
     });
-    orphaned.map(|mark| OrphanedFolder { path: mark.with_extension(""), mark }).collect()
+    orphaned.map(|mark| mark.with_extension("")).collect()
 }
 
 /// Writes a file that a node can read as any user, regardless of the umask. The enclosing directory restricts access.
@@ -131,7 +121,7 @@ mod tests {
     use super::*;
 
     fn is_orphaned(folder: &Path) -> bool {
-        orphaned().iter().any(|orphan| orphan.path == folder)
+        orphaned().iter().any(|orphan| orphan == folder)
     }
 
     #[test]
@@ -164,11 +154,10 @@ mod tests {
         fs::create_dir(&gone).unwrap();
         fs::write(gone.join("file"), "").unwrap();
         assert!(is_orphaned(&gone) && !is_orphaned(&elsewhere));
-        let orphan = orphaned().into_iter().find(|orphan| orphan.path == gone).unwrap();
-        orphan.remove().unwrap();
+        remove_orphaned(&gone).unwrap();
         assert!(!gone.exists() && !is_orphaned(&gone));
         // A second process that found the same directory has nothing left to remove.
-        orphan.remove().unwrap();
+        remove_orphaned(&gone).unwrap();
         fs::remove_file(elsewhere.with_extension(MARK)).unwrap();
     }
 

@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, getpid, kill_process};
 
 use super::protocol::COMMAND;
 use crate::compose::remove_recorded_images;
-use crate::folder::orphaned;
+use crate::folder::{orphaned, remove_orphaned};
 use crate::{Owner, OwnerStatus};
 use labctl_core::platform;
 
@@ -51,7 +51,7 @@ pub fn end_orphans() -> Orphans {
     let folders = orphaned();
     let lost: Vec<Process> = processes()
         .into_iter()
-        .filter(|entry| entry.is_orphan() || folders.iter().any(|folder| entry.belongs_to(&folder.path)))
+        .filter(|entry| entry.is_orphan() || folders.iter().any(|folder| entry.belongs_to(folder)))
         .collect();
     let mut orphans = Orphans::default();
     for process in lost {
@@ -61,12 +61,12 @@ pub fn end_orphans() -> Orphans {
         }
     }
     for folder in folders {
-        if !remove_recorded_images(&folder.path) {
+        if !remove_recorded_images(&folder) {
             continue;
         }
-        match folder.remove() {
-            Ok(()) => orphans.folders.push(folder.path),
-            Err(error) => orphans.left.push(format!("{}: {error}", folder.path.display())),
+        match remove_orphaned(&folder) {
+            Ok(()) => orphans.folders.push(folder),
+            Err(error) => orphans.left.push(format!("{}: {error}", folder.display())),
         }
     }
     orphans
