@@ -7,7 +7,7 @@ use labctl_core::input::excerpt;
 use labctl_core::model::store::{Rules, StoreModel, check_standby_name};
 use labctl_core::model::{Followers, Millis, NodeId, Zones};
 use labctl_core::programs::shell_word;
-use labctl_text::count;
+use labctl_text::{count, list};
 
 use crate::gap::Scope;
 use crate::guarantee;
@@ -128,14 +128,9 @@ impl Question {
     }
 
     fn replica(&mut self, flag: &str, label: &str) -> Result<&mut Replica, AdviceError> {
-        let labels: Vec<String> =
-            self.replicas.iter().take(MAX_FOLLOWERS).map(|replica| excerpt(&replica.label)).collect();
+        let labels = list(self.replicas.iter().take(MAX_FOLLOWERS).map(|replica| excerpt(&replica.label)));
         self.replicas.iter_mut().find(|replica| replica.label == label).ok_or_else(|| {
-            AdviceError(format!(
-                "{flag}: unknown follower `{}`; the followers are {}",
-                excerpt(label),
-                labels.join(", ")
-            ))
+            AdviceError(format!("{flag}: unknown follower `{}`; the followers are {labels}", excerpt(label)))
         })
     }
 

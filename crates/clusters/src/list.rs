@@ -47,10 +47,9 @@ pub fn choose(
         .map(|(name, _)| name)
         .collect_btree();
     if !ignored.is_empty() {
-        let ignored: Vec<&str> = ignored.into_iter().collect();
+        let names = labctl_text::list(ignored);
         (request.tell)(&format!(
-            "ignoring these environment variables, because experiments.toml configures the nodes: {}",
-            ignored.join(", ")
+            "ignoring these environment variables, because experiments.toml configures the nodes: {names}"
         ));
     }
     match BACKENDS.iter().find(|(named, _)| *named == choice) {

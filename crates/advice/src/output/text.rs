@@ -2,7 +2,7 @@
 
 use labctl_metrics::{LimitVerdict, QuorumChoice};
 use labctl_report::group_quorums;
-use labctl_text::listed;
+use labctl_text::{list, listed};
 
 use crate::evaluate::QuorumRow;
 use crate::gap::Scope;
@@ -46,9 +46,8 @@ impl Advice {
                 store.title
             )
         });
-        let scope: Vec<&str> =
-            ["your limits"].into_iter().chain(self.scope.iter().map(|scope| scope.clause())).collect();
-        format!("Recommended: W={quorum}. {alternatives} {}.{}", scope.join(", "), caveat.unwrap_or_default())
+        let scope = list(["your limits"].into_iter().chain(self.scope.iter().map(|scope| scope.clause())));
+        format!("Recommended: W={quorum}. {alternatives} {scope}.{}", caveat.unwrap_or_default())
     }
 
     /// The rows that meet the limits: those that can be recommended, and the others.
