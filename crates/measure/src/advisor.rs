@@ -23,7 +23,7 @@ pub(crate) trait Advisor {
     fn audit(&self, measurement: &Measurement, question: &Question) -> Audit;
 
     /// The fallback that a recommended setting would have.
-    fn fallback(&self, _measurement: &Measurement, _question: &Question) -> Fallback {
+    fn fallback(&self, _question: &Question) -> Fallback {
         Fallback::None
     }
 
@@ -36,7 +36,7 @@ pub(crate) trait Advisor {
     fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan>;
 
     /// Why there is no plan although some W meets the limits, if the verdict on the current setting does not say.
-    fn objection(&self, _measurement: &Measurement, _question: &Question) -> Option<String> {
+    fn objection(&self, _question: &Question) -> Option<String> {
         None
     }
 

@@ -63,7 +63,7 @@ impl<'a> Assessment<'a> {
             None => return Err(AdviceError::new("--exclude needs a newer measurement; measure again")),
         };
         advisor.narrow(measurement, &mut question);
-        let advice = estimates(measurement, &question, &advisor.fallback(measurement, &question))?;
+        let advice = estimates(measurement, &question, &advisor.fallback(&question))?;
 
         let mut audit = advisor.audit(measurement, &question);
         audit.policy.warnings.extend(question.warnings.clone());
@@ -110,7 +110,7 @@ impl<'a> Assessment<'a> {
         } else {
             plan = advisor.plan(measurement, question, advice);
             if plan.is_none() && advice.quorum.is_some() && matches!(current.verdict(), Some(LimitVerdict::Fails(_))) {
-                advice.conditions.extend(advisor.objection(measurement, question));
+                advice.conditions.extend(advisor.objection(question));
             }
             if plan.is_some()
                 && let Some(obstacle) = gaps.obstacle(&question.limits)

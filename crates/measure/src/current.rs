@@ -48,14 +48,9 @@ impl Audit {
     }
 
     /// Judges the latency by the slowest of the `choices`, and names them unless writes wait for them now.
-    pub(crate) fn time_by_slowest(
-        &mut self,
-        measurement: &Measurement,
-        question: &Question,
-        mut choices: Vec<&Replica>,
-    ) {
+    pub(crate) fn time_by_slowest(&mut self, question: &Question, mut choices: Vec<&Replica>) {
         let quorum = self.policy.quorum as usize;
-        sort_slowest_first(measurement, question, &mut choices);
+        sort_slowest_first(question, &mut choices);
         choices.truncate(quorum);
         let awaited: Vec<String> = self.policy.candidates.iter().take(quorum).cloned().collect();
         let is_blocked = working_replicas(question, &awaited).len() < quorum;

@@ -15,13 +15,17 @@ pub(crate) fn latency_row(
     active: &[&Replica],
     quorum: u32,
 ) -> QuorumRow {
-    let limits = Expect { median_ms: question.limits.median_ms, p99_ms: question.limits.p99_ms, ..Expect::default() };
-    let question = Question { limits, ..question.clone() };
     if quorum > 0 {
-        return evaluate(&question, active, quorum);
+        return replicated_row(question, active, quorum);
     }
     let commits = Delay::from_rounds(measurement.rounds.iter().map(|round| Some(round.local_ms)));
-    evaluate(&question, &[&Replica::new("the primary", commits)], 1)
+    replicated_row(question, &[&Replica::new("the primary", commits)], 1)
+}
+
+/// Like [`latency_row`], for a quorum of at least 1.
+pub(crate) fn replicated_row(question: &Question, active: &[&Replica], quorum: u32) -> QuorumRow {
+    let limits = Expect { median_ms: question.limits.median_ms, p99_ms: question.limits.p99_ms, ..Expect::default() };
+    evaluate(&Question { limits, ..question.clone() }, active, quorum)
 }
 
 /// Removes the nearest of the first `among` replicas.
@@ -36,9 +40,9 @@ pub(crate) fn without_nearest<'a>(question: &Question, replicas: &[&'a Replica],
 
 /// Sorts replicas by the latency of a write that waits for each alone. The verdict comes before the median, because the
 /// replica with the highest median need not have the highest p99.
-pub(crate) fn sort_slowest_first(measurement: &Measurement, question: &Question, replicas: &mut [&Replica]) {
+pub(crate) fn sort_slowest_first(question: &Question, replicas: &mut [&Replica]) {
     replicas.sort_by_cached_key(|replica| {
-        let row = latency_row(measurement, question, &[replica], 1);
+        let row = replicated_row(question, &[replica], 1);
         let severity = match decisive(&row.limits).map(|limit| &limit.verdict) {
             Some(LimitVerdict::Fails(_)) => 2,
             Some(LimitVerdict::NotJudged(_)) => 1,

@@ -173,12 +173,12 @@ impl Advisor for Scope {
         }
         match settings.manager {
             Some(Manager::Patroni) => patroni::check(&self.description, measurement, question, &mut audit),
-            _ => audit.fallback = self.fallback(measurement, question),
+            _ => audit.fallback = self.fallback(question),
         }
         // Among the standbys that match a wildcard, the server prefers those that connected first.
         if audit.policy.by_priority && settings.list().names == [WILDCARD] {
             let choices = working_replicas(question, &audit.policy.candidates);
-            audit.time_by_slowest(measurement, question, choices);
+            audit.time_by_slowest(question, choices);
         }
         name_neighbors(question, &mut audit);
         check_overrides(settings, must_survive, &mut audit);
@@ -194,7 +194,7 @@ impl Advisor for Scope {
         plan(self, measurement, question, advice)
     }
 
-    fn objection(&self, measurement: &Measurement, question: &Question) -> Option<String> {
+    fn objection(&self, question: &Question) -> Option<String> {
         let settings = &self.description.settings;
         if let Some(provider) = settings.provider() {
             return Some(format!(
@@ -202,14 +202,14 @@ impl Advisor for Scope {
                 provider.name
             ));
         }
-        patroni::slow_choices(settings.patroni.as_ref()?, measurement, question)
+        patroni::slow_choices(settings.patroni.as_ref()?, question)
     }
 
     /// The fallback that the manager would provide for a recommended setting.
-    fn fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
+    fn fallback(&self, question: &Question) -> Fallback {
         let settings = &self.description.settings;
         let name = match (&settings.patroni, &settings.manager) {
-            (Some(patroni), _) => return patroni.fallback(measurement, question),
+            (Some(patroni), _) => return patroni.fallback(question),
             (None, None) => return Fallback::None,
             (None, Some(Manager::Patroni)) => "Patroni",
             (None, Some(Manager::Other(name))) => name,

@@ -54,7 +54,7 @@ pub(super) fn plan(scope: &Scope, measurement: &Measurement, question: &Question
 /// The changed clusters to try, starting with the smallest change.
 fn candidates(scope: &Scope, base: Description, measurement: &Measurement, question: &Question) -> Vec<Description> {
     if let Some(patroni) = &base.settings.patroni {
-        return patroni::candidates(&base, patroni, measurement, question);
+        return patroni::candidates(&base, patroni, question);
     }
     let mut candidates = vec![base.clone()];
     // A provider chooses its own failover target, so a quorum of other replicas would protect nothing.

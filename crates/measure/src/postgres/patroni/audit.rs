@@ -57,7 +57,7 @@ pub(in crate::postgres) fn check(
     if patroni.mode == Mode::Synchronous {
         check_choices(patroni, measurement, question, audit);
     }
-    audit.fallback = patroni.fallback(measurement, question);
+    audit.fallback = patroni.fallback(question);
     check_rewind(patroni, question, audit);
     if audit.fallback != Fallback::None && settings.standby_names.source == Source::UnknownFile {
         audit.fallback = Fallback::Unknown(format!(
@@ -76,7 +76,7 @@ fn check_choices(patroni: &Patroni, measurement: &Measurement, question: &Questi
     let mut omitted = measurement.question().replicas;
     omitted.retain(|replica| question.replicas.iter().all(|counted| counted.label != replica.label));
     omitted.retain(|replica| !question.stalled.contains(&replica.label));
-    let choices = patroni.choices(measurement, question, question.replicas.iter().chain(&omitted).collect());
+    let choices = patroni.choices(question, question.replicas.iter().chain(&omitted).collect());
     let mut lasting = Vec::new();
     for (place, (replica, member)) in (0..).zip(choices) {
         if omitted.iter().any(|excluded| excluded.label == replica.label) {
@@ -88,7 +88,7 @@ fn check_choices(patroni: &Patroni, measurement: &Measurement, question: &Questi
             lasting.push(replica);
         }
     }
-    audit.time_by_slowest(measurement, question, lasting);
+    audit.time_by_slowest(question, lasting);
 }
 
 impl Patroni {
@@ -96,11 +96,10 @@ impl Patroni {
     /// over this list. Patroni returns to a member that it prefers by its tags, but not to one that is merely faster.
     pub(super) fn choices<'a>(
         &self,
-        measurement: &Measurement,
         question: &Question,
         mut replicas: Vec<&'a Replica>,
     ) -> Vec<(&'a Replica, &Member)> {
-        sort_slowest_first(measurement, question, &mut replicas);
+        sort_slowest_first(question, &mut replicas);
         let members =
             replicas.into_iter().filter_map(|replica| Some((replica, self.member(replica.server_name.as_ref()?)?)));
         let mut choices: Vec<_> = members.filter(|(_, member)| !member.nosync).collect();
@@ -109,8 +108,8 @@ impl Patroni {
     }
 
     /// The fallback in a synchronous mode. Strict mode has one only if a member that Patroni may choose remains.
-    pub(in crate::postgres) fn fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
-        let choices = self.choices(measurement, question, question.voters());
+    pub(in crate::postgres) fn fallback(&self, question: &Question) -> Fallback {
+        let choices = self.choices(question, question.voters());
         if self.is_strict && choices.len() as u32 <= question.failures().max(1) {
             return Fallback::None;
         }

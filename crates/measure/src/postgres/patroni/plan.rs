@@ -9,8 +9,7 @@ use labctl_text::{count, list_of_choices, listed};
 use super::audit::is_overridden;
 use super::{MODE, Mode, NODE_COUNT, Patroni};
 use crate::advisor::step;
-use crate::latency::latency_row;
-use crate::measurement::Measurement;
+use crate::latency::replicated_row;
 use crate::postgres::description::{Description, Setting, Source};
 use crate::postgres::names::any_of;
 use crate::postgres::steps::{self, COMMIT, NAMES};
@@ -19,7 +18,6 @@ use crate::postgres::steps::{self, COMMIT, NAMES};
 pub(in crate::postgres) fn candidates(
     description: &Description,
     patroni: &Patroni,
-    measurement: &Measurement,
     question: &Question,
 ) -> Vec<Description> {
     let resumed = Patroni { is_paused: false, ..patroni.clone() };
@@ -34,22 +32,18 @@ pub(in crate::postgres) fn candidates(
     for mode in modes {
         for node_count in [patroni.node_count].into_iter().chain(1..=question.replicas.len() as u32) {
             let changed = Patroni { mode: *mode, node_count, ..resumed.clone() };
-            candidates.extend(under(description, changed, measurement, question));
+            candidates.extend(under(description, changed, question));
         }
     }
     candidates
 }
 
 /// The sentence that names the standbys that Patroni may choose although they fail a latency limit, if there are any.
-pub(in crate::postgres) fn slow_choices(
-    patroni: &Patroni,
-    measurement: &Measurement,
-    question: &Question,
-) -> Option<String> {
+pub(in crate::postgres) fn slow_choices(patroni: &Patroni, question: &Question) -> Option<String> {
     let mut names = Vec::new();
     let mut options = String::new();
-    for (replica, _) in patroni.choices(measurement, question, question.voters()) {
-        let limits = latency_row(measurement, question, &[replica], 1).limits;
+    for (replica, _) in patroni.choices(question, question.voters()) {
+        let limits = replicated_row(question, &[replica], 1).limits;
         if limits.iter().any(|limit| matches!(limit.verdict, LimitVerdict::Fails(_))) {
             names.push(&replica.label);
             options += &format!(" --exclude {}", shell_word(&replica.label));
@@ -63,16 +57,11 @@ pub(in crate::postgres) fn slow_choices(
 }
 
 /// The cluster after Patroni has made its worst choice of standbys.
-fn under(
-    description: &Description,
-    mut patroni: Patroni,
-    measurement: &Measurement,
-    question: &Question,
-) -> Option<Description> {
+fn under(description: &Description, mut patroni: Patroni, question: &Question) -> Option<Description> {
     if description.settings.standby_names.source == Source::CommandLine {
         return None;
     }
-    let choices = patroni.choices(measurement, question, question.voters());
+    let choices = patroni.choices(question, question.voters());
     let count = patroni.node_count as usize;
     let size = match patroni.mode {
         Mode::Off => 0,
