@@ -151,13 +151,10 @@ impl ResultsFile {
         let text = read_text(&path)?;
         let complete = complete_lines(&text);
         let (rows, is_current) = parse(&path, complete)?;
-        if !is_current {
+        if !is_current || complete.len() < text.len() {
             return Self::replace(path.clone(), rows).map_err(io("write"));
         }
         let mut file = OpenOptions::new().append(true).create(true).open(&path).map_err(io("write"))?;
-        if complete.len() < text.len() {
-            file.set_len(complete.len() as u64).map_err(io("write"))?;
-        }
         if complete.is_empty() {
             file.write_all(format!("{}\n", PointRow::HEADER).as_bytes()).map_err(io("write"))?;
         }
