@@ -19,7 +19,7 @@ pub use event::FaultEvent;
 pub use kinds::{CutFrom, FaultKind};
 pub use moment::{Elapsed, Trigger};
 
-/// `[[experiment.NAME.fault]]`.
+/// One table of the array `experiment.NAME.fault`.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fault {
