@@ -1,6 +1,6 @@
 //! Checks everything besides the quorum that decides whether a PostgreSQL cluster survives a failure.
 
-use labctl_advice::{Advice, Question};
+use labctl_advice::Question;
 use labctl_core::config::{Successor, Survive};
 use labctl_core::input::excerpt;
 use labctl_text::{list_of_choices, listed};
@@ -9,9 +9,7 @@ use super::description::{Description, Override, Sender, ServerSettings, Source, 
 use super::manager::{Manager, Provider};
 use super::names::WILDCARD;
 use super::patroni;
-use super::plan::plan;
-use super::policy::{policy, untimed_replay};
-use crate::advisor::{Advisor, Plan};
+use super::policy::policy;
 use crate::current::{Audit, working_replicas};
 use crate::fallback::Fallback;
 use crate::measurement::{ACK_TIMEOUT, Measurement};
@@ -93,6 +91,25 @@ impl Scope {
         }
     }
 
+    pub(super) fn remove_unusable_replicas(&self, measurement: &Measurement, question: &mut Question) {
+        let Description { settings, senders, .. } = &self.description;
+        question.warnings.extend(self.notes.clone());
+        question.has_manager = settings.manager.is_some();
+        question.stalled.extend(self.description.absent());
+        question.stalled.retain(|label| !self.excluded.iter().any(|argument| argument.eq_ignore_ascii_case(label)));
+        for sender in senders {
+            let is_never_chosen = settings.patroni.as_ref().is_some_and(|patroni| !patroni.may_choose(&sender.name));
+            let is_unused = is_never_chosen && settings.list().priority(&sender.name).is_none();
+            if sender.is_standby && is_unused {
+                question.warnings.push(format!("{} is not counted, because Patroni never chooses it.", sender.label));
+            }
+            if !sender.is_standby || is_unused {
+                question.replicas.retain(|replica| replica.label != sender.label);
+            }
+        }
+        self.remove_delayed_replicas(measurement, question);
+    }
+
     /// A standby that does not replay still flushes the WAL, and replays it when promoted. It therefore counts if it is
     /// already named, or if the limits cannot be met without it.
     fn remove_delayed_replicas(&self, measurement: &Measurement, question: &mut Question) {
@@ -122,38 +139,22 @@ impl Scope {
         }
     }
 
-    fn check_logical_slots(&self, audit: &mut Audit) {
-        for name in self.description.settings.list().names {
-            if let Some(slot) = self.description.slot_behind(&name) {
-                audit.faults.push(format!(
-                    "{name} matches the subscriber of the logical slot {slot}, which can confirm a commit that no standby has"
-                ));
-            }
-        }
-    }
-}
-
-impl Advisor for Scope {
-    fn narrow(&self, measurement: &Measurement, question: &mut Question) {
-        let Description { settings, senders, .. } = &self.description;
-        question.warnings.extend(self.notes.clone());
-        question.has_manager = settings.manager.is_some();
-        question.stalled.extend(self.description.absent());
-        question.stalled.retain(|label| !self.excluded.iter().any(|argument| argument.eq_ignore_ascii_case(label)));
-        for sender in senders {
-            let is_never_chosen = settings.patroni.as_ref().is_some_and(|patroni| !patroni.may_choose(&sender.name));
-            let is_unused = is_never_chosen && settings.list().priority(&sender.name).is_none();
-            if sender.is_standby && is_unused {
-                question.warnings.push(format!("{} is not counted, because Patroni never chooses it.", sender.label));
-            }
-            if !sender.is_standby || is_unused {
-                question.replicas.retain(|replica| replica.label != sender.label);
-            }
-        }
-        self.remove_delayed_replicas(measurement, question);
+    /// The fallback that the manager would provide for a recommended setting.
+    pub(super) fn managed_fallback(&self, question: &Question) -> Fallback {
+        let settings = &self.description.settings;
+        let name = match (&settings.patroni, &settings.manager) {
+            (Some(patroni), _) => return patroni.fallback(question),
+            (None, None) => return Fallback::None,
+            (None, Some(Manager::Patroni)) => "Patroni",
+            (None, Some(Manager::Other(name))) => name,
+        };
+        Fallback::Unknown(format!(
+            "writes continue only if {name} changes the setting after a failure, which labctl cannot see; check its \
+             configuration, or pass --writes-may-pause"
+        ))
     }
 
-    fn audit(&self, measurement: &Measurement, question: &Question) -> Audit {
+    pub(super) fn check(&self, measurement: &Measurement, question: &Question) -> Audit {
         let settings = &self.description.settings;
         let must_survive = question.failures() > 0;
         let mut audit = Audit { policy: policy(&self.description), ..Audit::default() };
@@ -173,7 +174,7 @@ impl Advisor for Scope {
         }
         match settings.manager {
             Some(Manager::Patroni) => patroni::check(&self.description, measurement, question, &mut audit),
-            _ => audit.fallback = self.fallback(question),
+            _ => audit.fallback = self.managed_fallback(question),
         }
         // Among the standbys that match a wildcard, the server prefers those that connected first.
         if audit.policy.by_priority && settings.list().names == [WILDCARD] {
@@ -186,42 +187,14 @@ impl Advisor for Scope {
         audit
     }
 
-    fn untimed_wait(&self, _measurement: &Measurement) -> Option<String> {
-        untimed_replay(&self.description.settings)
-    }
-
-    fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
-        plan(self, measurement, question, advice)
-    }
-
-    fn objection(&self, question: &Question) -> Option<String> {
-        let settings = &self.description.settings;
-        if let Some(provider) = settings.provider() {
-            return Some(format!(
-                "{} chooses the standby to promote, so other names would protect nothing.",
-                provider.name
-            ));
+    fn check_logical_slots(&self, audit: &mut Audit) {
+        for name in self.description.settings.list().names {
+            if let Some(slot) = self.description.slot_behind(&name) {
+                audit.faults.push(format!(
+                    "{name} matches the subscriber of the logical slot {slot}, which can confirm a commit that no standby has"
+                ));
+            }
         }
-        patroni::slow_choices(settings.patroni.as_ref()?, question)
-    }
-
-    /// The fallback that the manager would provide for a recommended setting.
-    fn fallback(&self, question: &Question) -> Fallback {
-        let settings = &self.description.settings;
-        let name = match (&settings.patroni, &settings.manager) {
-            (Some(patroni), _) => return patroni.fallback(question),
-            (None, None) => return Fallback::None,
-            (None, Some(Manager::Patroni)) => "Patroni",
-            (None, Some(Manager::Other(name))) => name,
-        };
-        Fallback::Unknown(format!(
-            "writes continue only if {name} changes the setting after a failure, which labctl cannot see; check its \
-             configuration, or pass --writes-may-pause"
-        ))
-    }
-
-    fn current_setting(&self, _measurement: &Measurement) -> String {
-        self.description.settings.names_setting()
     }
 }
 

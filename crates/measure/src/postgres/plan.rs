@@ -8,13 +8,51 @@ use labctl_core::model::store::Instructions;
 use super::audit::Scope;
 use super::description::{Description, Sender, ServerSettings, is_asynchronous};
 use super::names::{WILDCARD, any_of};
+use super::policy::untimed_replay;
 use super::{patroni, steps};
 use crate::advisor::{Advisor, Plan};
-use crate::current::{Current, working_replicas};
+use crate::current::{Audit, Current, working_replicas};
 use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
-pub(super) fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
+impl Advisor for Scope {
+    fn narrow(&self, measurement: &Measurement, question: &mut Question) {
+        self.remove_unusable_replicas(measurement, question);
+    }
+
+    fn audit(&self, measurement: &Measurement, question: &Question) -> Audit {
+        self.check(measurement, question)
+    }
+
+    fn untimed_wait(&self, _measurement: &Measurement) -> Option<String> {
+        untimed_replay(&self.description.settings)
+    }
+
+    fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
+        plan(self, measurement, question, advice)
+    }
+
+    fn objection(&self, question: &Question) -> Option<String> {
+        let settings = &self.description.settings;
+        if let Some(provider) = settings.provider() {
+            return Some(format!(
+                "{} chooses the standby to promote, so other names would protect nothing.",
+                provider.name
+            ));
+        }
+        patroni::slow_choices(settings.patroni.as_ref()?, question)
+    }
+
+    fn fallback(&self, question: &Question) -> Fallback {
+        self.managed_fallback(question)
+    }
+
+    fn current_setting(&self, _measurement: &Measurement) -> String {
+        self.description.settings.names_setting()
+    }
+}
+
+fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
     let before = &scope.description;
     let mut base = before.clone();
     if question.failures() > 0 {
