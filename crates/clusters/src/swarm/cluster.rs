@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use super::NAME;
 use super::machines::{Machine, Machines};
 use super::stack::{CHANGE_LIMIT, Stack, SwarmTask, wait};
 use super::stack_file::{NETWORK, StackFile, StackPlan};
@@ -16,6 +15,8 @@ use crate::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Remo
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, Endpoints, NodeAction, NodeId, sha256};
 
+/// The name of this backend in files and messages.
+pub(crate) const NAME: &str = "swarm";
 /// The timeout for pulling the images and starting all containers.
 const UP_LIMIT: Duration = Duration::from_mins(5);
 

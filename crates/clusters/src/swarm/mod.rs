@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::cluster::NAME;
 use self::cluster::{Swarm, SwarmCluster};
 use self::machines::{Machines, manager_id};
 use super::{
@@ -23,8 +24,6 @@ use crate::Isolation;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
-/// The name of this backend in files and messages.
-pub(crate) const NAME: &str = "swarm";
 const ONLY_RUN: &str = "the `swarm` backend publishes no ports, so it supports only `labctl run`; \
                         for this command, pass --backend compose";
 
