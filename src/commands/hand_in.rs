@@ -87,6 +87,7 @@ impl HandIn {
                 Some(Privacy::Variables) => self.omit("files of variables or secrets", file),
                 Some(Privacy::Credential) => self.omit("settings with a credential", file),
                 Some(Privacy::Output) => self.omit("files that the nodes write", file),
+                Some(Privacy::Unwatched) => self.omit("settings beyond the limit of 1,000 files", file),
             }
         }
         Ok(())

@@ -59,8 +59,11 @@ impl Sources {
             files.outputs.contains(*name) || measured.fingerprint.as_ref().is_some_and(|saved| saved.is_output(name))
         };
         let outputs: Vec<_> = sources.keys().chain(settings.keys()).filter(is_output).filter_map(path).collect();
+        let unwatched: Vec<_> =
+            settings.keys().filter(|name| !files.first.settings.contains_key(*name)).filter_map(path).collect();
         let [sources, settings] = [sources, settings].map(|names| names.keys().filter_map(path).collect());
         let mut inventory = classify(&sources, &settings, &files.search.variables, credentials);
+        inventory.extend(unwatched.into_iter().map(|file| (file, Some(Privacy::Unwatched))));
         inventory.extend(outputs.into_iter().map(|file| (file, Some(Privacy::Output))));
         inventory
     }

@@ -22,6 +22,8 @@ pub enum Privacy {
     Credential,
     /// A file that the nodes write, possibly with the values of their variables.
     Output,
+    /// A settings file beyond the limit of a version, which the nodes may have written unnoticed.
+    Unwatched,
 }
 
 /// Classifies a project's `sources` and `settings`. `variables` are those that Compose has resolved. All paths are absolute.

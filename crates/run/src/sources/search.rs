@@ -139,7 +139,7 @@ impl Search {
         self.select_up_to(MAX_FILES)
     }
 
-    pub(super) fn select_up_to(&self, max_sources: usize) -> Selection {
+    pub(super) fn select_up_to(&self, max_files: usize) -> Selection {
         let (sources, others): (Vec<_>, Vec<_>) =
             self.candidates().into_iter().partition(|path| is_source(name_of(path)));
         let settings = others.iter().filter(|path| {
@@ -149,7 +149,7 @@ impl Search {
         let folders = self.roots.iter().map(|root| self.name(root)).collect_btree();
         let mut selection = Selection { folders, ..Selection::default() };
         let explicit = self.recipes.iter().chain(&self.variables);
-        for path in explicit.chain(sources.iter().take(max_sources)).chain(settings.take(MAX_FILES)) {
+        for path in explicit.chain(sources.iter().take(max_files)).chain(settings.take(max_files)) {
             let Some(sum) = sha256_of_text(path) else { continue };
             let (name, file_name) = (self.name(path), name_of(path));
             let is_public = (self.recipes.contains(path) || is_source(file_name)) && !self.variables.contains(path);

@@ -201,6 +201,23 @@ fn a_hand_in_has_the_files_beyond_the_limit_of_a_fingerprint() {
 }
 
 #[test]
+fn settings_beyond_the_limit_are_omitted_and_their_passwords_stay_private() {
+    let project = tempfile::tempdir().unwrap();
+    let root = resolve(project.path()).unwrap();
+    for number in 0..999 {
+        write(&root, &format!("conf/{number}.yaml"), "");
+    }
+    write(&root, "app.yaml", "dsn: me/Xy-123456");
+    write(&root, "deploy/prod/.env.local", "DB_PASSWORD=Xy-123456");
+    write(&root, "deploy/prod/node.yaml", "");
+    let sources = local(&root);
+    let inventory = sources.inventory(&sources.version(), &[]);
+    assert_eq!(inventory[&root.join("conf/998.yaml")], None);
+    assert_eq!(inventory[&root.join("app.yaml")], Some(Privacy::Credential));
+    assert_eq!(inventory[&root.join("deploy/prod/node.yaml")], Some(Privacy::Unwatched));
+}
+
+#[test]
 fn a_grade_covers_settings_but_no_results() {
     let project = tempfile::tempdir().unwrap();
     let settings = ".dockerignore .env .env.local appsettings.Development.json config/cluster.json data/config.json \
