@@ -5,8 +5,8 @@
 //! file, other than `.env`, that has changed while they ran, as a store in a JSON file does. Containers write only to
 //! copies. Every other change is an edit, which stops the command if it would reach the next nodes.
 //!
-//! The user may save a file at just such a time. An existing source file therefore remains output only as long as the
-//! nodes of later commands write it too. That does not hold for a store, which only some runs may write.
+//! The user may save a file at just such a time. An existing source file or `.env` therefore remains output only as long as
+//! the nodes of later commands write it too. That does not hold for a store, which only some runs may write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -118,7 +118,8 @@ impl WatchedFiles {
             ));
         }
         for name in written {
-            let is_doubtful = self.first.sources.contains_key(&name);
+            let is_doubtful =
+                self.first.sources.contains_key(&name) || is_dotenv(&name) && self.first.settings.contains_key(&name);
             self.changes.edited.remove(&name);
             if is_doubtful { &mut self.changes.doubtful } else { &mut self.changes.other }.insert(name.clone());
             self.outputs.insert(name);
@@ -135,6 +136,7 @@ impl WatchedFiles {
             // The nodes of an earlier experiment may have written the file since the command began.
             if time.is_some_and(|time| first_times.contains(&time))
                 && self.first.sources.get(&name) == self.latest.sources.get(&name)
+                && self.first.settings.get(&name) == self.latest.settings.get(&name)
             {
                 self.outputs.remove(&name);
                 self.changes.edited.insert(name);
@@ -153,8 +155,12 @@ impl WatchedFiles {
         let mut changed = now.private_version(&self.outputs).differences(&self.latest.private_version(&self.outputs));
         if !self.clusters.contains(&Phase::Starting) {
             changed.retain(|name| now.settings.contains_key(name) || self.latest.settings.contains_key(name));
-            changed.retain(|name| name_of(Path::new(name)) != ".env");
+            changed.retain(|name| !is_dotenv(name));
         }
         changed
     }
+}
+
+fn is_dotenv(name: &str) -> bool {
+    name_of(Path::new(name)) == ".env"
 }

@@ -32,7 +32,7 @@ struct Content {
     created: String,
     /// The files that the nodes of any experiment write, as paths from the project.
     outputs: BTreeSet<String>,
-    /// The outputs that were source files before the nodes started, whose change may have been the user's edit.
+    /// The outputs that were source files or `.env` before the nodes started, whose change may have been the user's edit.
     #[serde(default)]
     doubtful: BTreeSet<String>,
     /// The label of each hash, by the name of its file or value.
@@ -42,7 +42,7 @@ struct Content {
 /// What one command has learned about the nodes' output.
 #[derive(Debug, Clone, Default)]
 pub(super) struct OutputChanges {
-    /// The new outputs that were source files when the command began.
+    /// The new outputs that were source files or `.env` when the command began.
     pub(super) doubtful: BTreeSet<String>,
     pub(super) other: BTreeSet<String>,
     /// The doubtful outputs of earlier commands that the nodes did not write again.

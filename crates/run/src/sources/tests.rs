@@ -83,11 +83,15 @@ fn the_time_of_a_change_distinguishes_an_edit_from_the_output_of_local_nodes() {
 
 #[test]
 fn an_existing_source_file_stays_output_only_while_the_nodes_write_it() {
-    for (file, is_written_again, is_output) in
-        [("node.py", false, false), ("node.py", true, true), ("config.json", false, true), ("new.py", false, true)]
-    {
+    for (file, is_written_again, is_output) in [
+        ("node.py", false, false),
+        ("node.py", true, true),
+        (".env", false, false),
+        ("config.json", false, true),
+        ("new.py", false, true),
+    ] {
         let project = tempfile::tempdir().unwrap();
-        for name in ["node.py", "config.json"] {
+        for name in ["node.py", ".env", "config.json"] {
             write(project.path(), name, "");
         }
         let first = local(project.path());
