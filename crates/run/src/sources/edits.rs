@@ -111,9 +111,9 @@ impl WatchedFiles {
         if !written.is_empty()
             && let Some(notify) = self.notify
         {
-            let undo = if self.has_record { "delete the directory .labctl, and " } else { "" };
+            let undo = if self.has_record { "let this command end, delete the directory .labctl, and " } else { "" };
             notify(&format!(
-                "ignoring {} as output of the nodes; if you made that change yourself, {undo}repeat this command",
+                "ignoring {} as output of the nodes; if you made that change yourself, {undo}repeat the command",
                 file_list(&written)
             ));
         }
