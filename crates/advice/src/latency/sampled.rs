@@ -25,6 +25,8 @@ pub(crate) struct Sampled<'a> {
     pub(crate) replicas: Vec<&'a Replica>,
     /// Empty unless the probes are known to have been sent together.
     rounds: Rounds,
+    /// Whether the two bounds of every time in the rounds are equal, so that one search finds both quantiles.
+    is_exact: bool,
     /// `None` if every round is complete, because the rounds then contain all the evidence.
     links: Option<Links>,
 }
@@ -58,7 +60,8 @@ impl<'a> Sampled<'a> {
             is_complete &= round.len() == replicas.len();
             rounds.push(round, replicas.len());
         }
-        Self { replicas: replicas.to_vec(), rounds, links: if is_complete { None } else { Some(Links::new(replicas)) } }
+        let links = if is_complete { None } else { Some(Links::new(replicas)) };
+        Self { replicas: replicas.to_vec(), is_exact: is_complete && rounds.lower_ms == rounds.upper_ms, rounds, links }
     }
 
     pub(crate) fn has_rounds(&self) -> bool {
@@ -128,6 +131,9 @@ impl<'a> Sampled<'a> {
             return (ms, ms);
         }
         let mut lower_ms = self.deciding(&self.rounds.lower_ms, quorum, p).unwrap_or(0.0);
+        if self.is_exact {
+            return (lower_ms, lower_ms);
+        }
         let mut upper_ms = self.deciding(&self.rounds.upper_ms, quorum, p).unwrap_or(f64::INFINITY);
         if let Some(links) = &self.links {
             let (lowest_ms, highest_ms) = links.bounds(quorum, p);
