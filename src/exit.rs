@@ -5,6 +5,7 @@ use std::{fmt, io};
 
 use labctl_clusters::{ClusterError, ImageLimit};
 use labctl_core::data::DataError;
+use labctl_run::copies::StartedInCopy;
 use labctl_run::load::RecordError;
 use labctl_run::machine::{LimitError, MemoryError};
 use labctl_run::sim::SimError;
@@ -91,20 +92,24 @@ fn is_machine_kind(error: &io::Error) -> bool {
 }
 
 /// Formats an error and its causes on one line, skipping a cause that the preceding message already includes. Further
-/// lines may explain the limits of labctl's container, or name the next command.
+/// lines may explain the limits of labctl's container or of a node's copy, or name the next command.
 pub(crate) fn message(error: &anyhow::Error) -> String {
     let limit = error.downcast_ref::<ImageLimit>().map(ToString::to_string);
+    let copy = error.downcast_ref::<StartedInCopy>().map(ToString::to_string);
     let steps = error.downcast_ref::<NextSteps>().map(ToString::to_string);
-    let last_lines: Vec<String> = limit.into_iter().chain(steps).collect();
     let mut text = String::new();
-    for cause in error.chain().map(ToString::to_string).filter(|cause| !last_lines.contains(cause)) {
+    for cause in error.chain().map(ToString::to_string) {
+        if [&limit, &copy, &steps].iter().any(|line| line.as_ref() == Some(&cause)) {
+            continue;
+        }
         if text.is_empty() {
             text = cause;
         } else if !text.ends_with(&cause) {
             text = format!("{text}: {cause}");
         }
     }
-    text.extend(last_lines.iter().map(|line| format!("\n{line}")));
+    let last_lines = [limit, copy.map(|line| format!("labctl: {line}")), steps];
+    text.extend(last_lines.iter().flatten().map(|line| format!("\n{line}")));
     redacted(text)
 }
 

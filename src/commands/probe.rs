@@ -4,6 +4,7 @@ use anyhow::{Context, bail};
 use labctl_core::config::{Config, Experiment, ExperimentName, default_experiment};
 use labctl_core::model::{Quorum, TimeSpan};
 use labctl_core::suggestion::Suggestion;
+use labctl_run::copies::explain_start;
 use labctl_run::discovery::Hints;
 use labctl_run::probe::{Effect, Effects, PriorStarts, Probed, Trial, Verdict, probe_session, test_effects};
 use labctl_run::systems::{Explained, KINDS, Rule, system_of};
@@ -40,7 +41,8 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let system = system_of(experiment).with_context(|| format!("experiment {name}"))?;
     let backend = choose_backend(system.as_ref(), experiment, &system.nodes(experiment, quorum), None, &cancel).await?;
     note!("backend {}", backend.describe());
-    let trial = Trial::start(&PriorStarts::default(), backend.as_ref(), &name, experiment, &cancel).await?;
+    let started = Trial::start(&PriorStarts::default(), backend.as_ref(), &name, experiment, &cancel).await;
+    let trial = started.map_err(|error| explain_start(error, experiment, backend.as_ref()))?;
     let mut probed = trial.finish(probe_session(trial.session.as_ref(), experiment, &trial.clock)).await?;
     if args.format == Format::Text {
         probed.steps.iter().flat_map(|(what, step)| lines(what, step)).for_each(|line| say!("{line}"));

@@ -1,6 +1,7 @@
 //! `labctl up W` and `labctl down`: start and stop a cluster for manual testing.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
@@ -9,6 +10,7 @@ use labctl_core::config::Experiment;
 use labctl_core::data::{DataFolder, Lock};
 use labctl_core::model::{Endpoints, Quorum};
 use labctl_core::suggestion::Suggestion;
+use labctl_run::copies::explain_start;
 use labctl_run::nodes::SharedCluster;
 use labctl_run::start::Starting;
 use labctl_run::systems::{Clock, System, system_of};
@@ -48,10 +50,11 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     note!("backend {}", backend.describe());
     let UpCluster { cluster, outlives_labctl } = backend.play(spec).map_err(anyhow::Error::msg)?;
     let _lock = if outlives_labctl { None } else { Some(Lock::take(&paths.data, UP_LOCK)?) };
-    let (replace, stop) = (args.replace, cancel.clone());
-    spawn_blocking(move || backend.make_room(replace, &|text| note!("{text}"), &stop)).await??;
+    let (replace, stop, shared) = (args.replace, cancel.clone(), Arc::clone(&backend));
+    spawn_blocking(move || shared.make_room(replace, &|text| note!("{text}"), &stop)).await??;
     let cluster = SharedCluster::new(cluster);
-    let endpoints = start(&cluster, system.as_ref(), experiment, args.quorum, &cancel).await?;
+    let started = start(&cluster, system.as_ref(), experiment, args.quorum, &cancel).await;
+    let endpoints = started.map_err(|error| explain_start(error, experiment, backend.as_ref()))?;
     let on_host = cluster.with(|cluster| cluster.host_endpoints()).await;
     announce(system.as_ref(), &on_host.unwrap_or(endpoints));
     if outlives_labctl {

@@ -1,13 +1,9 @@
 //! The runs of a user's own node record its project, so that a report never depends on the present state of the project.
 
-use std::{fs, thread};
-
-use labctl_test_support::wait::wait_until;
+use std::fs;
 
 use crate::lab::{Lab, copy, files};
 use crate::program;
-
-const OUTPUT: &str = "ignoring `state.js` as output";
 
 /// A project in `lab4/` whose node is a script. Like a code generator, the script writes a source file at each start.
 fn project() -> Lab {
@@ -86,19 +82,13 @@ fn runs_of_different_code_are_never_combined_silently() {
 #[test]
 #[ignore = "slow"]
 fn an_edit_stops_the_command_and_the_finished_runs_stay() {
-    const SLOW: &str = "--min-delay-ms 900 --max-delay-ms 1000 --concurrency 1 --no-report";
     let lab = project();
-    fs::write(lab.path("lab4/helper.py"), "").unwrap();
-    let ended = thread::scope(|scope| {
-        let running = scope.spawn(|| lab.shell(&format!("cd lab4 && labctl run 1,2 {SLOW} --resume 2>../terminal")));
-        // labctl names the generated file once the nodes have started.
-        wait_until("the start", || fs::read_to_string(lab.path("terminal")).is_ok_and(|text| text.contains(OUTPUT)));
-        fs::write(lab.path("lab4/helper.py"), "edited").unwrap();
-        running.join().unwrap()
-    });
-    let terminal = lab.read("terminal");
-    assert!(ended.code == Some(2) && terminal.contains("stopped, because `helper.py` changed"), "{terminal}");
-    assert!(terminal.ends_with(&format!("run `labctl run 1,2 {SLOW}`\n")), "{terminal}");
+    // Through a link that leaves the project, the nodes at W = 2 make the edit while they start.
+    output(&lab, "touch ../helper.py && ln -s ../helper.py", 0);
+    lab.edit("lab4/node.sh", |script| format!("test $WRITE_QUORUM = 1 || echo edited >helper.py\n{script}"));
+    let terminal = output(&lab, "labctl run 1,2 --no-report --resume --jobs 1", 2);
+    assert!(terminal.contains("stopped, because `helper.py` changed") && !terminal.contains("{folder}"), "{terminal}");
+    assert!(terminal.ends_with("run `labctl run 1,2 --no-report --jobs 1`\n"), "{terminal}");
     assert!(!lab.path("lab4/data/W2").exists());
 
     let earlier = files(&lab.path("lab4/data/W1"));
@@ -135,9 +125,9 @@ fn rounds_of_different_code_cause_one_warning() {
 }
 
 #[test]
-fn the_nodes_output_is_named_once_and_no_run_is_replaced() {
+fn the_nodes_output_is_no_change_and_no_run_is_replaced() {
     let lab = project();
-    assert_eq!(output(&lab, "labctl run 1,2 --no-report", 0).matches(OUTPUT).count(), 1);
+    output(&lab, "labctl run 1,2 --no-report && test ! -e state.js", 0);
     let earlier = files(&lab.path("lab4/data/W2"));
     let repeated = output(&lab, "labctl run 2 --no-report", 0);
     assert!(!repeated.contains("state.js") && !repeated.contains("--before"), "{repeated}");

@@ -5,6 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
+use labctl_core::config::Marking;
+use labctl_grading::CHECKS;
 use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::{program, require};
 use serde_json::Value;
@@ -27,6 +29,20 @@ kind = "http"
 preset = "lab"
 start.command = ["python3", "node.py", "{port}"]
 "#;
+
+/// A line for the end of [`CONFIG`], with which the nodes share their files with each other and with the test.
+pub(crate) const IN_PLACE: &str = "start.in_place = true\n";
+
+/// A table of points in which only these checks keep their default weights, so that they give a total with `--only`.
+pub(crate) fn points_for(only: &str) -> String {
+    let mut table = "\n[conformance.points]\n".to_owned();
+    for check in CHECKS {
+        let is_selected = only.split(',').any(|name| name == check.name.to_string());
+        let points = if is_selected { Marking::default().points(check.name, check.is_required) } else { 0 };
+        table += &format!("{} = {points}\n", check.name);
+    }
+    table
+}
 
 /// Creates a submission with the faults that `mode` selects in `wrong_node.py`.
 pub(crate) fn submit(lab: &Lab, folder: &str, mode: &str) {
@@ -100,13 +116,12 @@ fn hidden_reasons_are_on_neither_stream() {
 #[test]
 #[ignore = "needs python"]
 fn faults_of_the_submission_fail_instead_of_going_unjudged() {
-    let lab = Lab::new(CONFIG);
+    let lab = Lab::new(&format!("{CONFIG}{}", points_for("replication,one-leader")));
     for mode in ["cancels", "deadlocks", "hangs", "rejects-all", "unreadable"] {
         submit(&lab, &format!("class/{mode}"), mode);
     }
     fs::create_dir(lab.path("class/empty")).unwrap();
     let ended = conformance(&lab, "--class class --only replication,one-leader --write gradebook=grades.csv");
-    assert!(ended.stderr.contains("the totals cover only 2 of"), "{}", ended.stderr);
     assert_eq!(ended.code, Some(1), "{}", ended.stderr);
     assert_grades(
         &lab,
@@ -225,8 +240,8 @@ fn a_class_needs_no_configuration_and_a_limitation_is_never_a_zero() {
 #[ignore = "needs docker and python"]
 fn a_submission_in_a_subdirectory_is_discovered_and_graded() {
     build_base_image();
-    let (lab, submission) =
-        (Lab::new("default = 'lab'\n[experiment.lab]\n[conformance.points]\nunknown-key = 7"), repository(""));
+    let points = points_for("unknown-key").replace("unknown-key = 2", "unknown-key = 7");
+    let (lab, submission) = (Lab::new(&format!("default = 'lab'\n[experiment.lab]{points}")), repository(""));
     fs::create_dir_all(lab.path("class/anna/lab4")).unwrap();
     for file in ["node.py", "settings.env", "compose.yaml"] {
         fs::copy(submission.path(file), lab.path("class/anna/lab4").join(file)).unwrap();

@@ -53,6 +53,7 @@ fn run(lab: &Lab, code: i32) -> Ended {
 #[ignore = "needs python"]
 fn values_from_an_earlier_run_are_ignored() {
     let lab = lab("", "FILE = \"{name}.json\"\n");
+    lab.edit("experiments.toml", |text| text.replace("start_limit_s", "in_place = true\nstart_limit_s"));
     let first = run(&lab, 0);
     assert!(first.stdout.contains("  0 of 40 values divergent"), "{}", first.stdout);
     assert!(!first.stderr.contains("not empty"), "{}", first.stderr);

@@ -297,6 +297,7 @@ fn quorum_is_set_again_after_a_restart() {
         "{LAB}quorum = \"by_request\"\n[system.mine.environment]\nWRITE_QUORUM = \"\"\nBAD = \"gate\"\n\
          [system.mine.set_quorum]\nrequest = \"POST /config\"\njson = {{ quorum = \"{{quorum_number}}\" }}\nto = \"all\"\n{fault}"
     ));
+    lab.edit("experiments.toml", |text| text.replace("start_limit_s", "in_place = true, start_limit_s"));
     let ran = run(&lab, "1");
     assert_eq!(ran.code, Some(0), "{}", ran.stderr);
     assert_eq!(column(&lab.read("data/W1/faults.csv"), "kind"), ["kill", "restart"]);

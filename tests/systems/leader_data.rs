@@ -6,7 +6,7 @@ use std::thread;
 use labctl_test_support::lab::Lab;
 use serde_json::Value;
 
-use crate::conformance::{conformance, failed_checks, json, submit};
+use crate::conformance::{IN_PLACE, conformance, failed_checks, json, submit};
 
 pub(crate) const CONFIG: &str = r#"
 default = "kv"
@@ -114,7 +114,7 @@ fn an_overwrite_must_reach_the_leader_and_half_of_the_followers() {
 #[test]
 #[ignore = "needs python"]
 fn nodes_that_share_a_store_fail_own_copies_and_are_not_consistent() {
-    let lab = Lab::new(&format!("{CONFIG}{READ}dump.by = 'reads'"));
+    let lab = Lab::new(&format!("{CONFIG}{IN_PLACE}{READ}dump.by = 'reads'"));
     // With a long delay, even the reads of a busy machine would show a lag.
     lab.edit("experiments.toml", |text| text.replace("max_delay_ms = 20", "max_delay_ms = 1000"));
     submit(&lab, "", "one-store");
@@ -131,7 +131,8 @@ fn nodes_that_share_a_store_fail_own_copies_and_are_not_consistent() {
 #[test]
 #[ignore = "needs python"]
 fn read_after_write_checks_only_the_acknowledged_values() {
-    for (mode, code, expected) in [("fills-up", 0, "8 of 8 points"), ("fills-up,forgets", 1, "lacks 2 of the 2 values")]
+    for (mode, code, expected) in
+        [("fills-up", 0, "passes, 1 of 1 checks passed"), ("fills-up,forgets", 1, "lacks 2 of the 2 values")]
     {
         let lab = Lab::new(&format!("{CONFIG}{READ}"));
         submit(&lab, "", mode);
@@ -172,7 +173,7 @@ fn hang_up_fails_only_for_the_effects_of_a_disconnect() {
 #[test]
 #[ignore = "needs python"]
 fn replication_runs_first_and_passes_on_no_damaged_nodes() {
-    let lab = Lab::new(&format!("{CONFIG}{READ}"));
+    let lab = Lab::new(&format!("{CONFIG}{IN_PLACE}{READ}"));
     submit(&lab, "", "jams");
     let ended = conformance(&lab, "--only read-after-write,replication");
     assert!(ended.code == Some(0) && !ended.stderr.contains("attempt 2"), "{ended:?}");

@@ -25,4 +25,5 @@ fn a_node_that_starts_from_a_dockerfile_does_not_write_to_the_submission() {
     fs::write(lab.path("Dockerfile"), "FROM a\nCMD touch store.db; echo files: *; exit 1").unwrap();
     let ended = conformance(&lab, "--only unknown-key");
     assert!(ended.stdout.contains("files: Dockerfile") && !lab.path("store.db").exists(), "{ended:?}");
+    assert!(ended.stdout.contains("in_place"), "{ended:?}");
 }

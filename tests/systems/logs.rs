@@ -7,7 +7,7 @@ use std::{fs, thread};
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 
-use crate::conformance::{ROOT, conformance, json};
+use crate::conformance::{IN_PLACE, ROOT, conformance, json};
 
 const CONFIG: &str = r#"
 default = "log"
@@ -171,6 +171,7 @@ fn a_follower_may_fail_its_reads_while_it_has_a_gap() {
 #[ignore = "needs python"]
 fn only_a_log_that_starts_empty_can_fail() {
     let lab = log("keeps-file,capped");
+    lab.edit("experiments.toml", |text| text + IN_PLACE);
     assert_eq!(conformance(&lab, "--only read-after-write").code, Some(0));
     let ended = conformance(&lab, "--only impossible-quorum");
     assert!(ended.code == Some(4) && ended.stdout.contains("{folder}"), "{ended:?}");

@@ -16,6 +16,7 @@ mod closed_terminal;
 mod compose;
 mod conformance;
 mod control_characters;
+mod copies;
 mod discovery;
 mod drawn_project;
 mod drawn_referee;

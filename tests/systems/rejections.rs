@@ -2,7 +2,7 @@
 
 use labctl_test_support::lab::Lab;
 
-use crate::conformance::{CONFIG, conformance, failed_checks, json, submit};
+use crate::conformance::{CONFIG, IN_PLACE, conformance, failed_checks, json, submit};
 
 fn submission(mode: &str) -> Lab {
     let lab = Lab::new(&CONFIG.replace("global_request_timeout_s = 1", "global_request_timeout_s = 30"));
@@ -40,6 +40,7 @@ fn a_leader_that_is_still_starting_or_exits_has_refused_nothing() {
 #[ignore = "needs python"]
 fn a_long_timeout_is_awaited_only_once() {
     let lab = submission("rejects-slowly");
+    lab.edit("experiments.toml", |text| text + IN_PLACE);
     let ended = conformance(&lab, "--only impossible-quorum");
     assert_eq!((ended.code, lab.read("rejected").matches('4').count()), (Some(0), 1), "{ended:?}");
 }

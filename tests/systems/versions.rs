@@ -35,8 +35,6 @@ struct Project {
     folder: String,
     /// The image of the nodes on Compose.
     image: Option<String>,
-    /// The parts that labctl has named as the nodes' output.
-    ignored: BTreeSet<usize>,
     /// The manifest of every run that was ever saved.
     manifests: BTreeSet<Vec<u8>>,
     history: String,
@@ -58,8 +56,7 @@ impl Project {
                 .unwrap();
             fs::write(lab.path("image/Dockerfile"), format!("FROM {BASE}\nCOPY image /\n")).unwrap();
         }
-        let (ignored, manifests) = Default::default();
-        let project = Self { lab, folder: "lab".to_owned(), image, ignored, manifests, history: String::new() };
+        let project = Self { lab, folder: "lab".to_owned(), image, manifests: BTreeSet::new(), history: String::new() };
         project.edit(2, 0);
         project
     }
@@ -93,9 +90,6 @@ impl Project {
             running.join().unwrap()
         });
         self.history += &format!("\n$ labctl run {command}, with the edit {edit:?}\n{}", ended.stderr);
-        for line in ended.stderr.lines().filter(|line| line.contains("as output of the nodes")) {
-            self.ignored.extend((0..PARTS.len()).filter(|part| line.contains(&format!("`{}`", PARTS[*part]))));
-        }
         let is_stopped = ended.stderr.contains("changed while labctl was running");
         assert!(!is_stopped || edit.is_some() && ended.code == Some(2), "{}", self.history);
         assert!(ended.code != Some(2) || is_stopped || command.contains("--resume"), "{}", self.history);
@@ -115,25 +109,24 @@ impl Project {
         let is_present = |name: &Path| !name.to_string_lossy().contains("aside.");
         let mut versions = BTreeSet::new();
         for (_, content) in data.iter().filter(|(name, _)| is_present(name)) {
-            versions.extend(self.versions_in(&String::from_utf8_lossy(content)));
+            versions.extend(versions_in(&String::from_utf8_lossy(content)));
         }
-        versions.extend(self.versions_in(&fs::read_to_string(folder.join("report/report.md")).unwrap_or_default()));
+        versions.extend(versions_in(&fs::read_to_string(folder.join("report/report.md")).unwrap_or_default()));
         assert!(versions.len() <= 1, "the runs, tests, grade and report mix {versions:?}:{}", self.history);
     }
+}
 
-    /// The versions that the nodes have reported, without the ignored parts.
-    fn versions_in(&self, text: &str) -> Vec<Vec<u32>> {
-        let mut versions = Vec::new();
-        for rest in text.split("version-").skip(1) {
-            let numbers = rest.split(|c: char| !c.is_ascii_digit()).take(PARTS.len()).flat_map(str::parse);
-            let mut version: Vec<u32> = numbers.collect();
-            if version.len() == PARTS.len() {
-                self.ignored.iter().for_each(|part| version[*part] = 0);
-                versions.push(version);
-            }
+/// The versions that the nodes have reported.
+fn versions_in(text: &str) -> Vec<Vec<u32>> {
+    let mut versions = Vec::new();
+    for rest in text.split("version-").skip(1) {
+        let numbers = rest.split(|c: char| !c.is_ascii_digit()).take(PARTS.len()).flat_map(str::parse);
+        let version: Vec<u32> = numbers.collect();
+        if version.len() == PARTS.len() {
+            versions.push(version);
         }
-        versions
     }
+    versions
 }
 
 impl Drop for Project {
@@ -171,11 +164,11 @@ fn follow_sequences(is_compose: bool) {
             project.run(COMMANDS.choose(&mut rng).unwrap(), edit);
         }
 
-        // The nodes' own files make neither this project nor a clone stale.
+        // The nodes' own files never reach the project, so neither it nor a clone is stale.
         project.run("1,2", None);
         let unchanged = project.shell(
-            "labctl run 1,2 --resume --no-report && cp -R . ../clone && cd ../clone && rm -rf .labctl generated.py && \
-             labctl check-consistency",
+            "labctl run 1,2 --resume --no-report && cp -R . ../clone && cd ../clone && test ! -e generated.py && \
+             rm -rf .labctl && labctl check-consistency",
         );
         assert!(unchanged.code == Some(0) && !unchanged.stderr.contains("changed"), "{unchanged:?}{}", project.history);
         println!("{}", project.history);

@@ -73,7 +73,7 @@ impl<'a> Cleaner<'a> {
     fn clean(&self, text: &str) -> String {
         let mut text = without_passwords(&self.secrets.redact(text)).replace("file://", "");
         if let Some(project) = &self.project {
-            text = text.replace(&format!("{project}/"), "");
+            text = without_prefix(&text, &format!("{project}/"));
         }
         let mut cleaned = String::new();
         for word in text.split_inclusive(DELIMITERS) {
@@ -87,6 +87,16 @@ impl<'a> Cleaner<'a> {
         }
         cleaned
     }
+}
+
+/// Removes `prefix` from the start of each path. The path of a node's copy contains the project's path in its middle.
+fn without_prefix(text: &str, prefix: &str) -> String {
+    let mut shortened = String::new();
+    for part in text.split_inclusive(prefix) {
+        shortened +=
+            part.strip_suffix(prefix).filter(|before| !before.ends_with(char::is_alphanumeric)).unwrap_or(part);
+    }
+    shortened
 }
 
 /// A path of this machine starts with one of its directories. A path in a container is known by its file's extension.
@@ -136,6 +146,12 @@ mod tests {
              Hint: a cause."
         );
         assert_eq!(grade.score, Some(Points { earned: 100 - check.weight, possible: 100 }));
+    }
+
+    #[test]
+    fn a_file_in_a_nodes_copy_keeps_its_name() {
+        let cleaner = Cleaner { secrets: &Secrets::default(), project: Some("/home/me/lab".to_owned()) };
+        assert_eq!(cleaner.clean("/home/me/lab/a.py /tmp/f1/copy/home/me/lab/b.py:3"), "a.py .../b.py:3");
     }
 
     #[test]

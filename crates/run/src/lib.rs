@@ -16,6 +16,7 @@
 
 pub mod catalog;
 pub mod control;
+pub mod copies;
 pub mod discovery;
 pub mod execute;
 pub mod load;

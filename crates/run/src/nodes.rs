@@ -9,15 +9,16 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use crate::copies::runs_in_copies;
 use crate::load::{Injector, RecordError};
-use crate::sources::{Edited, Phase, Sources};
+use crate::sources::{Edited, Sources};
 use labctl_clusters::network::proxied_links;
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Isolation, Orphans, choose, end_orphans};
 use labctl_core::config::{BackendChoice, Experiment, FaultAction, SwarmSettings};
 use labctl_core::model::{
-    Endpoints, Hosting, NodeAction, NodeId, NodeSpec, Quorum, RestartState, StopSignal, SystemName, ignore_poison,
+    Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, SystemName, ignore_poison,
 };
-use labctl_systems::{Presence, Session, SessionError, System, presence_of, system_of};
+use labctl_systems::{Presence, Session, SessionError, System, presence_of};
 
 /// How long to wait for an exit status after a failed request. The kernel closes a dying process's sockets before the
 /// parent can reap it, and Docker takes longer still.
@@ -71,20 +72,17 @@ pub async fn choose_backend(
     Ok(chosen.await.context("choosing the backend")??)
 }
 
-/// Whether clusters of one experiment are small and known to share nothing. A user's local processes may keep their data in
-/// their working directory, so each needs a copy of it.
+/// Whether clusters of one experiment are small and known to share nothing. A Dockerfile's program was written for the
+/// file system of a container, whereas any other command may use a store outside its copy of the project.
 pub fn are_independent(experiment: &Experiment, backend: &dyn Backend) -> bool {
+    let system = &experiment.system;
     backend.only_one_at_a_time().is_none()
-        && match experiment.system.kind.as_str() {
+        && match system.kind.as_str() {
             SystemName::LABNODE => true,
-            "http" => backend.name() != BackendChoice::Process.to_string() || runs_in_copies(experiment),
+            "http" if backend.name() != BackendChoice::Process.to_string() => true,
+            "http" => !system.settings.has_start_command() && runs_in_copies(experiment, backend),
             _ => false,
         }
-}
-
-fn runs_in_copies(experiment: &Experiment) -> bool {
-    let Ok(system) = system_of(experiment) else { return false };
-    system.nodes(experiment, Quorum::ZERO).iter().any(|node| node.lifecycle.copied_folder.is_some())
 }
 
 /// Checks that the system is installed locally. The error names the missing program and how to install it.
@@ -111,7 +109,6 @@ pub struct SharedCluster {
     /// The nodes' addresses, once they have started.
     endpoints: Arc<Mutex<Option<Endpoints>>>,
     sources: Sources,
-    phase: Arc<Mutex<Phase>>,
 }
 
 impl SharedCluster {
@@ -121,12 +118,12 @@ impl SharedCluster {
 
     /// A cluster that refuses to start after an edit of `sources`.
     pub(crate) fn of_version(cluster: Box<dyn Cluster>, sources: Sources) -> Self {
-        Self { cluster: Arc::new(Mutex::new(cluster)), endpoints: Arc::default(), sources, phase: Arc::default() }
+        Self { cluster: Arc::new(Mutex::new(cluster)), endpoints: Arc::default(), sources }
     }
 
-    pub(crate) async fn enter(&self, next: Phase) -> Result<(), Edited> {
-        let (sources, phase) = (self.sources.clone(), Arc::clone(&self.phase));
-        self.with(move |_| sources.advance(&phase, next)).await
+    pub(crate) async fn check_version(&self) -> Result<(), Edited> {
+        let sources = self.sources.clone();
+        self.with(move |_| sources.check()).await
     }
 
     /// Starts the nodes if necessary, and returns their addresses.
@@ -153,10 +150,7 @@ impl SharedCluster {
 
     /// Stops and removes the nodes.
     pub async fn stop(&self) -> Result<(), ClusterError> {
-        let stopped = self.with(|cluster| cluster.down()).await;
-        // No edit keeps a cluster from stopping.
-        let _ = self.enter(Phase::Stopped).await;
-        stopped
+        self.with(|cluster| cluster.down()).await
     }
 
     /// Stops the nodes and runs `next`, at the same time if `may_overlap`. Both have finished when this returns.

@@ -1,6 +1,9 @@
 //! Creates the nodes' directories, and selects the user that runs the nodes if labctl runs as root.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::env;
+use std::ffi::OsString;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
@@ -10,7 +13,7 @@ use rustix::process::geteuid;
 use super::project_copy::{CopiedSize, ProjectCopy};
 use crate::ClusterError;
 use crate::folder::OwnedFolder;
-use labctl_core::model::{NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
+use labctl_core::model::{NodeId, NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
 use labctl_core::platform;
 
 /// See passwd(5).
@@ -27,6 +30,7 @@ pub(super) struct NodeFolders {
     disk: Option<OwnedFolder>,
     /// The parent of data directories on a memory file system.
     memory: Option<OwnedFolder>,
+    copies: BTreeMap<NodeId, ProjectCopy>,
     copied: CopiedSize,
 }
 
@@ -38,6 +42,8 @@ pub(super) struct NodeFolder {
     pub(super) storage: PathBuf,
     /// The working directory, if the node has one besides its private directory.
     pub(super) start_in: Option<PathBuf>,
+    /// The variables that tools need in the node's copy of the project.
+    pub(super) variables: BTreeMap<OsString, OsString>,
 }
 
 impl NodeFolders {
@@ -56,7 +62,8 @@ impl NodeFolders {
             }
         };
         let start_in = self.working_directory(spec, &own)?;
-        Ok(NodeFolder { own, storage, start_in })
+        let variables = self.copies.get(&spec.node).map(|copy| copy.variables.clone()).unwrap_or_default();
+        Ok(NodeFolder { own, storage, start_in, variables })
     }
 
     fn working_directory(&mut self, spec: &NodeSpec, own: &Path) -> Result<Option<PathBuf>, ClusterError> {
@@ -66,10 +73,14 @@ impl NodeFolders {
             let reason = format!("the working directory {} does not exist", start_in.display());
             return Err(ClusterError::of_node(&spec.node.to_string(), reason, b""));
         }
-        match &spec.lifecycle.copied_folder {
-            Some(project) => ProjectCopy::new(project, start_in, &own.join(PROJECT)).make(&mut self.copied).map(Some),
-            None => Ok(Some(start_in.clone())),
-        }
+        let Some(project) = &spec.lifecycle.copied_folder else { return Ok(Some(start_in.clone())) };
+        let copy = match self.copies.entry(spec.node) {
+            Entry::Occupied(made) => made.into_mut(),
+            Entry::Vacant(new) => {
+                new.insert(ProjectCopy::make(project, start_in, &own.join(PROJECT), &mut self.copied)?)
+            }
+        };
+        Ok(Some(copy.working_directory()))
     }
 }
 

@@ -136,6 +136,7 @@ impl ProcessCluster {
                 .map_err(ClusterError::temporary)?;
         }
         let mut variables = inherited_variables(&spec.program);
+        variables.extend(folder.variables.clone());
         let own = spec.environment.iter().map(|(name, text)| (name.into(), self.fill(spec, text, &folder).into()));
         variables.extend(own);
         let mut path = match &spec.program {

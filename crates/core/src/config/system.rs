@@ -157,6 +157,26 @@ impl SystemSettings {
         serde_json::to_string(&self.settings).is_ok_and(|text| text.replace("{{", "").contains(placeholder))
     }
 
+    /// Whether the settings have a request that deletes the nodes' data before the load.
+    pub fn has_reset(&self) -> bool {
+        self.settings.contains_key("reset")
+    }
+
+    /// Whether a local node runs `start.command`, and not the command of a Dockerfile.
+    pub fn has_start_command(&self) -> bool {
+        self.settings.get("start").is_some_and(|start| !start["command"].is_null())
+    }
+
+    /// The settings for a start in the user's own directory, which must not delete the data there.
+    pub fn in_place_without_reset(&self) -> Self {
+        let mut changed = self.clone();
+        changed.settings.remove("reset");
+        if let Some(Value::Object(start)) = changed.settings.get_mut("start") {
+            start.insert("in_place".to_owned(), true.into());
+        }
+        changed
+    }
+
     /// Changes the base directory for relative paths.
     pub fn set_folder(&mut self, folder: PathBuf) {
         self.folder = folder;

@@ -100,7 +100,7 @@ pub struct Lifecycle {
     /// Whether the node starts concurrently with its peers and waits for them itself. Otherwise nodes start in
     /// sequence.
     pub starts_beside_others: bool,
-    /// A directory that contains [`NodeSpec::start_in`]. A local process runs in a copy of its own, which survives restarts.
+    /// The user's project. A local process runs in its own copy of it and of [`NodeSpec::start_in`], which survives restarts.
     pub copied_folder: Option<PathBuf>,
 }
 

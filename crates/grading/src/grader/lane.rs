@@ -92,7 +92,7 @@ impl<'a> Lane<'a> {
     /// Continues with the backend and the nodes of discovery. Intact nodes serve the first checks at W = 1.
     pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) -> Result<(), Edited> {
         let backend = self.run.backend.get_or_init(|| backend);
-        let unedited = self.run.sources.use_backend(backend.as_ref(), self.run.notify);
+        let unedited = self.run.sources.use_backend(backend.as_ref(), &self.run.candidate.experiment);
         self.adopt(cluster, Delays::Short, is_intact).await;
         unedited
     }
@@ -314,7 +314,7 @@ impl<'a> Lane<'a> {
             Ok(()) => Ok(()),
             Err(_) if stop.is_cancelled() => out_of_time(),
             Err(error) if error.is::<Edited>() => return Err(error),
-            Err(error) => match diagnose(&error, &candidate.experiment) {
+            Err(error) => match self.run.diagnose_start(&error) {
                 Finding::NotJudged(_) if backend.get().is_none() => return Err(error),
                 finding => Err(finding.in_state(&format!("at W = {quorum}"))),
             },
@@ -336,7 +336,7 @@ impl<'a> Lane<'a> {
                 let nodes = system.nodes(&experiment, quorum);
                 let chosen = choose_backend(system.as_ref(), &experiment, &nodes, None, *notify, stop).await?;
                 self.run.notify(&format!("system {}, backend {}", experiment.system, chosen.name()));
-                sources.use_backend(chosen.as_ref(), *notify)?;
+                sources.use_backend(chosen.as_ref(), &experiment)?;
                 backend.get_or_init(|| chosen)
             }
         };

@@ -8,15 +8,21 @@ use std::num::NonZeroU32;
 
 use labctl_core::config::CheckName;
 use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
+use labctl_run::copies::StartedInCopy;
+use labctl_run::probe::Trial;
 use labctl_run::systems::system_of;
 
 use super::lane::Lane;
 use super::state::GradingRun;
 use super::step::Step;
 use crate::checks::{Check, CheckedQuorum, Coverage, Delays, PRECONDITION};
+use crate::finding::OUT_OF_TIME;
 use crate::hints;
 use crate::startup::runs_dockerfile_locally;
 use crate::verdict::{CheckReport, CheckVerdict};
+
+const NEEDS_PROJECT: &str = "the nodes start in the project's own directory, but not in labctl's copies of it; to grade \
+    them, set start.in_place = true in their mapping";
 
 impl GradingRun<'_> {
     /// No node is running when this returns.
@@ -47,8 +53,9 @@ impl GradingRun<'_> {
             // The checks that need long delays come first, and can then reuse the nodes.
             let delays = steps.first().map_or(Delays::Short, |step| step.delays.min(Delays::Short));
             let report = lane.decide(&mut Step::new(&PRECONDITION, quorum, delays)).await?;
-            if let Some(report) = report.filter(|report| !report.passes()) {
-                return Ok(self.without_precondition(checks, &report));
+            if let Some(mut report) = report.filter(|report| !report.passes()) {
+                report.verdict = self.excuse_copies(self.excuse(report.verdict), quorum).await?;
+                return Ok(without_precondition(checks, &report));
             }
         }
         self.run_steps(steps, lane, jobs).await?;
@@ -84,17 +91,29 @@ impl GradingRun<'_> {
         }
     }
 
-    /// Gives every check the verdict of the precondition.
-    fn without_precondition(&self, checks: &[&Check], precondition: &CheckReport) -> Vec<CheckReport> {
-        let verdict = self.excuse(precondition.verdict.clone());
-        // Advisory checks alone cannot fail a node, so the report would say that it passes.
-        let required = checks.iter().all(|check| !check.is_required).then_some(&PRECONDITION);
-        let reports = required.iter().chain(checks).map(|check| CheckReport {
-            seeds: precondition.seeds.clone(),
-            failed_seeds: precondition.failed_seeds.clone(),
-            ..check.report(verdict.clone())
-        });
-        reports.collect()
+    /// Withdraws the verdict of nodes that have never started in a copy, unless they fail in the submission itself too.
+    async fn excuse_copies(&self, verdict: CheckVerdict, quorum: Quorum) -> anyhow::Result<CheckVerdict> {
+        let Some(backend) = self.backend.get() else { return Ok(verdict) };
+        if self.known().has_started || !self.known().has_failed_in_copy {
+            return Ok(verdict);
+        }
+        let mut experiment = self.experiment_at(quorum);
+        // A Dockerfile's program gets no grade in any case, so it need not touch the submission.
+        if runs_dockerfile_locally(&experiment)
+            && let CheckVerdict::NotJudged { why } = &verdict
+        {
+            return Ok(CheckVerdict::not_judged(format!("{why}\n{StartedInCopy}")));
+        }
+        self.notify("the nodes did not start in copies of the project; starting them in its own directory");
+        experiment.system.settings = experiment.system.settings.in_place_without_reset();
+        match Trial::launch_once(backend.as_ref(), &self.candidate.name, &experiment, &self.stop).await {
+            Ok(trial) => {
+                trial.cluster.stop().await?;
+                Ok(CheckVerdict::not_judged(NEEDS_PROJECT))
+            }
+            Err(_) if self.stop.is_cancelled() => Ok(CheckVerdict::not_judged(OUT_OF_TIME)),
+            Err(_) => Ok(verdict),
+        }
     }
 
     /// Withdraws a failure of the precondition if labctl may have started the submission incorrectly.
@@ -127,6 +146,18 @@ impl GradingRun<'_> {
         quorums.retain(|quorum| quorum.get() == 1 || system_of(&self.experiment_at(*quorum)).is_ok());
         Supported::Listed { followers, quorums }
     }
+}
+
+/// Gives every check the verdict of the precondition.
+fn without_precondition(checks: &[&Check], precondition: &CheckReport) -> Vec<CheckReport> {
+    // Advisory checks alone cannot fail a node, so the report would say that it passes.
+    let required = checks.iter().all(|check| !check.is_required).then_some(&PRECONDITION);
+    let reports = required.iter().chain(checks).map(|check| CheckReport {
+        seeds: precondition.seeds.clone(),
+        failed_seeds: precondition.failed_seeds.clone(),
+        ..check.report(precondition.verdict.clone())
+    });
+    reports.collect()
 }
 
 /// The values of W at which a system can run.

@@ -7,6 +7,7 @@ use labctl_clusters::Backend;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Quorum, ignore_poison};
 use labctl_run::control::Control;
+use labctl_run::copies::may_need_project;
 use labctl_run::nodes::are_independent;
 use labctl_run::probe::PriorStarts;
 use labctl_run::sources::Sources;
@@ -15,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::sheet::Sheet;
 use crate::candidate::Candidate;
 use crate::finding::{Checked, Finding};
+use crate::startup::diagnose;
 use crate::verdict::CheckReport;
 
 pub(super) struct GradingRun<'a> {
@@ -37,6 +39,8 @@ pub(super) struct Known {
     pub(super) starts: BTreeMap<(Quorum, u64), Checked>,
     /// Whether the nodes have started before, which excuses a timeout.
     pub(super) has_started: bool,
+    /// Whether the first start failed in a way that the nodes' copies of the project may have caused.
+    pub(super) has_failed_in_copy: bool,
     /// Whether a check has failed because of lost writes.
     pub(super) has_confirmed_loss: bool,
     /// The values of W at which the nodes have repeatedly failed to start or to accept a write.
@@ -72,6 +76,16 @@ impl<'a> GradingRun<'a> {
     pub(super) fn prior_starts(&self) -> PriorStarts {
         let has_started = self.known().has_started;
         PriorStarts { has_started, formation: self.candidate.formation.clone(), sources: self.sources.clone() }
+    }
+
+    pub(super) fn diagnose_start(&self, error: &anyhow::Error) -> Finding {
+        let experiment = &self.candidate.experiment;
+        if self.known().has_started {
+            return diagnose(error, experiment);
+        }
+        self.known().has_failed_in_copy =
+            self.backend.get().is_some_and(|backend| may_need_project(error, experiment, backend.as_ref()));
+        diagnose(error, experiment)
     }
 
     /// Whether a run or a check of this command has shown that the nodes lose writes.

@@ -14,6 +14,7 @@ use super::remote;
 use super::removals::Removals;
 use super::turns::Turn;
 use super::watch::Scheduled;
+use crate::copies::explain_start;
 use crate::load::{FollowerWait, Progress, RunRecord};
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
@@ -132,6 +133,9 @@ impl ClusterRun<'_> {
             let may_be_blocked =
                 had_company && !self.turn.has_begun_load() && !error.is::<Edited>() && !cancel.is_cancelled();
             if !may_be_blocked && !attempts.should_repeat(error) {
+                if !self.turn.has_begun_load() {
+                    measurement = measurement.map_err(|error| explain_start(error, self.experiment, self.backend));
+                }
                 return Ok((cluster, measurement));
             }
             cluster.stop().await?;

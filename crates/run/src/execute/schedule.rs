@@ -135,7 +135,7 @@ async fn prepare_backend(
         explain_refusal(round, note);
     }
     let backend = backend?;
-    round.sources.use_backend(backend.as_ref(), note)?;
+    round.sources.use_backend(backend.as_ref(), &round.experiment)?;
     choice.prepared = Some(Arc::clone(&backend));
     Ok(backend)
 }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use anyhow::Context;
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
+use crate::copies::runs_in_copies;
 use crate::load::unmeasured::await_replication;
 use crate::nodes::{SharedCluster, are_independent};
 use crate::sources::Sources;
@@ -44,15 +44,15 @@ impl PriorStarts {
         Self { has_started, ..Self::default() }
     }
 
-    /// Whether clusters may exist at the same time, as far as the starts so far show. Local nodes run in the user's
-    /// directory, so ask only after a cluster has received writes. A request that resets them implies a lasting store.
+    /// Whether clusters may exist at the same time, as far as the starts so far show. A request that resets local nodes
+    /// implies a store that outlives their copies.
     pub fn are_isolated(&self, experiment: &Experiment, backend: &dyn Backend) -> bool {
         if self.formation.has_shared() || backend.only_one_at_a_time().is_some() {
             return false;
         }
-        let is_reset =
-            experiment.system.settings.parse::<Value>().is_ok_and(|settings| settings.get("reset").is_some());
-        are_independent(experiment, backend) || !is_reset && self.sources.is_directory_unchanged()
+        let system = &experiment.system;
+        are_independent(experiment, backend)
+            || system.kind.as_str() == "http" && !system.settings.has_reset() && runs_in_copies(experiment, backend)
     }
 }
 
@@ -109,10 +109,7 @@ impl Trial {
         experiment: &Experiment,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        let quorum = first_quorum(experiment)?;
-        let system = system_of(experiment)?;
-        let nodes = system.nodes(experiment, quorum);
-        let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), system.capabilities().own_delays);
+        let spec = cluster_spec(name, experiment)?;
         let mut attempts = StartAttempts::new(prior.has_started);
         loop {
             let cluster = SharedCluster::of_version(backend.cluster(spec.clone())?, prior.sources.clone());
@@ -121,6 +118,17 @@ impl Trial {
                 return started;
             }
         }
+    }
+
+    /// Makes a single attempt to start the nodes, and does not write to them.
+    pub async fn launch_once(
+        backend: &dyn Backend,
+        name: &ExperimentName,
+        experiment: &Experiment,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<Self> {
+        let cluster = SharedCluster::new(backend.cluster(cluster_spec(name, experiment)?)?);
+        Self::connect(backend, cluster, experiment, cancel).await
     }
 
     /// Starts a cluster unless it is running already, and waits until its nodes respond.
@@ -199,6 +207,13 @@ impl Trial {
     pub(crate) async fn inject(&self, followers: std::ops::Range<u32>, action: NodeAction) -> Result<(), ClusterError> {
         self.cluster.inject_all(followers.map(NodeId::Follower).collect(), action, &self.cancel).await
     }
+}
+
+fn cluster_spec(name: &ExperimentName, experiment: &Experiment) -> anyhow::Result<ClusterSpec> {
+    let quorum = first_quorum(experiment)?;
+    let system = system_of(experiment)?;
+    let nodes = system.nodes(experiment, quorum);
+    Ok(ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), system.capabilities().own_delays))
 }
 
 fn first_quorum(experiment: &Experiment) -> anyhow::Result<Quorum> {

@@ -39,7 +39,7 @@ impl Sources {
         let mut present = self.version();
         let Some(files) = self.watched() else { return };
         present.fingerprint =
-            Some(with_measured_sources(files.first.clone(), &files.search.base, measured).fingerprint(&files.outputs));
+            Some(with_measured_sources(files.first.clone(), &files.search.base, measured).fingerprint());
         let edits = present.edits_since(measured);
         for name in present.changes_since(measured) {
             let is_skipped = !edits.contains(&name) && is_ignored(&files.search.base, &name);
@@ -55,9 +55,7 @@ impl Sources {
         let all = files.search.select_up_to(usize::MAX);
         let Selection { sources, settings, .. } = with_measured_sources(all, &files.search.base, measured);
         let path = |name: &String| normalize(&files.search.base.join(name));
-        let is_output = |name: &&String| {
-            files.outputs.contains(*name) || measured.fingerprint.as_ref().is_some_and(|saved| saved.is_output(name))
-        };
+        let is_output = |name: &&String| measured.fingerprint.as_ref().is_some_and(|saved| saved.is_output(name));
         let outputs: Vec<_> = sources.keys().chain(settings.keys()).filter(is_output).filter_map(path).collect();
         let unwatched: Vec<_> =
             settings.keys().filter(|name| !files.first.settings.contains_key(*name)).filter_map(path).collect();

@@ -5,29 +5,13 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use labctl_core::input::text_of;
-use labctl_core::project_folders::{has_dependencies, has_runs};
+use labctl_core::project_folders::{DOCUMENTS, extension, has_dependencies, has_runs, is_build_file, is_dockerfile};
 
 const EXTENSIONS: &[&str] = &[
     "c", "cc", "cjs", "clj", "cpp", "cs", "csproj", "dart", "erl", "ex", "exs", "fs", "go", "h", "hpp", "hs", "java",
     "js", "kt", "kts", "lua", "mjs", "ml", "mts", "php", "pl", "proto", "py", "rb", "rs", "scala", "sh", "swift", "ts",
     "zig",
 ];
-const BUILD_FILES: &[&str] = &[
-    "CMakeLists.txt",
-    "Cargo.toml",
-    "Gemfile",
-    "Makefile",
-    "Pipfile",
-    "build.gradle",
-    "build.sbt",
-    "go.mod",
-    "package.json",
-    "pom.xml",
-    "pyproject.toml",
-    "requirements.txt",
-];
-/// The extensions of notes, images, logs and backups. Such a file may be named after a Dockerfile.
-const DOCUMENTS: &[&str] = &["bak", "gif", "jpeg", "jpg", "log", "md", "orig", "pdf", "png", "svg", "txt", "webp"];
 /// The extensions of other files that programs write.
 const OUTPUTS: &[&str] = &["csv", "db", "html", "jsonl", "pid", "sqlite", "zip"];
 /// Directories of build output if they are beside a build file. Elsewhere, they may be packages of the project.
@@ -58,10 +42,6 @@ pub(super) fn is_skipped(folder: &Path, is_top: bool) -> bool {
     name.starts_with('.') || has_dependencies(folder, is_top) || is_top && BUILT.contains(&name) || has_runs(folder)
 }
 
-pub(super) fn is_build_file(name: &str) -> bool {
-    BUILD_FILES.contains(&name) || is_dockerfile(name) || matches!(extension(name).as_str(), "csproj" | "kts")
-}
-
 pub(super) fn name_of(path: &Path) -> &str {
     path.file_name().and_then(OsStr::to_str).unwrap_or_default()
 }
@@ -73,14 +53,6 @@ pub(super) fn is_source(name: &str) -> bool {
 
 pub(super) fn is_compose_file(name: &str) -> bool {
     name.to_lowercase().contains("compose") && matches!(extension(name).as_str(), "yml" | "yaml")
-}
-
-pub(super) fn is_dockerfile(name: &str) -> bool {
-    name.to_lowercase().contains("dockerfile") && !DOCUMENTS.contains(&extension(name).as_str()) && !name.ends_with('~')
-}
-
-fn extension(name: &str) -> String {
-    name.rsplit_once('.').map_or("", |(_, extension)| extension).to_lowercase()
 }
 
 /// The possible file names in `sources`: every word of a Dockerfile, and elsewhere the words that look like an input file.

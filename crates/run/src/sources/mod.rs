@@ -25,13 +25,13 @@ use labctl_core::paths::resolve;
 use labctl_systems::System;
 
 pub use self::edits::Edited;
-pub(crate) use self::edits::Phase;
 use self::edits::WatchedFiles;
 pub use self::hand_in::SourceComparison;
 pub use self::private::Privacy;
-use self::record::{OutputChanges, Record};
+use self::record::Record;
 use self::search::{Search, inputs_of};
 pub use self::search::{find_source, project_directory};
+use crate::copies::runs_in_copies;
 
 /// Numbers the rules that select a submission's files. Increase it whenever they change.
 pub const SELECTION: u32 = 2;
@@ -66,43 +66,31 @@ impl Sources {
         let values = settings.private_hashes();
         let mut record = None;
         if are_saved && (search.is_some() || !values.is_empty()) {
-            let project = top_directory(settings);
-            record = Some(Record::new(&project, search.as_ref().map_or(&project, |search| &search.base)));
+            record = Some(Record::new(&top_directory(settings)));
         }
         Self::read(search, values, record)
     }
 
     fn read(search: Option<Search>, values: BTreeMap<String, String>, record: Option<Record>) -> Self {
-        let files = search.map(|search| Mutex::new(WatchedFiles::new(search, record.is_some())));
+        let files = search.map(|search| Mutex::new(WatchedFiles::new(search)));
         Self(Arc::new(Shared { files, values, record }))
     }
 
-    /// The record is read each time, because another experiment of this command may have found more output.
     fn watched(&self) -> Option<MutexGuard<'_, WatchedFiles>> {
-        let mut files = ignore_poison(self.0.files.as_ref()?.lock());
-        if let Some(record) = &self.0.record {
-            let recorded = &record.outputs() - &files.changes.edited;
-            files.outputs.extend(recorded);
-        }
-        Some(files)
+        Some(ignore_poison(self.0.files.as_ref()?.lock()))
     }
 
     /// Must be called when a backend has been prepared.
     ///
     /// # Errors
     /// If any file or image has changed since the command began.
-    pub fn use_backend(&self, backend: &dyn Backend, notify: fn(&str)) -> Result<(), Edited> {
-        self.watched().map_or(Ok(()), |mut files| files.use_backend(backend, notify))
+    pub fn use_backend(&self, backend: &dyn Backend, experiment: &Experiment) -> Result<(), Edited> {
+        self.watched().map_or(Ok(()), |mut files| files.use_backend(backend, runs_in_copies(experiment, backend)))
     }
 
-    pub(crate) fn advance(&self, phase: &Mutex<Phase>, next: Phase) -> Result<(), Edited> {
-        let mut phase = ignore_poison(phase.lock());
-        self.watched().map_or(Ok(()), |mut files| files.advance(&mut phase, next))
-    }
-
-    /// Whether local nodes have left their directory as the command found it. It is false for all other nodes.
-    pub(crate) fn is_directory_unchanged(&self) -> bool {
-        self.watched().is_some_and(|files| files.is_directory_unchanged())
+    /// Fails if an edit has been made that reaches new nodes.
+    pub(crate) fn check(&self) -> Result<(), Edited> {
+        self.watched().map_or(Ok(()), |files| files.check())
     }
 
     /// The source, build and Compose files.
@@ -112,7 +100,7 @@ impl Sources {
 
     /// The version as saved data describe it.
     pub fn version(&self) -> NodeVersion {
-        let fingerprint = self.watched().map(|files| files.first.fingerprint(&files.outputs));
+        let fingerprint = self.watched().map(|files| files.first.fingerprint());
         NodeVersion { fingerprint, revisions: self.0.record.as_ref().map(|record| record.label(self.private_hashes())) }
     }
 
@@ -121,21 +109,14 @@ impl Sources {
         let files = self.watched()?;
         let mut all = files.first.clone();
         all.sources.append(&mut all.settings);
-        Some(all.fingerprint(&files.outputs))
+        Some(all.fingerprint())
     }
 
-    /// Adds this version and the nodes' output to the record. This waits until there is a result to save, because a user
-    /// whose nodes do not start is likely to edit them in the meantime.
+    /// Adds this version to the record. This waits until there is a result to save, because a user whose nodes do not start
+    /// is likely to edit them in the meantime.
     pub fn remember(&self, notify: fn(&str)) {
         let Some(record) = &self.0.record else { return };
-        let mut changes = OutputChanges::default();
-        if let Some(mut files) = self.watched() {
-            // Nodes that the next run reuses may have written files since they started.
-            files.read_again();
-            files.reclaim_unwritten(record.doubtful_outputs());
-            changes = files.changes.clone();
-        }
-        if let Err(error) = record.save(self.private_hashes(), &changes) {
+        if let Err(error) = record.save(self.private_hashes()) {
             let folder = record.folder.display();
             notify(&format!("cannot write {folder}, so a later command may not continue this lab: {error}"));
         }
@@ -144,7 +125,7 @@ impl Sources {
     fn private_hashes(&self) -> Revisions {
         let mut hashes = Revisions::default();
         if let Some(files) = self.watched() {
-            hashes = Revisions { values: files.images.clone(), ..files.first.hashes_of_settings(&files.outputs) };
+            hashes = Revisions { values: files.images.clone(), ..files.first.hashes_of_settings() };
         }
         hashes.values.extend(self.0.values.clone());
         hashes

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 use std::{env, fs};
 
 use labctl_clusters::{ProjectInputs, ProjectReader};
@@ -13,8 +12,9 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::sha256_of_text;
 use labctl_core::model::{Fingerprint, NodeVersion, Revisions};
 use labctl_core::paths::{normalize, relative_path, resolve};
+use labctl_core::project_folders::{is_build_file, is_dockerfile};
 
-use super::kinds::{is_build_file, is_dockerfile, is_labctls, is_setting, is_skipped, is_source, name_of, named_files};
+use super::kinds::{is_labctls, is_setting, is_skipped, is_source, name_of, named_files};
 
 const MAX_FILES: usize = 1_000;
 /// Ends the search early if the project's directory is something as large as a home directory.
@@ -50,18 +50,16 @@ pub(super) struct Selection {
 
 impl Selection {
     /// This version has the hashes of the settings in place of their labels, so it must not be saved.
-    pub(super) fn private_version(&self, outputs: &BTreeSet<String>) -> NodeVersion {
-        NodeVersion { fingerprint: Some(self.fingerprint(outputs)), revisions: Some(self.hashes_of_settings(outputs)) }
+    pub(super) fn private_version(&self) -> NodeVersion {
+        NodeVersion { fingerprint: Some(self.fingerprint()), revisions: Some(self.hashes_of_settings()) }
     }
 
-    pub(super) fn fingerprint(&self, outputs: &BTreeSet<String>) -> Fingerprint {
-        Fingerprint::with_written(self.sources.clone(), outputs.clone()).in_folders(self.folders.clone())
+    pub(super) fn fingerprint(&self) -> Fingerprint {
+        Fingerprint::new(self.sources.clone()).in_folders(self.folders.clone())
     }
 
-    pub(super) fn hashes_of_settings(&self, outputs: &BTreeSet<String>) -> Revisions {
-        let mut files = self.settings.clone();
-        files.retain(|name, _| !outputs.contains(name));
-        Revisions { files, named: &self.named - outputs, ..Revisions::default() }
+    pub(super) fn hashes_of_settings(&self) -> Revisions {
+        Revisions { files: self.settings.clone(), named: self.named.clone(), ..Revisions::default() }
     }
 }
 
@@ -88,10 +86,6 @@ pub fn project_directory(folder: &Path) -> &Path {
     let home = env::home_dir().and_then(|home| resolve(&home));
     let mut parents = folder.ancestors().take_while(|parent| Some(*parent) != home.as_deref());
     parents.find(|parent| parent.join(".git").exists()).unwrap_or(folder)
-}
-
-pub(super) fn modification_time(file: &Path) -> Option<SystemTime> {
-    fs::metadata(file).ok()?.modified().ok()
 }
 
 /// Resolves the links in the paths, and keeps those that lead into `folder`.
@@ -161,13 +155,6 @@ impl Search {
             files.insert(name, sum);
         }
         selection
-    }
-
-    /// The times at which the files were last modified, except those that labctl writes during a command. The names do not
-    /// matter, because labctl moves earlier results.
-    pub(super) fn modification_times(&self) -> BTreeSet<SystemTime> {
-        let files = self.candidates().into_iter().filter(|path| !is_labctls(path));
-        files.filter_map(|path| modification_time(&path)).collect_btree()
     }
 
     /// Whether an edit of the file reaches new containers without a build.

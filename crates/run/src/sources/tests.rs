@@ -15,7 +15,7 @@ fn write(project: &Path, name: &str, text: &str) {
 
 fn read(folder: &Path, inputs: ProjectInputs) -> Sources {
     let search = Search::of_run(folder.to_owned(), folder, inputs);
-    Sources::read(Some(search), BTreeMap::new(), Some(Record::new(folder, folder)))
+    Sources::read(Some(search), BTreeMap::new(), Some(Record::new(folder)))
 }
 
 fn local(folder: &Path) -> Sources {
@@ -27,20 +27,6 @@ fn local(folder: &Path) -> Sources {
 
 fn of_run(folder: &Path) -> Fingerprint {
     local(folder).version().fingerprint.unwrap()
-}
-
-/// Runs a cluster with a change of `file` in the given phase. Returns whether it could be used, and the next one could start.
-fn continues_after(sources: &Sources, folder: &Path, file: &str, changed_in: Phase) -> bool {
-    let phase = Mutex::default();
-    for next in [Phase::Starting, Phase::Running, Phase::Stopped] {
-        if sources.advance(&phase, next).is_err() {
-            return false;
-        }
-        if next == changed_in {
-            write(folder, file, "changed");
-        }
-    }
-    sources.advance(&Mutex::default(), Phase::Starting).is_ok()
 }
 
 #[test]
@@ -58,66 +44,33 @@ fn a_run_lists_the_users_files_without_dependencies_or_secrets() {
 }
 
 #[test]
-fn the_time_of_a_change_distinguishes_an_edit_from_the_output_of_local_nodes() {
-    for (file, phase, continues, is_output) in [
-        ("node.py", Phase::Starting, true, true),
-        ("generated.py", Phase::Starting, true, true),
-        ("node.py", Phase::Running, false, false),
-        ("plot.py", Phase::Running, true, false),
-        ("config.json", Phase::Running, true, true),
-        ("config.json", Phase::Stopped, false, false),
-        (".env", Phase::Running, false, false),
-        ("node.log", Phase::Running, true, false),
+fn every_change_of_the_version_stops_local_nodes() {
+    for (file, continues) in [
+        ("node.py", false),
+        ("config.json", false),
+        (".env", false),
+        ("peers.json", false),
+        ("plot.py", true),
+        ("node.log", true),
     ] {
         let project = tempfile::tempdir().unwrap();
         for name in ["node.py", "config.json", ".env", "node.log"] {
-            write(project.path(), name, "");
+            write(project.path(), name, "open('peers.json')");
         }
         let sources = local(project.path());
-        assert_eq!(continues_after(&sources, project.path(), file, phase), continues, "{file} {phase:?}");
-        sources.remember(|_| {});
-        let next_command = of_run(project.path());
-        assert_eq!(next_command.is_output(file), is_output, "{file} {phase:?}");
+        assert!(sources.check().is_ok());
+        write(project.path(), file, "changed");
+        assert_eq!(sources.check().is_ok(), continues, "{file}");
     }
 }
 
 #[test]
-fn an_existing_source_file_stays_output_only_while_the_nodes_write_it() {
-    for (file, is_written_again, is_output) in [
-        ("node.py", false, false),
-        ("node.py", true, true),
-        (".env", false, false),
-        ("config.json", false, true),
-        ("new.py", false, true),
-    ] {
-        let project = tempfile::tempdir().unwrap();
-        for name in ["node.py", ".env", "config.json"] {
-            write(project.path(), name, "");
-        }
-        let first = local(project.path());
-        assert!(continues_after(&first, project.path(), file, Phase::Starting));
-        first.remember(|_| {});
-
-        let second = local(project.path());
-        second.watched().unwrap().note_times();
-        if is_written_again {
-            let later = std::time::SystemTime::now() + std::time::Duration::from_secs(1);
-            fs::File::open(project.path().join(file)).unwrap().set_modified(later).unwrap();
-        }
-        second.remember(|_| {});
-        assert_eq!(second.version().fingerprint.unwrap().is_output(file), is_output, "{file}");
-        assert_eq!(of_run(project.path()).is_output(file), is_output, "{file}");
-    }
-}
-
-#[test]
-fn the_output_of_one_experiment_does_not_stop_another() {
+fn a_file_that_an_earlier_record_lists_as_output_is_part_of_the_version() {
     let project = tempfile::tempdir().unwrap();
-    write(project.path(), "config.json", "");
-    let [first, second] = [local(project.path()), local(project.path())];
-    assert!(continues_after(&first, project.path(), "config.json", Phase::Running));
-    first.remember(|_| {});
-    assert!(second.advance(&Mutex::default(), Phase::Starting).is_ok());
+    write(project.path(), "config.json", "1");
+    write(project.path(), ".labctl/record.json", r#"{"created": "then", "outputs": ["config.json"], "labels": {}}"#);
+    let revisions = local(project.path()).version().revisions.unwrap();
+    assert!(revisions.record == "then" && revisions.files.contains_key("config.json"));
 }
 
 #[test]
@@ -129,18 +82,18 @@ fn an_edit_stops_containers_only_if_it_reaches_them() {
         ("compose.yml", false),
         (".env", false),
     ] {
-        for phase in [Phase::Starting, Phase::Running] {
-            let project = tempfile::tempdir().unwrap();
-            let folder = resolve(project.path()).unwrap();
-            write(&folder, file, "");
-            let inputs = ProjectInputs {
-                recipes: [folder.join("compose.yml"), folder.join("app/Dockerfile")].into(),
-                variables: [folder.join(".env")].into(),
-                contexts: [folder.join("app")].into(),
-                mounts: [folder.join("lib")].into(),
-            };
-            assert_eq!(continues_after(&read(&folder, inputs), &folder, file, phase), continues, "{file} {phase:?}");
-        }
+        let project = tempfile::tempdir().unwrap();
+        let folder = resolve(project.path()).unwrap();
+        write(&folder, file, "");
+        let inputs = ProjectInputs {
+            recipes: [folder.join("compose.yml"), folder.join("app/Dockerfile")].into(),
+            variables: [folder.join(".env")].into(),
+            contexts: [folder.join("app")].into(),
+            mounts: [folder.join("lib")].into(),
+        };
+        let sources = read(&folder, inputs);
+        write(&folder, file, "changed");
+        assert_eq!(sources.check().is_ok(), continues, "{file}");
     }
 }
 

@@ -17,7 +17,6 @@ use crate::load::await_ready;
 use crate::load::unmeasured::{accepts_unmeasured_writes, holds_earlier_writes};
 use crate::machine;
 use crate::nodes::{SharedCluster, end_of_a_node, explain};
-use crate::sources::Phase;
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Hosting};
@@ -80,7 +79,7 @@ impl StartAttempts {
 
 /// Starts the nodes if necessary, and returns their addresses.
 pub(crate) async fn up(cluster: &SharedCluster, cancel: &CancellationToken) -> anyhow::Result<Endpoints> {
-    cluster.enter(Phase::Starting).await?;
+    cluster.check_version().await?;
     match cluster.up(cancel).await {
         Err(error @ (ClusterError::Node { .. } | ClusterError::Deadline { .. })) => {
             Err(classify(error.into(), cluster).await)
@@ -110,7 +109,7 @@ impl Starting<'_> {
                 biased;
                 () = cancel.cancelled() => return Err(ClusterError::Interrupted.into()),
                 ready = self.await_prepared() => match ready {
-                    Ok(()) => return Ok(cluster.enter(Phase::Running).await?),
+                    Ok(()) => return Ok(cluster.check_version().await?),
                     Err(error) => break error,
                 },
                 _ = end_of_a_node(cluster, cancel) => {}

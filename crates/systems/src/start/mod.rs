@@ -40,6 +40,9 @@ settings! {
         /// The command's working directory, relative to experiments.toml.
         #[serde(default, skip_serializing_if = "is_default")]
         folder: PathBuf = PathBuf::new();
+        /// Whether local nodes share the user's directory, instead of each running in a copy.
+        #[serde(default, skip_serializing_if = "is_default")]
+        in_place: bool = false;
         /// A Compose file whose services are the nodes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         compose: Option<ComposeStart> = None, read_by compose::read_compose;
@@ -87,6 +90,14 @@ impl StartSettings {
     /// Whether nodes can run as local processes.
     fn runs_processes(&self) -> bool {
         !self.command.is_empty() || self.dockerfile.is_some()
+    }
+
+    /// The directory of which each local node gets a copy. `base` is the directory of experiments.toml.
+    fn copied_folder(&self, base: &Path) -> Option<PathBuf> {
+        if self.in_place || !self.runs_processes() {
+            return None;
+        }
+        Some(base.join(self.used_dockerfile().and_then(Path::parent).unwrap_or(Path::new(""))))
     }
 
     /// A command takes precedence over the Dockerfile.
@@ -149,6 +160,10 @@ fn check_keys(table: &DeTable<'_>, path: &str, span: &Range<usize>, problems: &m
             folder.span(),
             format!("{path}.folder sets the working directory of `command`, but `command` is not set"),
         );
+    }
+    if let Some((in_place, _)) = table.get_key_value("in_place").filter(|_| !has("command") && !has("dockerfile")) {
+        let message = format!("{path}.in_place applies to local nodes, but neither `command` nor `dockerfile` is set");
+        problems.add(in_place.span(), message);
     }
 }
 

@@ -23,7 +23,7 @@ impl StartSettings {
         let (start, environment) =
             self.with_dockerfile(environment, &base).unwrap_or_else(|_| (self.clone(), environment.clone()));
         let folder = base.join(&start.folder);
-        let copied_folder = self.used_dockerfile().and_then(Path::parent).map(|context| base.join(context));
+        let copied_folder = self.copied_folder(&base);
         let spec = |node: NodeId| {
             let text = |placeholder: &str| start.text(placeholder, node, experiment, quorum);
             let other = environment.iter().map(|(name, value)| (name.clone(), value.text(text)));

@@ -154,7 +154,7 @@ fn every_placeholder_is_filled_in_for_the_leader_and_for_a_follower() {
     let nodes = system(&experiment).nodes(&experiment, Quorum::constant(2));
     assert_eq!(nodes.iter().map(|spec| spec.node.to_string()).collect::<Vec<_>>(), ["f1", "f2", "leader"]);
     assert!(nodes.iter().all(|spec| spec.start_in.as_deref() == Some(Path::new("./app"))));
-    assert!(nodes.iter().all(|spec| spec.lifecycle.copied_folder.is_none()));
+    assert!(nodes.iter().all(|spec| spec.lifecycle.copied_folder.as_deref() == Some(Path::new("."))));
     assert!(nodes.iter().all(|spec| spec.start_limit.as_secs() == 60));
     insta::assert_snapshot!(format!("{}\n{}", shown(&nodes[2]), shown(&nodes[1])), @r##"
     leader: ./leader --listen HOST:PORT {0}
