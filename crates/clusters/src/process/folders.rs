@@ -5,7 +5,8 @@ use std::collections::btree_map::Entry;
 use std::env;
 use std::ffi::OsString;
 use std::fs::{self, Permissions};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
+use std::io;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
@@ -13,7 +14,8 @@ use rustix::process::geteuid;
 use super::project_copy::{CopiedSize, ProjectCopy};
 use crate::ClusterError;
 use crate::folder::OwnedFolder;
-use labctl_core::model::{NodeId, NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
+use labctl_core::model::{LocalImage, NodeId, NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
+use labctl_core::paths::resolve;
 use labctl_core::platform;
 
 /// See passwd(5).
@@ -62,6 +64,9 @@ impl NodeFolders {
             }
         };
         let start_in = self.working_directory(spec, &own)?;
+        if let Some(start_in) = &start_in {
+            create_image_folders(&spec.lifecycle.image, start_in, &own).map_err(ClusterError::temporary)?;
+        }
         let variables = self.copies.get(&spec.node).map(|copy| copy.variables.clone()).unwrap_or_default();
         Ok(NodeFolder { own, storage, start_in, variables })
     }
@@ -82,6 +87,29 @@ impl NodeFolders {
         };
         Ok(Some(copy.working_directory()))
     }
+}
+
+/// Creates the directories to which the image's paths lead, in the node's private directory `own`.
+fn create_image_folders(image: &LocalImage, start_in: &Path, own: &Path) -> io::Result<()> {
+    let own = own.canonicalize()?;
+    let root = own.join(LocalImage::ROOT);
+    if root.exists() {
+        return Ok(());
+    }
+    if let Some(workdir) = &image.workdir {
+        let link = root.join(workdir);
+        fs::create_dir_all(link.parent().unwrap_or(&root))?;
+        symlink(start_in.canonicalize()?, link)?;
+    }
+    for volume in &image.volumes {
+        // Below the working directory, a link may lead to the user's files.
+        if let Some(folder) =
+            resolve(&root.join(volume)).filter(|path| path.starts_with(&own) && path.symlink_metadata().is_err())
+        {
+            fs::create_dir_all(folder)?;
+        }
+    }
+    Ok(())
 }
 
 /// Creates the subdirectory `name` of `root`. On first use, `root` is created in `place`.
@@ -172,6 +200,21 @@ mod tests {
         assert_eq!(postgres.to_string().parse(), Ok(postgres));
         assert_eq!(user(line, "post"), None);
         assert!("postgres".parse::<RunAs>().is_err());
+    }
+
+    #[test]
+    fn an_images_volumes_are_created_only_in_the_nodes_own_directory() {
+        let (own, users) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let copy = own.path().join("copy");
+        fs::create_dir(&copy).unwrap();
+        symlink(users.path(), copy.join("linked")).unwrap();
+        let volumes = ["data", "srv", "srv/app/state", "srv/app/linked/cache"].map(PathBuf::from).to_vec();
+        let image = LocalImage { workdir: Some("srv/app".into()), volumes, ..LocalImage::default() };
+        for _ in 0..2 {
+            create_image_folders(&image, &copy, own.path()).unwrap();
+        }
+        assert!(own.path().join(LocalImage::ROOT).join("data").is_dir() && copy.join("state").is_dir());
+        assert!(!users.path().join("cache").exists());
     }
 
     #[test]

@@ -137,8 +137,9 @@ impl ProcessCluster {
         }
         let mut variables = inherited_variables(&spec.program);
         variables.extend(folder.variables.clone());
-        let own = spec.environment.iter().map(|(name, text)| (name.into(), self.fill(spec, text, &folder).into()));
-        variables.extend(own);
+        for (name, text) in lifecycle.image.variables.iter().chain(&spec.environment) {
+            variables.insert(name.into(), self.fill(spec, text, &folder).into());
+        }
         let mut path = match &spec.program {
             NodeProgram::Labctl => self.labctl.clone(),
             NodeProgram::Executable(program) => find_program(program, folder.start_in.as_deref())?,

@@ -43,8 +43,8 @@ pub use labctl_network::poison::ignore_poison;
 pub use names::{ExperimentName, SystemName};
 pub use node_id::NodeId;
 pub use node_spec::{
-    Endpoints, Lifecycle, NodeProgram, NodeSpec, NodeUser, Readiness, RunAs, SetupStep, StopRequest, StopSignal,
-    Storage,
+    Endpoints, Lifecycle, LocalImage, NodeProgram, NodeSpec, NodeUser, Readiness, RunAs, SetupStep, StopRequest,
+    StopSignal, Storage,
 };
 pub use node_version::{NodeVersion, Revisions};
 pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};

@@ -102,6 +102,23 @@ pub struct Lifecycle {
     pub starts_beside_others: bool,
     /// The user's project. A local process runs in its own copy of it and of [`NodeSpec::start_in`], which survives restarts.
     pub copied_folder: Option<PathBuf>,
+    pub image: LocalImage,
+}
+
+/// The parts of an image that a local process needs in order to run its program. A container has the image itself.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct LocalImage {
+    /// The values of `ENV`, which [`NodeSpec::environment`] overrides.
+    pub variables: BTreeMap<String, Text>,
+    /// The path below [`Self::ROOT`] that links to the node's working directory.
+    pub workdir: Option<PathBuf>,
+    /// The directories to create below [`Self::ROOT`].
+    pub volumes: Vec<PathBuf>,
+}
+
+impl LocalImage {
+    /// The directory in [`Place::Folder`] that stands for the root of the image.
+    pub const ROOT: &str = "labctl-image";
 }
 
 /// The user that runs a node in a container, or locally when labctl runs as root.

@@ -1,56 +1,122 @@
 //! Derives a local command from a Dockerfile, for machines that cannot run containers.
 //!
 //! A container has its own addresses and file system, and a local process does not. The command and the variables therefore
-//! get placeholders in place of their addresses and ports, and the command runs in the directory that the image is built from.
+//! get placeholders in place of their addresses, ports and paths, and the command runs in the directory that the image is
+//! built from.
 
 use std::collections::BTreeMap;
+use std::env;
 use std::path::{Component, Path, PathBuf};
 
 use super::template::Template;
-use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Secrets;
 use labctl_core::input::{Dockerfile, ImageSettings};
+use labctl_core::model::LocalImage;
 
-/// The program of a Dockerfile, as a local process.
+/// The program that runs a node as a local process.
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct ImageProgram {
+pub(super) struct LocalProgram {
     pub(super) command: Vec<Template>,
+    /// The variables of the image.
     pub(super) environment: BTreeMap<String, Template>,
-    /// The working directory, relative to the Dockerfile.
+    /// The relative path of the working directory.
     pub(super) folder: PathBuf,
+    /// The image's `WORKDIR` without its root, unless it is the root.
+    pub(super) workdir: Option<PathBuf>,
+    /// The image's volumes without their roots.
+    pub(super) volumes: Vec<PathBuf>,
 }
 
-impl ImageProgram {
+impl LocalProgram {
     /// Parses a Dockerfile in the directory `context`, and remembers the credentials among its variables. Fails if the image
     /// has neither `CMD` nor `ENTRYPOINT`.
-    pub(super) fn read(text: &str, context: &Path) -> Result<Self, String> {
+    pub(super) fn of_dockerfile(text: &str, context: &Path) -> Result<Self, String> {
         let image = Dockerfile::parse(text.to_owned(), &BTreeMap::new(), None).settings();
         Secrets::inherited(&image.variables).remember();
         let words = image.program();
-        if words.is_empty() {
+        let Some((executable, arguments)) = words.split_first() else {
             return Err(
                 "it has neither CMD nor ENTRYPOINT, and labctl cannot read the command from the base image".to_owned()
             );
-        }
-        let ports = ports_of(&image);
-        let environment = image.variables.iter().map(|(name, value)| (name.clone(), with_address(value, &ports)));
-        Ok(Self {
-            command: words.iter().map(|word| with_address(&relative_to(&image.workdir, word), &ports)).collect(),
-            environment: environment.collect_btree(),
+        };
+        let mut program = Self {
             folder: source_of_workdir(&image, context).unwrap_or_default(),
-        })
+            workdir: below_root(&image.workdir),
+            volumes: image.volumes.iter().filter_map(|volume| below_root(volume)).collect(),
+            ..Self::default()
+        };
+        let executable = local_executable(executable, &image, &context.join(&program.folder));
+        program.command.push(Template::constant(&escaped(&executable)));
+        let ports = ports_of(&image);
+        for argument in arguments {
+            program.command.push(Template::constant(&program.with_local_paths(&with_address(argument, &ports))));
+        }
+        let machines_path = escaped(&env::var("PATH").unwrap_or_default());
+        for (name, value) in &image.variables {
+            let local = program.with_local_paths(&with_address(value, &ports));
+            let local = local.replace(ImageSettings::BASE_PATH, &machines_path);
+            program.environment.insert(name.clone(), Template::constant(&local));
+        }
+        Ok(program)
     }
+
+    /// Moves each path in `WORKDIR` or in a volume below the node's [`LocalImage::ROOT`]. `text` is the source of a template.
+    fn with_local_paths(&self, text: &str) -> String {
+        let folders =
+            Vec::from_iter(self.workdir.iter().chain(&self.volumes).map(|path| escaped(&path.to_string_lossy())));
+        let mut local = String::new();
+        for (position, c) in text.char_indices() {
+            if c == '/'
+                && may_precede_path(&text[..position])
+                && folders.iter().any(|folder| starts_with_folder(&text[position + 1..], folder))
+            {
+                local += &format!("{{folder}}/{}", LocalImage::ROOT);
+            }
+            local.push(c);
+        }
+        local
+    }
+}
+
+/// Whether an absolute path can start after `text`, which may end with the scheme of a URL such as `sqlite:///`, or with
+/// the `:-` before the default of a shell variable.
+fn may_precede_path(text: &str) -> bool {
+    !text.ends_with(|c| is_in_name(c) || "/}*".contains(c))
+        || [":-", "://", ":///"].iter().any(|end| text.ends_with(end))
+}
+
+fn starts_with_folder(text: &str, folder: &str) -> bool {
+    text.strip_prefix(folder).is_some_and(|rest| !rest.starts_with(is_in_name))
+}
+
+fn is_in_name(c: char) -> bool {
+    c.is_alphanumeric() || "._-~".contains(c)
+}
+
+/// labctl locates the executable before a node has a directory, so a path in `WORKDIR` becomes relative. So does a name that
+/// the image's `PATH` finds there. `folder` is the original of the working directory.
+fn local_executable(executable: &str, image: &ImageSettings, folder: &Path) -> String {
+    let search_path = image.variables.get("PATH").map(String::as_str).unwrap_or_default();
+    let is_name = !executable.contains('/');
+    let candidates: Vec<PathBuf> = match is_name {
+        true => env::split_paths(search_path).map(|entry| entry.join(executable)).collect(),
+        false => vec![executable.into()],
+    };
+    for candidate in candidates {
+        if let Ok(inner) = candidate.strip_prefix(&image.workdir)
+            && below_root(&image.workdir).is_some()
+            && (!is_name || folder.join(inner).is_file())
+        {
+            return format!("./{}", inner.display());
+        }
+    }
+    executable.to_owned()
 }
 
 /// The exposed ports, and the values of variables that are named after a port.
 fn ports_of(image: &ImageSettings) -> Vec<&str> {
     let named = image.variables.iter().filter(|(name, value)| name.contains("PORT") && value.parse::<u16>().is_ok());
     named.map(|(_, value)| value).chain(&image.ports).map(String::as_str).collect()
-}
-
-/// Makes the paths below `WORKDIR` relative, since the local directory is different.
-fn relative_to(workdir: &Path, word: &str) -> String {
-    if workdir == Path::new("/") { word.to_owned() } else { word.replace(&format!("{}/", workdir.display()), "./") }
 }
 
 /// The directory in the build context that is copied to `WORKDIR`. Copying a single file does not identify one.
@@ -68,10 +134,14 @@ fn names_of(path: &Path) -> PathBuf {
     path.components().filter(|part| matches!(part, Component::Normal(_))).collect()
 }
 
-/// Converts text to a template, with `{host}` in place of a wildcard address and `{port}` in place of the image's ports.
-fn with_address(text: &str, ports: &[&str]) -> Template {
+fn below_root(path: &Path) -> Option<PathBuf> {
+    Some(names_of(path)).filter(|names| !names.as_os_str().is_empty())
+}
+
+/// Converts text to the source of a template, with `{host}` in place of a wildcard address and `{port}` in place of the image's ports.
+fn with_address(text: &str, ports: &[&str]) -> String {
     let parts: Vec<String> = around_wildcards(text).iter().map(|part| with_port(part, ports)).collect();
-    Template::constant(&parts.join("{host}"))
+    parts.join("{host}")
 }
 
 /// Splits a text at each address that stands for all interfaces.
@@ -138,7 +208,7 @@ mod tests {
         std::fs::create_dir(context.path().join("src")).unwrap();
         std::fs::create_dir(context.path().join("v1.0")).unwrap();
         std::fs::write(context.path().join("node"), "").unwrap();
-        let program = ImageProgram::read(text, context.path()).unwrap();
+        let program = LocalProgram::of_dockerfile(text, context.path()).unwrap();
         let environment = program.environment.iter().map(|(name, value)| format!("{name}={value}"));
         let command = program.command.iter().map(ToString::to_string).collect();
         (command, environment.collect(), program.folder.display().to_string())
@@ -157,7 +227,7 @@ mod tests {
         let flask = "FROM build AS deps\nCMD [\"no\"]\nFROM python\nARG P=5000\nENV PORT=$P NAME=\"a {b}\"\nWORKDIR /srv\nCOPY . /srv\n\
                      ENTRYPOINT [\"python\"]\nCMD [\"/srv/node.py\"]";
         let environment = words(&["NAME=a {{b}}", "PORT={port}"]);
-        assert_eq!(read(flask), (words(&["python", "./node.py"]), environment, String::new()));
+        assert_eq!(read(flask), (words(&["python", "{folder}/labctl-image/srv/node.py"]), environment, String::new()));
         let shell = "FROM node\nWORKDIR /app/src\nCOPY . /app\nENV MODE fast\nEXPOSE 80/tcp\nCMD node index.js --port=80 --size=800";
         let command = words(&["sh", "-c", "node index.js --port={port} --size=800"]);
         assert_eq!(read(shell), (command, words(&["MODE=fast"]), "src".to_owned()));
@@ -167,6 +237,39 @@ mod tests {
     fn only_a_copied_directory_becomes_the_working_directory() {
         assert_eq!(read("FROM a\nCOPY node .\nCMD ./node").2, "");
         assert_eq!(read("FROM a\nCOPY v1.0 .\nCOPY node .\nCMD ./node").2, "v1.0");
+    }
+
+    #[test]
+    fn the_paths_of_the_working_directory_and_the_volumes_belong_to_one_node() {
+        for (text, expected) in [
+            ("/app /app/kv.db --dir=/app/ a:/app:/data/x", "@/app @/app/kv.db --dir=@/app/ a:@/app:@/data/x"),
+            (
+                "sqlite:////app/kv.db file:///var/kv ${DB:-/data}",
+                "sqlite:///@/app/kv.db file://@/var/kv ${{DB:-@/data}}",
+            ),
+            (
+                "/apple /app.py /usr/src/app/x ./app $HOME/app /var",
+                "/apple /app.py /usr/src/app/x ./app $HOME/app /var",
+            ),
+            ("http://app/app http://a:80/data ${A}/app", "http://app/app http://a:{port}/data ${{A}}/app"),
+        ] {
+            let (command, environment, _) = read(&format!(
+                "FROM a\nWORKDIR /app/\nVOLUME [\"/data\"]\nVOLUME /var/kv /\nEXPOSE 80\nENV A='{text}'\nCMD {text}"
+            ));
+            let expected = expected.replace('@', "{folder}/labctl-image");
+            assert_eq!((&command[2], &environment[0]), (&expected, &format!("A={expected}")));
+        }
+        assert_eq!(read("FROM a\nCMD [\"/node\", \"/dev/null\"]").0, ["/node", "/dev/null"]);
+        assert_eq!(read("FROM a\nWORKDIR /app\nCMD [\"/app/node\"]").0, ["./node"]);
+    }
+
+    #[test]
+    fn an_extended_search_path_keeps_the_machines() {
+        let machines = escaped(&env::var("PATH").unwrap());
+        let image = "FROM a\nWORKDIR /srv\nENV PATH=\"/srv:$PATH\"\nENV PATH=${PATH}:/opt/bin\n";
+        let (command, environment, _) = read(&format!("{image}CMD [\"node\"]"));
+        assert_eq!(environment, [format!("PATH={{folder}}/labctl-image/srv:{machines}:/opt/bin")]);
+        assert_eq!((command, read(&format!("{image}CMD [\"sh\"]")).0), (words(&["./node"]), words(&["sh"])));
     }
 
     #[test]
@@ -182,7 +285,7 @@ mod tests {
             ),
             ("--net 10.0.0.0 --allow 0.0.0.0/0 ::1 a:80 * é", "--net 10.0.0.0 --allow 0.0.0.0/0 ::1 a:{port} * é"),
         ] {
-            assert_eq!(with_address(text, &["80"]).to_string(), expected);
+            assert_eq!(with_address(text, &["80"]), expected);
         }
     }
 
@@ -195,7 +298,7 @@ mod tests {
     #[test]
     fn a_dockerfile_without_a_command_is_rejected() {
         assert!(
-            ImageProgram::read("FROM python\nCOPY . .", Path::new("."))
+            LocalProgram::of_dockerfile("FROM python\nCOPY . .", Path::new("."))
                 .unwrap_err()
                 .contains("neither CMD nor ENTRYPOINT")
         );
@@ -211,7 +314,7 @@ mod tests {
             |text| {
                 let renamed =
                     Dockerfile::parse(text.to_owned(), &BTreeMap::new(), None).renamed(|_| Some("x".to_owned()));
-                (renamed, ImageProgram::read(text, Path::new(".")))
+                (renamed, LocalProgram::of_dockerfile(text, Path::new(".")))
             },
         );
     }

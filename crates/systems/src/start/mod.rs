@@ -20,7 +20,7 @@ use toml::de::{DeTable, DeValue};
 
 pub(crate) use self::checks::Replication;
 use self::compose::ComposeStart;
-use self::dockerfile::ImageProgram;
+use self::dockerfile::LocalProgram;
 use self::placeholders::{ALL, FollowerList, IDENTITY_PLACEHOLDERS, Roles};
 pub(crate) use self::template::{Template, read_text};
 use labctl_core::config::{Fields, Problems, Setting, Timeout, is_default, settings};
@@ -105,20 +105,17 @@ impl StartSettings {
         if self.command.is_empty() { self.dockerfile.as_deref() } else { None }
     }
 
-    /// Fills in the command, environment and working directory from the Dockerfile, unless a command is set. Variables
-    /// in `environment` override the Dockerfile's. `base` is the directory of experiments.toml.
-    fn with_dockerfile(&self, environment: &Environment, base: &Path) -> Result<(Self, Environment), String> {
+    /// The program of `command`, or else that of the Dockerfile. `base` is the directory of experiments.toml.
+    fn local_program(&self, base: &Path) -> Result<LocalProgram, String> {
         let Some(file) = self.used_dockerfile() else {
-            return Ok((self.clone(), environment.clone()));
+            let Self { command, folder, .. } = self.clone();
+            return Ok(LocalProgram { command, folder, ..LocalProgram::default() });
         };
         let refuse = |why: String| format!("{}: {why}", file.display());
         let text = input::read_text(&base.join(file), MIB).map_err(|error| refuse(error.to_string()))?;
         let context = file.parent().unwrap_or(Path::new(""));
-        let ImageProgram { command, environment: mut variables, folder } =
-            ImageProgram::read(&text, &base.join(context)).map_err(refuse)?;
-        let folder = context.join(folder);
-        variables.extend(environment.clone());
-        Ok((Self { command, folder, ..self.clone() }, variables))
+        let program = LocalProgram::of_dockerfile(&text, &base.join(context)).map_err(refuse)?;
+        Ok(LocalProgram { folder: context.join(&program.folder), ..program })
     }
 
     /// Reads the table, reporting an error if it is absent.

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use super::compose::ComposeStart;
-use super::{Environment, StartSettings};
+use super::{Environment, LocalProgram, StartSettings, Template};
 use crate::server_program::server_node;
 use crate::traits::Presence;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Network};
-use labctl_core::model::{ContainerSpec, Endpoints, Hosting, Lifecycle, NodeId, NodeSpec, Place, Text};
+use labctl_core::model::{ContainerSpec, Endpoints, Hosting, Lifecycle, LocalImage, NodeId, NodeSpec, Place, Text};
 use labctl_core::programs::{NoProgram, find_program};
 
 /// Python buffers output that is not a terminal, so the log of a hung or killed node would otherwise be empty.
@@ -20,27 +20,31 @@ impl StartSettings {
     pub(crate) fn nodes(&self, environment: &Environment, experiment: &Experiment, quorum: u32) -> Vec<NodeSpec> {
         let base = Path::new(".").join(experiment.system.settings.folder());
         // `presence` reports Dockerfile errors before any node starts.
-        let (start, environment) =
-            self.with_dockerfile(environment, &base).unwrap_or_else(|_| (self.clone(), environment.clone()));
-        let folder = base.join(&start.folder);
-        let copied_folder = self.copied_folder(&base);
-        let spec = |node: NodeId| {
-            let text = |placeholder: &str| start.text(placeholder, node, experiment, quorum);
-            let other = environment.iter().map(|(name, value)| (name.clone(), value.text(text)));
-            NodeSpec {
-                arguments: start.command.iter().skip(1).map(|argument| argument.text(text)).collect(),
-                environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(other).collect_btree(),
-                start_in: Some(folder.clone()),
-                lifecycle: Lifecycle { copied_folder: copied_folder.clone(), ..Lifecycle::default() },
-                ..server_node(node, start.program(node).unwrap_or_default(), self.start_limit())
-            }
-        };
-        NodeId::followers(experiment.followers).chain([NodeId::Leader]).map(spec).collect()
+        let program = self.local_program(&base).unwrap_or_default();
+        let mut nodes = Vec::new();
+        for node in NodeId::followers(experiment.followers).chain([NodeId::Leader]) {
+            let fill =
+                |template: &Template| template.text(|placeholder| self.text(placeholder, node, experiment, quorum));
+            let image = LocalImage {
+                variables: program.environment.iter().map(|(name, value)| (name.clone(), fill(value))).collect_btree(),
+                workdir: program.workdir.clone(),
+                volumes: program.volumes.clone(),
+            };
+            let own = environment.iter().map(|(name, value)| (name.clone(), fill(value)));
+            nodes.push(NodeSpec {
+                arguments: program.command.iter().skip(1).map(fill).collect(),
+                environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(own).collect_btree(),
+                start_in: Some(base.join(&program.folder)),
+                lifecycle: Lifecycle { copied_folder: self.copied_folder(&base), image, ..Lifecycle::default() },
+                ..server_node(node, self.executable(&program, node).unwrap_or_default(), self.start_limit())
+            });
+        }
+        nodes
     }
 
-    /// The program that runs a node. `None` if there is no command.
-    fn program(&self, node: NodeId) -> Option<String> {
-        Some(self.command.first()?.fill(|placeholder| self.roles.identity_value(node, placeholder)))
+    /// The first word of a node's command. `None` if there is no command.
+    fn executable(&self, program: &LocalProgram, node: NodeId) -> Option<String> {
+        Some(program.command.first()?.fill(|placeholder| self.roles.identity_value(node, placeholder)))
     }
 
     /// The value of a placeholder for one node, or empty text if the placeholder is unknown.
@@ -89,14 +93,14 @@ impl StartSettings {
         if let Some(running) = &self.urls {
             found.push(format!("external nodes, with the leader at {}", running.leader));
         }
-        let start = match self.with_dockerfile(&Environment::new(), &base) {
-            Ok((start, _)) => start,
+        let start = match self.local_program(&base) {
+            Ok(start) => start,
             Err(what) => {
                 let advice = "set start.command to the command that runs one node".to_owned();
                 return Presence::Missing { what, advice };
             }
         };
-        if let Some(program) = start.program(NodeId::Leader) {
+        if let Some(program) = self.executable(&start, NodeId::Leader) {
             let start_in = base.join(&start.folder);
             if !start_in.is_dir() {
                 let what = format!("the command's working directory {} does not exist", start.folder.display());

@@ -1,6 +1,6 @@
 //! Applies the instructions that determine how a container of the image starts.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::instructions::Instruction;
 use super::variables::{Variables, declare, expand};
@@ -13,6 +13,8 @@ pub struct ImageSettings {
     pub variables: Variables,
     /// The exposed ports, without their protocols.
     pub ports: Vec<String>,
+    /// The absolute paths of `VOLUME`.
+    pub volumes: Vec<PathBuf>,
     /// The source in the build context and the destination of each `COPY` or `ADD` that has one source.
     pub copied: Vec<(PathBuf, PathBuf)>,
     entrypoint: Vec<String>,
@@ -22,9 +24,13 @@ pub struct ImageSettings {
 }
 
 impl ImageSettings {
+    /// Stands for the `PATH` of the base image. It is Docker's value for an image that sets none.
+    pub const BASE_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
     /// `lineage` has the instructions of each stage, starting with the earliest. `globals` are the arguments before all stages.
     pub(super) fn of(lineage: &[&[Instruction]], globals: &Variables) -> Self {
-        let mut settings = Self { workdir: PathBuf::from("/"), ..Self::default() };
+        let visible = [("PATH".to_owned(), Self::BASE_PATH.to_owned())].into();
+        let mut settings = Self { workdir: PathBuf::from("/"), visible, ..Self::default() };
         for stage in lineage {
             if stage.iter().any(|instruction| instruction.keyword == "ENTRYPOINT") {
                 settings.command.clear();
@@ -51,6 +57,12 @@ impl ImageSettings {
                 let ports = self.expanded(&words.join(" "));
                 let ports = ports.split_whitespace().filter_map(|port| port.split('/').next());
                 self.ports.extend(ports.map(str::to_owned));
+            }
+            "VOLUME" => {
+                let listed = serde_json::from_str(&words.join(" "));
+                for path in listed.unwrap_or_else(|_| Vec::from_iter(words.into_iter().map(str::to_owned))) {
+                    self.volumes.push(Path::new("/").join(self.expanded(&path)));
+                }
             }
             "COPY" | "ADD" if !words.iter().any(|word| word.starts_with("--from")) => {
                 let paths: Vec<&str> = words.into_iter().skip_while(|word| word.starts_with("--")).collect();
