@@ -27,12 +27,17 @@ pub(crate) fn line(paths: &Paths, state: &State, advises: bool) -> String {
             (format!("{folder} {lacks}, and its runs have {settings}"), "to archive them and start again")
         }
     };
-    if !state.gaps.changed_files.is_empty() {
-        let change = format!("the node has changed since it was measured ({})", file_list(&state.gaps.changed_files));
+    let changes = &state.gaps.changes;
+    if !changes.files.is_empty() {
+        let change = match &changes.new_files {
+            Some(files) => format!("the node has changed since it was measured, but {files}"),
+            None => format!("the node has changed since it was measured ({})", file_list(&changes.files)),
+        };
         if matches!(state.situation, Situation::Incomplete { lost_settings: None }) {
             (finding, purpose) = (change, "to archive the results and measure its present version");
         } else {
-            finding = format!("{change}, and {finding}");
+            let joint = if changes.new_files.is_some() { ";" } else { ", and" };
+            finding = format!("{change}{joint} {finding}");
         }
     }
     match &state.remedy {

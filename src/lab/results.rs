@@ -8,7 +8,7 @@ use anyhow::Context;
 use labctl_core::config::{BackendChoice, Experiment, ExperimentName};
 use labctl_core::data::{Conditions, DataFolder, ExperimentTests, Manifest};
 use labctl_core::input::{MIB, read_file};
-use labctl_core::model::{Quorum, VIRTUAL_TIME};
+use labctl_core::model::{NewFiles, Quorum, VIRTUAL_TIME};
 use labctl_core::output;
 use labctl_core::paths::resolve;
 use labctl_run::execute::{Plan, Schedule};
@@ -38,9 +38,16 @@ pub(crate) struct Results {
     pub rerun: Option<(Definition, Planned)>,
     /// Whether `--resume` would keep the runs.
     pub can_resume: bool,
-    /// The files of the user's node that have changed since any of the runs was made.
-    pub changed_files: BTreeSet<String>,
+    pub changes: NodeChanges,
     given_flags: Vec<String>,
+}
+
+/// How the user's node has changed since any of the runs was made.
+#[derive(Clone, Default, PartialEq)]
+pub(crate) struct NodeChanges {
+    pub files: BTreeSet<String>,
+    /// The same files, if no run had any of them.
+    pub new_files: Option<NewFiles>,
 }
 
 impl Results {
@@ -65,7 +72,7 @@ impl Results {
         });
         let schedule = rerun.as_ref().and_then(|(_, planned)| resumption(&first, planned, folder, rounds));
         let can_resume = schedule.as_ref().is_some_and(|schedule| can_resume(&runs[0], schedule));
-        let changed_files = schedule.as_ref().map(changed_files).unwrap_or_default();
+        let changes = schedule.as_ref().map(node_changes).unwrap_or_default();
         // Runs of labctl 0.5.1 and earlier have only their command line.
         let given_flags = match read_file(&folder.path().join(DataFolder::FLAGS_FILE), MIB) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect(),
@@ -80,7 +87,7 @@ impl Results {
             has_tests,
             rerun,
             can_resume,
-            changed_files,
+            changes,
             given_flags,
         })
     }
@@ -148,18 +155,24 @@ fn can_resume(first: &Manifest, schedule: &Schedule) -> bool {
         && schedule.rounds().all(|round| round.check_saved_runs().is_ok())
 }
 
-fn changed_files(schedule: &Schedule) -> BTreeSet<String> {
-    let mut changed = BTreeSet::new();
+fn node_changes(schedule: &Schedule) -> NodeChanges {
+    let mut changes = NodeChanges::default();
     for round in schedule.rounds() {
         let Some(data) = &round.data else { continue };
         let version = round.sources.version();
         for run in data.manifests() {
-            if is_from_project(&run, data, round.experiment.system.settings.folder()) {
-                changed.extend(version.edits_since(run.node_version()));
+            let edits = version.edits_since(run.node_version());
+            if edits.is_empty() || !is_from_project(&run, data, round.experiment.system.settings.folder()) {
+                continue;
+            }
+            let has_only_new_files = changes.files.is_empty() || changes.new_files.is_some();
+            changes.files.extend(edits);
+            if has_only_new_files {
+                changes.new_files = version.new_files(&changes.files, run.node_version());
             }
         }
     }
-    changed
+    changes
 }
 
 /// An archive, or the data of another project, is not expected to match the present code.

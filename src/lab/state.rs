@@ -11,7 +11,7 @@ use labctl_grading::has_integration_tests;
 use labctl_run::execute::Plan;
 
 use super::flags::Planned;
-use super::results::{Definition, Results};
+use super::results::{Definition, NodeChanges, Results};
 
 /// What the command has done to the saved runs.
 #[derive(Clone, Copy)]
@@ -79,8 +79,7 @@ pub(crate) struct Gaps {
     /// Whether the file expects consistency at one of the `missing` runs.
     pub lacks_expected_run: bool,
     pub damaged: Option<Quorum>,
-    /// The files of the user's node that have changed since it was measured.
-    pub changed_files: BTreeSet<String>,
+    pub changes: NodeChanges,
     /// The runs that measured earlier code than the newest run, as in `W = 1, 2`.
     pub outdated: Option<String>,
     pub round: Option<u32>,
@@ -144,7 +143,7 @@ impl Gaps {
             lacks_expected_run: planned
                 .is_some_and(|planned| planned.expect.consistent_at.iter().any(|w| missing.contains(w))),
             missing,
-            changed_files: results.changed_files.clone(),
+            changes: results.changes.clone(),
             outdated: OutdatedRuns::among(runs.iter().map(|run| (1, run))).map(|outdated| outdated.quorums()),
             round: results.incomplete_round(&wanted),
             tests: !results.has_tests && planned.is_some_and(has_integration_tests),
@@ -155,7 +154,7 @@ impl Gaps {
 
 fn is_replaced_lab(old: &Results, now: &Results) -> bool {
     // Later rounds are an addition to a complete lab.
-    Gaps { round: None, changed_files: BTreeSet::new(), ..Gaps::of(old) } == Gaps::default()
+    Gaps { round: None, changes: NodeChanges::default(), ..Gaps::of(old) } == Gaps::default()
         && Conditions::of(&old.first) != Conditions::of(&now.first)
 }
 
@@ -183,11 +182,11 @@ fn restore(old: &Results) -> Option<Remedy> {
 fn complete(results: &Results, gaps: &Gaps) -> Option<Remedy> {
     let (definition, planned) = results.rerun.as_ref()?;
     let mut remedy = Remedy::all(definition, planned.flags.clone(), results.rounds.max(gaps.round.unwrap_or(1)));
-    if !gaps.changed_files.is_empty() {
+    if !gaps.changes.files.is_empty() {
         // The other flags would undo an edit of the delays or timeouts in a Compose file.
         remedy.flags.retain(|(flag, _)| results.was_given(flag));
     }
-    if results.lost_settings().is_none() && gaps.outdated.is_none() && gaps.changed_files.is_empty() {
+    if results.lost_settings().is_none() && gaps.outdated.is_none() && gaps.changes.files.is_empty() {
         remedy.resume = results.can_resume && gaps.damaged.is_none();
         if !gaps.tests && gaps.missing.iter().all(|missing| gaps.damaged == Some(*missing)) {
             remedy.quorum = gaps.damaged;

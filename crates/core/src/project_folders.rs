@@ -9,6 +9,9 @@ const DEPENDENCIES: &[&str] = &["__MACOSX", "__pycache__", "node_modules", "venv
 /// Directories of dependencies if they are beside a build file. Elsewhere, they may be packages of the project.
 const TOP_DEPENDENCIES: &[&str] = &["target", "vendor"];
 
+/// The directories to which .NET builds.
+pub const DOTNET_OUTPUT: &[&str] = &["bin/Debug", "bin/Release"];
+
 const BUILD_FILES: &[&str] = &[
     "CMakeLists.txt",
     "Cargo.toml",

@@ -46,7 +46,7 @@ pub use node_spec::{
     Endpoints, Lifecycle, LocalImage, NodeProgram, NodeSpec, NodeUser, Readiness, RunAs, SetupStep, StopRequest,
     StopSignal, Storage,
 };
-pub use node_version::{NodeVersion, Revisions};
+pub use node_version::{NewFiles, NodeVersion, Revisions};
 pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};
 pub use packed::pack_fields;
 pub use packed::{Pack, Packed};

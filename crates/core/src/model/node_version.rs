@@ -8,10 +8,14 @@
 //! prove nothing: such a lab is not called stale, but neither is it combined with new runs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Fingerprint, file_list};
+use crate::collections::CollectBTree as _;
+use crate::project_folders::{DOTNET_OUTPUT, is_named};
 
 /// Empty for a built-in system, and in the data of labctl 0.4 and earlier.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,9 +37,13 @@ pub struct Revisions {
     pub files: BTreeMap<String, String>,
     /// The label of each masked value, variable and image. Not every command knows all of them, so a missing one is no change.
     pub values: BTreeMap<String, String>,
-    /// The files that the code or Compose reads by name if they exist. Adding any other file, such as a plotting script,
-    /// is no change.
+    /// The files that Compose or the nodes read if they exist, whatever the code says. labctl 0.7 also listed the files of
+    /// `named_by` here.
     pub named: BTreeSet<String>,
+    /// The sources that mention each settings file. Adding a file is a change only if it is `named`, or if one of these
+    /// sources was already there. A new plotting script and its output are therefore no change.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub named_by: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Revisions {
@@ -49,6 +57,29 @@ impl Revisions {
     }
 }
 
+/// Files that were added to an otherwise unchanged version, each with a source that mentions it. The node may have written
+/// them when the user ran it by hand.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewFiles(BTreeMap<String, Option<String>>);
+
+/// Names the files and their sources, and offers to delete the files.
+impl fmt::Display for NewFiles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut by_source: BTreeMap<Option<&String>, BTreeSet<String>> = BTreeMap::new();
+        for (file, source) in &self.0 {
+            by_source.entry(source.as_ref()).or_default().insert(file.clone());
+        }
+        let mut groups = Vec::new();
+        for (source, files) in by_source {
+            let mention = source.map(|source| format!(" (mentioned in {})", file_list(&[source.clone()].into())));
+            groups.push(file_list(&files) + &mention.unwrap_or_default());
+        }
+        let (files, them) = if self.0.len() == 1 { ("a new file", "it") } else { ("new files", "them") };
+        write!(f, "the only change is {files} that the node may read: {}; ", groups.join(", "))?;
+        write!(f, "to keep the results, delete {them} or move {them} out of the project")
+    }
+}
+
 impl NodeVersion {
     /// The files, values and images that are known to differ, including added and removed files.
     pub fn differences(&self, other: &Self) -> BTreeSet<String> {
@@ -59,14 +90,33 @@ impl NodeVersion {
         if let Some((ours, theirs)) = self.comparable_revisions(other) {
             names.extend(self.settings(other).filter(|name| ours.differs_in(theirs, name)).cloned());
         }
+        // The versions that labctl 0.7 and earlier saved include these files.
+        names.retain(|name| !Path::new(name).ancestors().any(|folder| is_named(folder, DOTNET_OUTPUT)));
         names
     }
 
     /// The differences that count as a change of the node since the `earlier` version.
     pub fn changes_since(&self, earlier: &Self) -> BTreeSet<String> {
         let mut names = self.differences(earlier);
-        names.retain(|name| earlier.has(name) || self.revisions.iter().any(|ours| ours.named.contains(name)));
+        names.retain(|name| {
+            earlier.has(name)
+                || self.revisions.iter().any(|ours| ours.named.contains(name))
+                || self.source_that_mentions(name, earlier).is_some()
+        });
         names
+    }
+
+    /// The `changes` since the `earlier` version, if all of them are files that it lacked.
+    pub fn new_files(&self, changes: &BTreeSet<String>, earlier: &Self) -> Option<NewFiles> {
+        if changes.is_empty() || changes.iter().any(|name| earlier.has(name)) {
+            return None;
+        }
+        let sources = changes.iter().map(|name| (name.clone(), self.source_that_mentions(name, earlier).cloned()));
+        Some(NewFiles(sources.collect_btree()))
+    }
+
+    fn source_that_mentions(&self, file: &str, earlier: &Self) -> Option<&String> {
+        self.revisions.as_ref()?.named_by.get(file)?.iter().find(|source| earlier.has(source))
     }
 
     /// The changes that make the `earlier` results stale. A missing file counts only where they were measured, because a
@@ -149,6 +199,7 @@ mod tests {
             ("a.py=1 image=1", "a.py=1 image=2", "`image`", false),
             ("a.py=1 image=1", "a.py=1", "", true),
             ("a.py=1 db.json=1", "a.py=1 db.json", "", true),
+            ("a.py=1 bin/Debug/a.json=1", "a.py=1", "", true),
             // A clone.
             ("a.py=1", "record=2 a.py=1", "", true),
             ("a.py=1 db.json", "record=2 a.py=1 db.json=2", "", true),

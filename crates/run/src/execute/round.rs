@@ -255,9 +255,13 @@ impl Round {
         let version = self.sources.version();
         let mut conflicts: BTreeMap<String, Vec<Quorum>> = BTreeMap::new();
         for (quorum, path) in self.resumable_runs()? {
-            if let Some(conflict) = version.conflict_with(Manifest::load(&path)?.node_version()) {
-                conflicts.entry(conflict).or_default().push(quorum);
+            let run = Manifest::load(&path)?;
+            let measured = run.node_version();
+            let Some(mut conflict) = version.conflict_with(measured) else { continue };
+            if let Some(files) = version.new_files(&version.changes_since(measured), measured) {
+                conflict = format!("another version: {files}");
             }
+            conflicts.entry(conflict).or_default().push(quorum);
         }
         let Some((conflict, quorums)) = conflicts.pop_first() else { return Ok(()) };
         let rounds = self.plan.rounds;

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::text_of;
-use labctl_core::project_folders::{DOCUMENTS, extension, has_dependencies, has_runs, is_build_file, is_dockerfile};
+use labctl_core::project_folders::{
+    DOCUMENTS, DOTNET_OUTPUT, extension, has_dependencies, has_runs, is_build_file, is_dockerfile, is_named,
+};
 
 const EXTENSIONS: &[&str] = &[
     "c", "cc", "cjs", "clj", "cpp", "cs", "csproj", "dart", "erl", "ex", "exs", "fs", "go", "h", "hpp", "hs", "java",
@@ -39,7 +42,11 @@ const LABCTL_FILES: &[&str] = &[
 /// Whether the search skips a directory. `is_top` is whether it is directly in a build context or beside a build file.
 pub(super) fn is_skipped(folder: &Path, is_top: bool) -> bool {
     let name = name_of(folder);
-    name.starts_with('.') || has_dependencies(folder, is_top) || is_top && BUILT.contains(&name) || has_runs(folder)
+    name.starts_with('.')
+        || has_dependencies(folder, is_top)
+        || is_top && BUILT.contains(&name)
+        || has_runs(folder)
+        || is_named(folder, DOTNET_OUTPUT)
 }
 
 pub(super) fn name_of(path: &Path) -> &str {
@@ -55,18 +62,12 @@ pub(super) fn is_compose_file(name: &str) -> bool {
     name.to_lowercase().contains("compose") && matches!(extension(name).as_str(), "yml" | "yaml")
 }
 
-/// The possible file names in `sources`: every word of a Dockerfile, and elsewhere the words that look like an input file.
-pub(super) fn named_files<'a>(sources: impl Iterator<Item = &'a PathBuf>) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    for source in sources {
-        let names_any_file = is_dockerfile(name_of(source));
-        for word in text_of(source).split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)) {
-            if names_any_file || may_be_input(word) {
-                names.insert(word.to_owned());
-            }
-        }
-    }
-    names
+/// The possible file names in a source: every word of a Dockerfile, and elsewhere the words that look like an input file.
+pub(super) fn named_files(source: &Path) -> BTreeSet<String> {
+    let names_any_file = is_dockerfile(name_of(source));
+    let text = text_of(source);
+    let words = text.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c));
+    words.filter(|word| names_any_file || may_be_input(word)).map(str::to_owned).collect_btree()
 }
 
 fn may_be_input(name: &str) -> bool {
@@ -74,8 +75,9 @@ fn may_be_input(name: &str) -> bool {
     extension == "txt" || name.contains('.') && !DOCUMENTS.iter().chain(OUTPUTS).any(|other| *other == extension)
 }
 
-/// Whether the nodes or their build may read the file at this path within the project. `named` is from [`named_files`].
-pub(super) fn is_setting(path: &Path, named: &BTreeSet<String>) -> bool {
+/// Whether the nodes or their build may read the file at this path within the project. `is_mentioned` is whether its name is
+/// among the [`named_files`] of a source.
+pub(super) fn is_setting(path: &Path, is_mentioned: bool) -> bool {
     let name = name_of(path);
     let lowercase = name.to_lowercase();
     let folders = path.parent().unwrap_or(path).to_string_lossy().to_lowercase();
@@ -88,7 +90,7 @@ pub(super) fn is_setting(path: &Path, named: &BTreeSet<String>) -> bool {
     let is_result = folders.split('/').any(is_result_word)
         || (is_json || extension(name) == "txt") && lowercase.split(|c: char| !c.is_alphabetic()).any(is_result_word);
     let has_format = SETTINGS.contains(&extension(name).as_str()) || name.starts_with(".env.");
-    has_format || !is_result && named.contains(name)
+    has_format || !is_result && is_mentioned
 }
 
 /// Whether the file is one of labctl's own, such as a configuration under any name.

@@ -34,7 +34,7 @@ pub use self::search::{find_source, project_directory};
 use crate::copies::runs_in_copies;
 
 /// Numbers the rules that select a submission's files. Increase it whenever they change.
-pub const SELECTION: u32 = 2;
+pub const SELECTION: u32 = 3;
 
 /// The version of a node that one command measures or grades. Clones share their observations. The default has no files.
 #[derive(Debug, Clone, Default)]

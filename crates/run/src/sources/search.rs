@@ -34,8 +34,8 @@ pub(super) struct Search {
     roots: BTreeSet<PathBuf>,
     /// A link in a submission could lead to the teacher's files.
     follows_links: bool,
-    /// The file names in the code as it was at first, so that an edit of the code does not make other files seem new.
-    named: BTreeSet<String>,
+    /// The sources that mention each file name. They are read once, so that an edit does not make other files seem new.
+    mentions: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// The SHA-256 of each selected file at one moment.
@@ -45,6 +45,8 @@ pub(super) struct Selection {
     pub(super) settings: BTreeMap<String, String>,
     /// See [`Revisions::named`].
     named: BTreeSet<String>,
+    /// See [`Revisions::named_by`].
+    named_by: BTreeMap<String, BTreeSet<String>>,
     folders: BTreeSet<String>,
 }
 
@@ -59,7 +61,8 @@ impl Selection {
     }
 
     pub(super) fn hashes_of_settings(&self) -> Revisions {
-        Revisions { files: self.settings.clone(), named: self.named.clone(), ..Revisions::default() }
+        let Self { settings, named, named_by, .. } = self.clone();
+        Revisions { files: settings, named, named_by, ..Revisions::default() }
     }
 }
 
@@ -118,14 +121,21 @@ impl Search {
         let mut recipes = by_own_names(inputs.recipes);
         recipes.retain(|file| file.starts_with(project));
         let variables = by_own_names(inputs.variables);
-        Self { base, recipes, variables, mounts, roots, follows_links: true, named: BTreeSet::new() }.with_named_files()
+        Self { base, recipes, variables, mounts, roots, follows_links: true, mentions: BTreeMap::new() }
+            .with_named_files()
     }
 
     fn with_named_files(self) -> Self {
         let candidates = self.candidates();
         let sources = candidates.iter().filter(|path| is_source(name_of(path))).take(MAX_FILES);
-        let named = named_files(sources.chain(&self.recipes).chain(&self.variables).chain(&self.mounts));
-        Self { named, ..self }
+        let mut mentions: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for source in sources.chain(&self.recipes).chain(&self.variables).chain(&self.mounts) {
+            let source_name = self.name(source);
+            for name in named_files(source) {
+                mentions.entry(name).or_default().insert(source_name.clone());
+            }
+        }
+        Self { mentions, ..self }
     }
 
     /// The files of a version. Their number is limited, because they are read again for each cluster.
@@ -138,7 +148,8 @@ impl Search {
             self.candidates().into_iter().partition(|path| is_source(name_of(path)));
         let settings = others.iter().filter(|path| {
             self.mounts.contains(*path)
-                || is_setting(&relative_path(&self.base, path), &self.named) && !is_labctls(path)
+                || is_setting(&relative_path(&self.base, path), self.mentions.contains_key(name_of(path)))
+                    && !is_labctls(path)
         });
         let folders = self.roots.iter().map(|root| self.name(root)).collect_btree();
         let mut selection = Selection { folders, ..Selection::default() };
@@ -148,8 +159,10 @@ impl Search {
             let (name, file_name) = (self.name(path), name_of(path));
             let is_public = (self.recipes.contains(path) || is_source(file_name)) && !self.variables.contains(path);
             // A local process may load `.env` itself.
-            if self.is_read_by_compose(path) || !is_public && (file_name == ".env" || self.named.contains(file_name)) {
+            if self.is_read_by_compose(path) || !is_public && file_name == ".env" {
                 selection.named.insert(name.clone());
+            } else if !is_public && let Some(sources) = self.mentions.get(file_name) {
+                selection.named_by.insert(name.clone(), sources.clone());
             }
             let files = if is_public { &mut selection.sources } else { &mut selection.settings };
             files.insert(name, sum);

@@ -33,7 +33,7 @@ fn of_run(folder: &Path) -> Fingerprint {
 fn a_run_lists_the_users_files_without_dependencies_or_secrets() {
     let project = tempfile::tempdir().unwrap();
     let own = ["Dockerfile.leader", "app/go.mod", "app/pkg/build/a.go", "app/pkg/env/env.go", "compose.yaml"];
-    let built = ["app/vendor/a.go", "dist/a.js", "env/conda-meta/history", "env/lib/a.py"];
+    let built = ["app/vendor/a.go", "dist/a.js", "kv/bin/Debug/net8.0/a.js", "env/conda-meta/history", "env/lib/a.py"];
     let other = [".env", ".git/hook.sh", "data/W1/f1.json", "node_modules/a.js", "py3/pyvenv.cfg", "py3/lib/a.py"];
     let notes = ["report-notes.md", "images/Dockerfile.PNG", "Dockerfile.log", "Dockerfile~", "compose.png"];
     for name in own.iter().chain(&built).chain(&other).chain(&notes) {
@@ -62,6 +62,32 @@ fn every_change_of_the_version_stops_local_nodes() {
         write(project.path(), file, "changed");
         assert_eq!(sources.check().is_ok(), continues, "{file}");
     }
+}
+
+#[test]
+fn only_a_measured_source_makes_a_new_file_a_change() {
+    let project = tempfile::tempdir().unwrap();
+    write(project.path(), "node.py", "open('store.json'), open('peers.json')");
+    let sources = local(project.path());
+    sources.remember(|_| {});
+    let measured = sources.version();
+    let changes_after = |name: &str, text: &str| {
+        write(project.path(), name, text);
+        let present = local(project.path()).version();
+        let changes = present.changes_since(&measured);
+        (file_list(&changes), present.new_files(&changes, &measured).map(|files| files.to_string()))
+    };
+    write(project.path(), "a_table.py", "save('means.json'), open('store.json')");
+    assert_eq!(changes_after("means.json", ""), (String::new(), None));
+    write(project.path(), "peers.json", "");
+    let (names, offer) = changes_after("store.json", "");
+    assert_eq!(names, "`peers.json`, `store.json`");
+    assert!(
+        offer
+            .unwrap()
+            .contains("`peers.json`, `store.json` (mentioned in `node.py`); to keep the results, delete them")
+    );
+    assert_eq!(changes_after("node.py", "open('store.json')"), ("`node.py`, `store.json`".to_owned(), None));
 }
 
 #[test]
