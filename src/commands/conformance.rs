@@ -8,9 +8,7 @@ use anyhow::{Context, bail, ensure};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{BackendChoice, Config, Marking};
 use labctl_core::model::Hosting;
-use labctl_grading::{
-    Assignment, CHECKS, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster,
-};
+use labctl_grading::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
 use labctl_run::discovery::{ComposeValues, NAME};
 use labctl_run::systems::{KINDS, system_of};
 
@@ -186,10 +184,6 @@ async fn grade_class(
         Err(error) => return Err(error),
     };
     grades.retain(Grade::is_listed);
-    let graded = grades.iter().map(|grade| grade.report.checks.len()).min().unwrap_or(CHECKS.len());
-    if !args.only.is_empty() && graded < CHECKS.len() {
-        note!("warning: the totals cover only {graded} of {} checks; omit --only for the full grades", CHECKS.len());
-    }
     if args.format == Format::Text {
         print_class(&grades, marking);
         if outputs.is_empty() {

@@ -27,8 +27,8 @@ fn with_preset(node: &str, status: u16) -> Lab {
 fn followers_need_no_read_but_must_have_the_writes_and_the_leader_needs_its_read() {
     thread::scope(|scope| {
         for (node, status, failed, expected) in [
-            (NODE.to_owned(), 404, "", "47 of 47 points"),
-            (NODE.to_owned(), 405, "", "47 of 47 points"),
+            (NODE.to_owned(), 404, "", "passes, 5 of 5 checks passed"),
+            (NODE.to_owned(), 405, "", "passes, 5 of 5 checks passed"),
             (
                 NODE.replace("follower in FOLLOWERS", "follower in FOLLOWERS[:-1]")
                     .replace("_ in FOLLOWERS", "_ in FOLLOWERS[1:]"),
@@ -79,7 +79,10 @@ fn discovery_keeps_the_leaders_read_even_if_it_is_broken() {
         lab.edit("compose.yaml", |file| file.replace("[PORT=7000,", "[ROLE=leader, PORT=7000,"));
         let ended = lab.run(&["conformance", "--only", "read-after-write,unknown-key", "--write", "json=out"]);
         assert!(ended.stderr.contains("read      GET /kv/{key} -> .value"), "{ended:?}");
-        assert!(ended.stderr.contains("`labctl init` saves") && ended.stdout.contains("of 10 points"), "{ended:?}");
+        assert!(
+            ended.stderr.contains("`labctl init` saves") && ended.stdout.contains("of 2 checks passed"),
+            "{ended:?}"
+        );
         assert_eq!(failed_checks(&json(&lab, "out")[0]), failed, "{ended:?}");
     }
 }

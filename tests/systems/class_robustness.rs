@@ -8,12 +8,12 @@ use std::process::Stdio;
 use labctl_test_support::lab::{Lab, leftovers};
 use labctl_test_support::wait::wait_until;
 
-use crate::conformance::{CONFIG, conformance};
+use crate::conformance::{CONFIG, conformance, points_for};
 
 #[test]
 #[ignore = "slow"]
 fn any_name_of_a_directory_is_graded_and_escaped() {
-    let lab = Lab::new(&CONFIG.replace("python3", "./missing"));
+    let lab = Lab::new(&(CONFIG.replace("python3", "./missing") + &points_for("replication")));
     for name in [&b"caf\xe9"[..], b"caf\xe8", b"a\x1b[31m\nb"] {
         let folder = lab.path("subs").join(OsStr::from_bytes(name));
         fs::create_dir_all(&folder).unwrap();

@@ -4,13 +4,14 @@ use std::fs;
 
 use labctl_test_support::lab::Lab;
 
-use crate::conformance::{CONFIG, assert_grades, conformance, shell, submit};
+use crate::conformance::{CONFIG, assert_grades, conformance, points_for, shell, submit};
 
 #[test]
 #[ignore = "needs python"]
 fn resume_grades_exactly_the_submissions_without_a_complete_result() {
     // Only the deadline can end the hanging write.
     let lab = Lab::new(&CONFIG.replace("request_timeout_s = 1", "request_timeout_s = 3000"));
+    lab.edit("experiments.toml", |text| text + &points_for("read-after-write"));
     submit(&lab, "anna", "hangs");
     submit(&lab, "omar", "correct");
     fs::write(lab.path("class.csv"), format!("Anna,anna\nOmar,omar\nEve,file://{}\n", lab.path("eve").display()))
@@ -36,7 +37,7 @@ fn resume_grades_exactly_the_submissions_without_a_complete_result() {
 #[ignore = "needs python"]
 fn a_mapping_changes_the_interface_but_not_the_checks_or_points() {
     let mapping = "[system.other]\nkind = 'http'\npreset = 'lab'\nstart.command = ['python3', 'main.py', '{port}']\n";
-    let lab = Lab::new(&format!("{CONFIG}{mapping}"));
+    let lab = Lab::new(&format!("{CONFIG}{mapping}{}", points_for("read-after-write")));
     for name in ["column", "file", "builtin"] {
         submit(&lab, name, "correct");
         fs::rename(lab.path(name).join("node.py"), lab.path(name).join("main.py")).unwrap();
@@ -65,7 +66,7 @@ fn a_mapping_changes_the_interface_but_not_the_checks_or_points() {
 #[test]
 #[ignore = "needs python"]
 fn the_teacher_sees_how_a_mapping_affects_the_mark() {
-    let lab = Lab::new(CONFIG);
+    let lab = Lab::new(&format!("{CONFIG}{}", points_for("unknown-key,impossible-quorum")));
     let start = "[system.own]\nkind = 'http'\nstart.command = ['python3', 'node.py', '{port}']";
     let dump_only = "delays = 'own'\nwrite = { request = 'PUT /kv/{key}', json = { value = '{value}' } }\n\
                      dump.request = 'GET /all'\n\
@@ -90,7 +91,7 @@ fn the_teacher_sees_how_a_mapping_affects_the_mark() {
 #[test]
 fn an_earlier_grade_stays_until_its_replacement_exists() {
     // A submission that cannot start gets its verdicts at once.
-    let lab = Lab::new(&CONFIG.replace("python3", "./missing"));
+    let lab = Lab::new(&(CONFIG.replace("python3", "./missing") + &points_for("replication,not-late")));
     for student in ["anna", "omar"] {
         fs::create_dir_all(lab.path("class").join(student)).unwrap();
     }

@@ -7,7 +7,7 @@ use labctl_test_support::docker::build_image;
 use labctl_test_support::lab::{Lab, copy};
 use labctl_test_support::require;
 
-use crate::conformance::{CONFIG, conformance, json, shell};
+use crate::conformance::{CONFIG, conformance, json, points_for, shell};
 
 const OUTPUTS: &str = "--write json=class.json --write gradebook=grades.csv --write markdown=feedback/{node}.md";
 const CHECKS: &str = "--only replication,not-late";
@@ -15,7 +15,7 @@ const NOTE: &str = "resubmission: `node.py` changed";
 
 /// No submission of this course starts, so each gets its verdicts at once.
 fn course() -> Lab {
-    let lab = Lab::new(&CONFIG.replace("python3", "./missing"));
+    let lab = Lab::new(&(CONFIG.replace("python3", "./missing") + &points_for("replication,not-late")));
     lab.shell("mkdir -p subs/anna subs/omar && echo first | tee subs/anna/node.py >subs/omar/node.py");
     lab
 }
@@ -80,7 +80,7 @@ fn a_regrading_prints_the_total_of_all_checks() {
 
     let regrading = format!("--in subs/anna --only replication {OUTPUTS}");
     let single = conformance(&lab, &regrading);
-    assert!(single.stdout.ends_with("0 of 20 points\n"), "{single:?}");
+    assert!(single.stdout.ends_with("not graded\n"), "{single:?}");
     assert!(single.stderr.contains("anna in the class; saved total: fails, 0 of 26 points\n"), "{single:?}");
 
     let late = conformance(&lab, &format!("{regrading} --deadline 0s"));
@@ -140,6 +140,7 @@ fn course_of(release: &str) -> Lab {
     require::docker();
     let lab = Lab::new("");
     copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release), &lab.path(""));
+    lab.edit("experiments.toml", |text| text + &points_for("read-after-write,unknown-key"));
     lab
 }
 

@@ -90,10 +90,10 @@ impl Grade {
         !self.unlisted
     }
 
-    /// Whether every check that affects the grade has an up-to-date verdict.
+    /// Whether each selected check that affects the grade has an up-to-date verdict.
     pub fn is_final(&self, marking: &Marking) -> bool {
         let mut outdated = self.outdated.keys().filter_map(|name| self.report.check(*name));
-        self.report.is_complete(marking) && !outdated.any(|check| check.counts(marking))
+        self.report.is_judged(marking) && !outdated.any(|check| check.counts(marking))
     }
 
     /// Records that these results describe the code in `checkout`.
@@ -134,8 +134,14 @@ impl Grade {
 
     /// One line with the causes of lost points and the remarks.
     pub fn summary(&self, marking: &Marking) -> String {
-        let causes = Some(self.report.summary(marking)).filter(|causes| !causes.is_empty());
-        causes.into_iter().chain(self.remarks()).collect::<Vec<_>>().join("; ")
+        let mut parts = vec![self.report.summary(marking)];
+        let absent = self.report.absent_checks(marking).count();
+        if absent > 0 {
+            parts.push(format!("a total needs {}", count(absent as u64, "more check")));
+        }
+        parts.extend(self.remarks());
+        parts.retain(|part| !part.is_empty());
+        parts.join("; ")
     }
 
     /// The verdict and the points, as in the grade book.
@@ -309,9 +315,18 @@ mod tests {
     const BOTH_PASS: [(CheckName, CheckVerdict); 2] =
         [(CheckName::Replication, CheckVerdict::Passes), (CheckName::NotEarly, CheckVerdict::Passes)];
 
+    /// Only the checks in `scored` are worth points.
+    fn marking(scored: &[CheckName]) -> Marking {
+        let points = CHECKS.iter().map(|check| (check.name, if scored.contains(&check.name) { 20 } else { 0 }));
+        Marking {
+            points: points.map(|(name, points)| (name, points.try_into().unwrap())).collect(),
+            ..Marking::default()
+        }
+    }
+
     #[test]
     fn a_total_describes_one_version() {
-        let marking = Marking::default();
+        let marking = marking(&BOTH_PASS.map(|(name, _)| name));
         let mut merged = of_version("a", &BOTH_PASS);
         merged.record(of_version("b", &[(CheckName::Replication, CheckVerdict::not_judged("no network"))]));
         assert_eq!(merged.commit_line().unwrap(), "Commit: a");
@@ -363,7 +378,7 @@ mod tests {
 
     #[test]
     fn a_verdict_stays_until_another_verdict_replaces_it() {
-        let (marking, name) = (Marking::default(), CheckName::Replication);
+        let (marking, name) = (marking(&[CheckName::Replication]), CheckName::Replication);
         let mut kept = grade(&[(name, CheckVerdict::Passes)]);
         kept.record(grade(&[(name, CheckVerdict::not_judged("clone failed\ndetails"))]));
         let mut kept: Grade = serde_json::from_str(&serde_json::to_string(&kept).unwrap()).unwrap();

@@ -112,8 +112,13 @@ impl NodeReport {
         self.checks.iter().find(|check| check.check == name)
     }
 
-    /// Whether every check that affects the verdict or the points was judged.
+    /// Whether there is a total, which needs a verdict for every check that is worth points.
     pub fn is_complete(&self, marking: &Marking) -> bool {
+        self.is_judged(marking) && self.absent_checks(marking).next().is_none()
+    }
+
+    /// Whether each check of this report that affects the verdict or the points was judged.
+    pub(crate) fn is_judged(&self, marking: &Marking) -> bool {
         !self.checks.iter().any(|check| check.is_not_judged() && check.counts(marking))
     }
 

@@ -2,7 +2,7 @@
 
 mod definition;
 
-use labctl_core::config::CheckName;
+use labctl_core::config::{CheckName, Marking};
 use labctl_run::discovery::Scope;
 
 pub use self::definition::{Check, CheckedQuorum};
@@ -17,6 +17,24 @@ pub(crate) fn not_judged(node: String, repeat: String, why: &str) -> NodeReport 
         node,
         repeat,
         checks: CHECKS.iter().map(|check| check.report(CheckVerdict::not_judged(why))).collect(),
+    }
+}
+
+impl NodeReport {
+    /// The checks that are worth points, but that `--only` has left out.
+    pub(crate) fn absent_checks(&self, marking: &Marking) -> impl Iterator<Item = &'static Check> {
+        CHECKS
+            .iter()
+            .filter(|check| marking.points(check.name, check.is_required) > 0 && self.check(check.name).is_none())
+    }
+
+    /// This report with its [absent checks](Self::absent_checks), which are not judged.
+    pub(crate) fn with_absent_checks(&self, marking: &Marking) -> Self {
+        let mut report = self.clone();
+        let verdict = CheckVerdict::not_judged("the check has not run");
+        report.checks.extend(self.absent_checks(marking).map(|check| check.report(verdict.clone())));
+        report.checks.sort_by_key(|check| check.check);
+        report
     }
 }
 

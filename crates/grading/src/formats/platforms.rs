@@ -8,13 +8,18 @@ use serde_json::{Value, json};
 
 use super::marked::{MarkedNodes, scaled, with_kept_results_marked};
 use crate::grade::Grade;
-use crate::verdict::CheckReport;
+use crate::verdict::{CheckReport, NodeReport};
 
 const INCOMPLETE: &str =
     "INCOMPLETE: some checks were not judged, for a reason outside the submission. Ask your teacher to grade it again.";
 
 pub(super) fn pretty(value: &Value) -> String {
     format!("{value:#}\n")
+}
+
+/// A platform's score is out of all checks that are worth points, whichever of them have run.
+fn scored_reports(grades: &[Grade], marking: &Marking) -> Vec<NodeReport> {
+    with_kept_results_marked(grades).iter().map(|report| report.with_absent_checks(marking)).collect()
 }
 
 /// Gradescope and Classroom 50 require a score for every test, so the name marks a zero that is only a placeholder.
@@ -24,7 +29,7 @@ fn test_name(check: &CheckReport) -> String {
 
 /// Gradescope's `results.json`. A check that was not judged has no status.
 pub(super) fn gradescope(grades: &[Grade], marking: &Marking) -> String {
-    let marked = MarkedNodes { nodes: &with_kept_results_marked(grades), marking };
+    let marked = MarkedNodes { nodes: &scored_reports(grades, marking), marking };
     let tests = marked.scored_checks().map(|(node, check, points)| {
         let mut test = json!({
             "name": test_name(check),
@@ -56,7 +61,7 @@ fn gradescope_score(marked: MarkedNodes<'_>) -> Value {
 
 /// Classroom 50's `result.json`. Its runner identifies the submission in environment variables.
 pub(super) fn classroom50(grades: &[Grade], marking: &Marking) -> String {
-    let marked = MarkedNodes { nodes: &with_kept_results_marked(grades), marking };
+    let marked = MarkedNodes { nodes: &scored_reports(grades, marking), marking };
     let variable = |name: &str| env::var(name).unwrap_or_default();
     let tests = marked.scored_checks().map(|(node, check, points)| {
         json!({
@@ -87,7 +92,7 @@ pub(super) fn classroom50(grades: &[Grade], marking: &Marking) -> String {
 
 /// Comments and a grade for VPL. VPL stores the grade as printed, so it is scaled to the activity's maximum here.
 pub(super) fn vpl(grades: &[Grade], marking: &Marking) -> String {
-    let marked = MarkedNodes { nodes: &with_kept_results_marked(grades), marking };
+    let marked = MarkedNodes { nodes: &scored_reports(grades, marking), marking };
     let mut text = String::new();
     for (node, check, _) in marked.scored_checks() {
         let _ = writeln!(text, "Comment :=>>- {}: {}", check.title, check.verdict.word());

@@ -42,7 +42,7 @@ pub(super) fn csv(grades: &[Grade], marking: &Marking) -> String {
 pub(super) fn gradebook(grades: &[Grade], marking: &Marking) -> String {
     let mut rows = vec![["student", "verdict", "total", "max_points", "percent", "notes"].map(str::to_owned)];
     for grade in grades {
-        let node = &grade.report;
+        let node = &grade.report.with_absent_checks(marking);
         let (points, max) = node.points(marking);
         let (verdict, total, percent) = if node.is_complete(marking) {
             (node.verdict().word(), points.to_string(), scaled(points, max, 100.0).to_string())

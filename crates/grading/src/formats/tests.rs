@@ -50,6 +50,29 @@ fn all_formats_agree_on_the_points() {
 }
 
 #[test]
+fn a_total_needs_every_check_that_is_worth_points() {
+    let mut nodes = [node("ada", &[])];
+    nodes[0].checks.retain(|check| check.check == CheckName::UnknownKey);
+    assert!(render("gradebook", &nodes).ends_with("\nada,not judged,,100,,a total needs 12 more checks\n"));
+    assert!(render("markdown", &nodes).starts_with("## ada: passes, not graded\n"));
+    assert!(!render("vpl", &nodes).contains("Grade :=>>"));
+    for format in ["gradescope", "classroom50"] {
+        let text = render(format, &nodes);
+        assert_eq!(text.matches("NOT JUDGED").count(), 12, "{text}");
+        assert_eq!(serde_json::from_str::<Value>(&text).unwrap()["score"], 2);
+    }
+    assert!(Grade::from(nodes[0].clone()).is_final(&Marking::default()), "the exit status depends on this");
+
+    let points = CHECKS.iter().map(|check| (check.name, i64::from(check.name == CheckName::UnknownKey)));
+    let subset = Marking {
+        points: points.map(|(check, points)| (check, points.try_into().unwrap())).collect(),
+        ..Marking::default()
+    };
+    assert!(render_with("gradebook", &nodes, &subset).ends_with("\nada,passes,1,1,100,\n"));
+    assert!(render_with("vpl", &nodes, &subset).ends_with("Grade :=>> 100\n"));
+}
+
+#[test]
 fn the_score_for_gradescope_is_scaled_to_include_the_checks_that_do_not_apply() {
     for (failed, expected) in [(&[][..], 100.0), (&[CheckName::Replication], 79.59)] {
         let mut log = node("ada", failed);
