@@ -122,3 +122,15 @@ fn a_health_test_that_stops_compose_is_reported_with_its_output() {
         assert!(ended.stderr.contains(part), "{ended:?}");
     }
 }
+
+#[test]
+#[ignore = "needs docker and python"]
+fn nodes_that_do_not_start_get_no_grade_if_they_lack_a_variable() {
+    let exits = json!({ "command": ["python3", "-c", "exit(1)"], "environment": { "TOKEN": "${COURSE_TOKEN}" } });
+    let lab = submission(&project(&json!({}), &exits));
+    let grade = ["conformance", "--in", ".", "--only", "read-after-write"];
+    let withheld = lab.run(&grade);
+    assert!(withheld.code == Some(4) && withheld.stdout.contains("COURSE_TOKEN is not set"), "{withheld:?}");
+    fs::write(lab.path(".env"), "COURSE_TOKEN=a").unwrap();
+    lab.exits_with(1, &grade);
+}

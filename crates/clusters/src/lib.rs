@@ -36,7 +36,7 @@ pub use backend::{
 pub use compose::{
     BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectInputs, ProjectReader,
     Service, TemporaryImages, check_builder, default_compose_file, images_built_from, is_invalid_project,
-    network_error, projects_left, remove_images,
+    missing_variables, network_error, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::candidate::{Assignment, Candidate, shorten_delay};
 use crate::finding::{Finding, OUT_OF_TIME};
-use crate::startup::{diagnose, truncate_lines};
+use crate::startup::{diagnose_first_start, truncate_lines};
 
 /// A Compose file, and the directory that `--in` named. Without one, the user is checking their own nodes.
 pub(crate) struct Lab<'a> {
@@ -111,7 +111,7 @@ fn failed_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
     }
     match error.downcast_ref() {
         Some(ClusterError::Setup(_) | ClusterError::Utf16(_)) => Finding::NotJudged(output),
-        _ => diagnose(error, experiment),
+        _ => diagnose_first_start(error, experiment),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project, network_error};
+use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project, missing_variables, network_error};
 use labctl_core::config::Experiment;
 use labctl_core::input::text_of;
 use labctl_core::model::Quorum;
@@ -10,7 +10,7 @@ use labctl_run::control::MachineFault;
 use labctl_run::discovery::packed_submission;
 use labctl_run::start::StartTimeout;
 use labctl_run::systems::{SessionError, system_of};
-use labctl_text::truncated;
+use labctl_text::{listed, truncated};
 
 use crate::candidate::{compose_file, compose_project};
 use crate::finding::{Finding, START_REQUEST};
@@ -26,6 +26,22 @@ const MANIFESTS: [&str; 5] = ["requirements.txt", "pyproject.toml", "Pipfile", "
 /// Packages that courses often provide, and that students therefore may not declare.
 const COMMON_PACKAGES: [&str; 10] =
     ["aiohttp", "axios", "dotenv", "express", "fastapi", "flask", "httpx", "pydantic", "requests", "uvicorn"];
+
+/// Like [`diagnose`], for nodes that have never started. They may lack variables that only their author's machine has.
+pub(crate) fn diagnose_first_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
+    let finding = diagnose(error, experiment);
+    if finding.is_failure()
+        && !matches!(error.downcast_ref(), Some(ClusterError::Build(_)))
+        && let (Some(project), Ok(system)) = (compose_project(experiment), system_of(experiment))
+    {
+        let missing = missing_variables(&project, &system.nodes(experiment, Quorum::constant(1)));
+        if !missing.is_empty() {
+            let output = truncate_lines(&format!("{error:#}"));
+            return Finding::NotJudged(format!("the nodes did not start, and {}\n{output}", listed(&missing)));
+        }
+    }
+    finding
+}
 
 /// Classifies an error from building or starting the nodes.
 pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Finding {

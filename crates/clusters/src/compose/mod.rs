@@ -41,6 +41,7 @@ pub(crate) use user::images::remove_recorded_images;
 pub use user::images::{TemporaryImages, check_builder, images_built_from, remove_images};
 pub use user::inputs::ProjectInputs;
 pub use user::services::Service;
+pub use user::unset::missing_variables;
 
 use self::orphans::WorkingDir;
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project, run_id};

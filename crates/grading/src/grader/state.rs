@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::sheet::Sheet;
 use crate::candidate::Candidate;
 use crate::finding::{Checked, Finding};
-use crate::startup::diagnose;
+use crate::startup::{diagnose, diagnose_first_start};
 use crate::verdict::CheckReport;
 
 pub(super) struct GradingRun<'a> {
@@ -85,7 +85,7 @@ impl<'a> GradingRun<'a> {
         }
         self.known().has_failed_in_copy =
             self.backend.get().is_some_and(|backend| may_need_project(error, experiment, backend.as_ref()));
-        diagnose(error, experiment)
+        diagnose_first_start(error, experiment)
     }
 
     /// Whether a run or a check of this command has shown that the nodes lose writes.

@@ -56,7 +56,7 @@ fn working_folder(file: &Path) -> &Path {
 }
 
 /// The files that Compose merges for the project that the absolute path `file` refers to. Some may not exist.
-fn merged_files(file: &Path) -> Vec<PathBuf> {
+pub(super) fn merged_files(file: &Path) -> Vec<PathBuf> {
     let Some(folder) = default_folder(file) else { return vec![file.to_owned()] };
     let overrides = DEFAULT_FILES.iter().map(|name| folder.join(name.replace('.', ".override.")));
     listed_files(folder).unwrap_or_else(|| overrides.chain([file.to_owned()]).collect())

@@ -13,3 +13,4 @@ mod review;
 pub(super) mod run;
 mod secrets;
 pub(super) mod services;
+pub(super) mod unset;
