@@ -8,7 +8,9 @@ use anyhow::{Context, bail, ensure};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{BackendChoice, Config, Marking};
 use labctl_core::model::Hosting;
-use labctl_grading::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
+use labctl_grading::{
+    Assignment, Audience, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster,
+};
 use labctl_run::discovery::{ComposeValues, NAME};
 use labctl_run::systems::{KINDS, system_of};
 
@@ -113,8 +115,10 @@ async fn check_each(
     let names: Vec<&str> = assignments.iter().map(|assignment| assignment.label).collect();
     GradeFiles::check_outputs(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
+    let mut for_teacher = Vec::new();
     for assignment in assignments {
-        let setup = folder.map(|folder| assignment.setup(folder, args.mapping.as_deref()));
+        let [setup, teachers_setup] = [Audience::Public, Audience::Teacher]
+            .map(|audience| folder.map(|folder| assignment.setup(folder, args.mapping.as_deref(), audience)));
         if let (Some(folder), Some(setup), [_]) = (folder, &setup, assignments) {
             let command = assignment.command(Some(folder), args.mapping.as_deref()).to_string();
             GradeFiles::check_mapping(outputs, folder, setup, &command)?;
@@ -132,9 +136,13 @@ async fn check_each(
         let sources = checkout.as_ref().map(|checkout| checkout.sources.clone()).unwrap_or_default();
         let mut grade = grader.grade(&candidate, &sources, args.jobs.0).await?;
         grade.setup = setup;
+        let mut teachers = grade.clone();
+        teachers.setup = teachers_setup;
         if let Some(checkout) = &checkout {
-            grade.set_version(checkout);
+            grade.set_version(checkout, Audience::Public);
+            teachers.set_version(checkout, Audience::Teacher);
         }
+        for_teacher.push(teachers);
         if args.format == Format::Text {
             print_node(&grade, marking, candidate.is_built_in());
         }
@@ -145,7 +153,7 @@ async fn check_each(
     }
     // The files are locked only now, so that several students can be checked at the same time.
     let (files, earlier) = GradeFiles::open_when_free(outputs, marking, false, grader).await?;
-    files.save_nodes(earlier, &grades, folder)?;
+    files.save_nodes(earlier, &grades, &for_teacher, folder)?;
     Ok(grades)
 }
 

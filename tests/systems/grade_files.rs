@@ -6,13 +6,13 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
-use labctl_core::model::named_stream;
+use labctl_core::model::{named_stream, sha256};
 use labctl_test_support::lab::{Lab, files};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use crate::conformance::{CONFIG, conformance, json};
+use crate::conformance::{CONFIG, conformance, json, points_for};
 
 const OUTPUTS: &str = "--write json=class.json --write gradebook=grades.csv --write markdown=feedback/{node}.md";
 const FOLDERS: [&str; 4] = ["a", "b", "c", "d"];
@@ -21,7 +21,7 @@ const CHECKS: [&str; 3] = ["unknown-key", "replication", "not-late"];
 const STEPS: usize = 10;
 
 fn course() -> Lab {
-    let lab = Lab::new(&CONFIG.replace("python3", "./missing"));
+    let lab = Lab::new(&(CONFIG.replace("python3", "./missing") + &points_for(&CHECKS.join(","))));
     for folder in FOLDERS {
         fs::create_dir_all(lab.path("subs").join(folder)).unwrap();
     }
@@ -283,8 +283,7 @@ fn totals(lab: &Lab, course: &str, options: &str) -> BTreeMap<String, (Option<u3
 
 #[test]
 #[ignore = "slow"]
-fn a_total_covers_all_checks_of_the_class_for_late_resubmitted_and_moved_students() {
-    const POINTS: [u32; 3] = [2, 20, 6];
+fn a_total_covers_all_checks_with_points_for_late_resubmitted_and_moved_students() {
     for sequence in 0..std::env::var("GRADING_SEQUENCES").map_or(2, |count| count.parse().unwrap()) {
         let (lab, mut rng) = (course(), named_stream(sequence, "late students"));
         lab.shell("mkdir course0 && mv experiments.toml course0");
@@ -323,14 +322,30 @@ fn a_total_covers_all_checks_of_the_class_for_late_resubmitted_and_moved_student
             let mut expected = BTreeMap::new();
             for (name, (_, done)) in &mut students {
                 done.extend(checks.iter().copied());
-                let max_points =
-                    if *done == class_checks { Some(done.iter().map(|check| POINTS[*check]).sum()) } else { None };
+                let max_points = if done.len() == CHECKS.len() { Some(2 + 20 + 6) } else { None };
                 expected.insert(name.clone(), (max_points, false));
             }
             assert_eq!(totals(&lab, &course, &options), expected, "{log}");
         }
         assert!(!lab.path(&course).join("grades.csv.1").exists(), "{log}");
     }
+}
+
+#[test]
+fn only_the_json_file_of_a_class_has_the_hashes_of_settings() {
+    let lab = course();
+    fs::write(lab.path("subs/a/.env"), "PIN=1").unwrap();
+    let has_hash = |text: &str| text.contains(&sha256(b"PIN=1"));
+    let single = "--in subs/a --only replication --format json --write json=class.json";
+    assert!(!has_hash(&conformance(&lab, single).stdout) && !has_hash(&lab.read("class.json")));
+
+    conformance(&lab, &format!("--class subs --only replication --resume {OUTPUTS}"));
+    assert!(has_hash(&lab.read("class.json")) && !lab.read("grades.csv").contains("resubmission"));
+    assert!(!has_hash(&conformance(&lab, single).stdout) && has_hash(&lab.read("class.json")));
+
+    fs::write(lab.path("subs/a/.env"), "PIN=2").unwrap();
+    conformance(&lab, &format!("--in subs/a --only replication {OUTPUTS}"));
+    assert!(lab.read("grades.csv").contains("resubmission: `.env` changed"));
 }
 
 #[test]

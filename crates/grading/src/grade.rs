@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::setup::Setup;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
-use crate::version::{Checkout, Difference, Version, is_url};
+use crate::version::{Audience, Checkout, Difference, Version, is_url};
 
 pub(crate) const PENDING: &str = "not graded yet";
 pub(crate) const KEPT: &str = "earlier result kept";
@@ -97,8 +97,8 @@ impl Grade {
     }
 
     /// Records that these results describe the code in `checkout`.
-    pub fn set_version(&mut self, checkout: &Checkout) {
-        self.version = checkout.version();
+    pub fn set_version(&mut self, checkout: &Checkout, audience: Audience) {
+        self.version = checkout.version(audience);
     }
 
     /// A line that names the graded commit, if labctl cloned it. Other directories may have uncommitted changes, and

@@ -63,4 +63,4 @@ pub use grader::integration::{AssignmentTests, has_integration_tests};
 pub use setup::Setup;
 pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};
-pub use version::Checkout;
+pub use version::{Audience, Checkout};

@@ -8,19 +8,20 @@ use labctl_core::model::sha256;
 use serde::{Deserialize, Serialize};
 
 use crate::candidate::Assignment;
+use crate::version::Audience;
 
 /// The teacher's part of a grade. It contains no path, so it survives a move of the course.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setup {
     /// The place of the mapping: `discovery`, `the system NAME` or `the file NAME`.
     pub(crate) mapping: String,
-    /// The hash of the experiment and its mapping, with masked values but without credentials.
+    /// The hash of the experiment and its mapping, without credentials. Only the teacher's includes the masked values.
     settings_sha256: String,
 }
 
 impl Assignment<'_> {
     /// The setup for the submission in `folder`. `mapping` is that of [`Self::candidate`]. No node starts.
-    pub fn setup(&self, folder: &Path, mapping: Option<&str>) -> Setup {
+    pub fn setup(&self, folder: &Path, mapping: Option<&str>, audience: Audience) -> Setup {
         let own = &self.experiment.system;
         let loaded = mapping.and_then(|name| self.mapping(name, &self.root(Some(folder), mapping, own)));
         let place = match (mapping, &loaded) {
@@ -31,7 +32,7 @@ impl Assignment<'_> {
         };
         let system = loaded.and_then(Result::ok).map_or_else(|| own.clone(), |loaded| loaded.system);
         let mut hashes = system.settings.private_hashes();
-        hashes.retain(|placeholder, _| is_mask(placeholder.trim_matches(['{', '}'])));
+        hashes.retain(|placeholder, _| audience == Audience::Teacher && is_mask(placeholder.trim_matches(['{', '}'])));
         let experiment =
             Experiment { system, faults: Vec::new(), backend: self.chosen_backend(), ..self.experiment.clone() };
         let settings: String = config_sha256(&experiment).into_iter().chain(hashes.into_values()).collect();
@@ -65,12 +66,16 @@ mod tests {
     }
 
     fn setup(course: &TempDir, text: &str, mapping: Option<&str>) -> Setup {
+        setup_for(Audience::Teacher, course, text, mapping)
+    }
+
+    fn setup_for(audience: Audience, course: &TempDir, text: &str, mapping: Option<&str>) -> Setup {
         let config_path = &course.path().join("experiments.toml");
         fs::write(config_path, text).unwrap();
         let config = &Config::read(config_path, &KINDS).unwrap();
         let (name, experiment) = (config.default.clone(), config.experiments[&config.default].clone());
         let assignment = Assignment { config, config_path, label: "lab", name, experiment, backend: None };
-        assignment.setup(&course.path().join("anna"), mapping)
+        assignment.setup(&course.path().join("anna"), mapping, audience)
     }
 
     #[test]
@@ -90,12 +95,14 @@ mod tests {
     }
 
     #[test]
-    fn a_masked_value_decides_but_a_credential_does_not() {
-        let with = |name: &str, value: &str| {
-            setup(&course(), &config("system = 'kv'", &format!("environment.{name} = '{value}'")), None)
+    fn a_masked_value_decides_only_for_the_teacher_and_a_credential_never() {
+        let depends_on = |name: &str, audience| {
+            let [fast, slow] =
+                ["fast", "slow"].map(|value| config("system = 'kv'", &format!("environment.{name} = '{value}'")));
+            setup_for(audience, &course(), &fast, None) != setup_for(audience, &course(), &slow, None)
         };
-        assert_eq!(with("DBPASS", "fast"), with("DBPASS", "slow"));
-        assert_ne!(with("MODE", "fast"), with("MODE", "slow"));
+        assert!(depends_on("MODE", Audience::Teacher));
+        assert!(!depends_on("MODE", Audience::Public) && !depends_on("DBPASS", Audience::Teacher));
     }
 
     #[test]

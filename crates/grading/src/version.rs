@@ -15,7 +15,8 @@ use crate::candidate::{Assignment, compose_file};
 pub(crate) struct Version {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) fingerprint: Option<Fingerprint>,
-    /// The [`SELECTION`] that chose the fingerprint's files. labctl 0.5.1 and earlier recorded none.
+    /// The [`SELECTION`] that chose the fingerprint's files. A public version has none, and neither has one of labctl 0.5.1
+    /// or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) selection: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -29,12 +30,20 @@ pub(crate) struct Version {
     pub(crate) working_copy: bool,
 }
 
+/// The readers of a grade. A weak password can be guessed from its hash, so only the teacher gets the hashes of settings.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Audience {
+    /// The grade is saved in the JSON file of a class.
+    Teacher,
+    Public,
+}
+
 /// How the code differs from a graded version. A commit that changes no file of the nodes is no difference.
 #[derive(PartialEq, Eq)]
 pub(crate) enum Difference {
     /// The code is the same, or a version is unknown.
     None,
-    /// Another release selected other files, and the student may have added or edited those.
+    /// The versions have different selections of files, and the student may have added or edited those.
     Possible,
     Files(BTreeSet<String>),
 }
@@ -92,10 +101,14 @@ impl Assignment<'_> {
 }
 
 impl Checkout {
-    pub(crate) fn version(&self) -> Version {
+    pub(crate) fn version(&self, audience: Audience) -> Version {
+        let (fingerprint, selection) = match audience {
+            Audience::Teacher => (self.sources.whole_fingerprint(), Some(SELECTION)),
+            Audience::Public => (self.sources.version().fingerprint, None),
+        };
         Version {
-            fingerprint: self.sources.whole_fingerprint(),
-            selection: Some(SELECTION),
+            fingerprint,
+            selection,
             commit: self.commit.clone(),
             dirty: false,
             working_copy: self.commit.is_some(),

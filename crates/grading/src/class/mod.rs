@@ -37,7 +37,8 @@ use crate::finding::OUT_OF_TIME;
 use crate::grade::{Grade, PENDING};
 use crate::grader::Grader;
 use crate::schedule::Overlap;
-use crate::version::Checkout;
+use crate::setup::Setup;
+use crate::version::{Audience, Checkout};
 
 /// The time limit for one submission. It must leave time for every check to time out twice, so that a node that hangs
 /// still gets a grade.
@@ -167,8 +168,10 @@ impl Class<'_> {
         }
         match self.fetch(&submission.source, self.grader.cancel).await {
             Ok((folder, _clone)) => {
-                grade.reopen_after(grade.version.compare(&self.checkout(submission, &folder).version()));
-                grade.reopen_for(&block_in_place(|| self.assignment.setup(&folder, submission.mapping.as_deref())));
+                grade.reopen_after(
+                    grade.version.compare(&self.checkout(submission, &folder).version(Audience::Teacher)),
+                );
+                grade.reopen_for(&self.setup(submission, &folder));
             }
             Err(_) if self.grader.cancel.is_cancelled() => {}
             Err(error) => (self.grader.notify)(&format!(
@@ -180,6 +183,10 @@ impl Class<'_> {
 
     fn checkout(&self, submission: &Submission, folder: &Path) -> Checkout {
         block_in_place(|| self.assignment.checkout(folder, Some(folder), submission.mapping.as_deref()))
+    }
+
+    fn setup(&self, submission: &Submission, folder: &Path) -> Setup {
+        block_in_place(|| self.assignment.setup(folder, submission.mapping.as_deref(), Audience::Teacher))
     }
 
     /// Returns the submission's directory and, for a repository, the clone that must outlive its use.
@@ -237,6 +244,7 @@ impl Class<'_> {
             Err(error) => return self.not_judged(submission, checks, &format!("{error:#}")),
         };
         let checkout = self.checkout(submission, &folder);
+        let setup = self.setup(submission, &folder);
         let graded = self.grade_folder(&folder, submission.mapping.as_deref(), checks, jobs, sandbox, cancel).await;
         let mut grade = graded.unwrap_or_else(|error| {
             let mut reason = format!("{error:#}");
@@ -247,10 +255,9 @@ impl Class<'_> {
             }
             self.not_judged(submission, checks, &reason)
         });
-        // A child process that finishes has recorded the version itself.
-        if grade.version.fingerprint.is_none() {
-            grade.set_version(&checkout);
-        }
+        // The child process reports only the public version and setup.
+        grade.set_version(&checkout, Audience::Teacher);
+        grade.setup = grade.setup.and(Some(setup));
         grade.version.working_copy &= clone.is_none();
         grade
     }

@@ -166,7 +166,7 @@ impl<'a> GradeFiles<'a> {
         let (mut files, earlier) = Self::read(outputs, marking, false, |_| (), Vec::new())?;
         let nodes: Vec<Grade> =
             names.iter().map(|name| not_judged((*name).to_owned(), String::new(), PENDING).into()).collect();
-        let grades = files.merge(earlier, &nodes, folder);
+        let grades = files.merge_into_class(earlier, &nodes, folder).unwrap_or(nodes);
         for Rendered { path, .. } in files.render(&grades) {
             check_path(&path, !is_stream(&path) && files.needs_copy(&path, &saved_content(&path)?))?;
         }
@@ -203,11 +203,17 @@ impl<'a> GradeFiles<'a> {
         Ok(())
     }
 
-    /// Saves the results of single nodes, which were checked in `folder`. If the record belongs to a class, they merge
-    /// into it. Otherwise they replace it.
-    pub fn save_nodes(mut self, earlier: Vec<Grade>, nodes: &[Grade], folder: Option<&Path>) -> anyhow::Result<()> {
-        let is_superseded = earlier.iter().all(|earlier| nodes.iter().any(|node| node.supersedes(earlier)));
-        let grades = self.merge(earlier, nodes, folder);
+    /// Saves the results of single nodes, which were checked in `folder`. If the record belongs to a class, the results
+    /// `for_teacher` merge into it. Otherwise the `public` ones replace it.
+    pub fn save_nodes(
+        mut self,
+        earlier: Vec<Grade>,
+        public: &[Grade],
+        for_teacher: &[Grade],
+        folder: Option<&Path>,
+    ) -> anyhow::Result<()> {
+        let is_superseded = earlier.iter().all(|earlier| public.iter().any(|node| node.supersedes(earlier)));
+        let grades = self.merge_into_class(earlier, for_teacher, folder).unwrap_or_else(|| public.to_vec());
         if self.checked.is_none() && !is_superseded {
             // The new record lacks some of the earlier results, so it no longer reproduces any of the files.
             self.replaceable.clear();
@@ -226,10 +232,15 @@ impl<'a> GradeFiles<'a> {
         self.close(&grades)
     }
 
-    /// Returns the new content of the record.
-    fn merge(&mut self, mut earlier: Vec<Grade>, nodes: &[Grade], folder: Option<&Path>) -> Vec<Grade> {
+    /// Returns the new content of the record, if it belongs to a class.
+    fn merge_into_class(
+        &mut self,
+        mut earlier: Vec<Grade>,
+        nodes: &[Grade],
+        folder: Option<&Path>,
+    ) -> Option<Vec<Grade>> {
         if !recover_sources(&mut earlier) {
-            return nodes.to_vec();
+            return None;
         }
         // Several experiments in one folder do not make one student's grade.
         let source = if nodes.len() == 1 { folder.map(|folder| folder.display().to_string()) } else { None };
@@ -238,7 +249,7 @@ impl<'a> GradeFiles<'a> {
             checked.extend(merge_into_class(&mut earlier, Grade { source: source.clone(), ..node.clone() }));
         }
         self.checked = Some(checked);
-        earlier
+        Some(earlier)
     }
 
     fn render(&self, grades: &[Grade]) -> Vec<Rendered> {

@@ -104,7 +104,7 @@ impl Sources {
         NodeVersion { fingerprint, revisions: self.0.record.as_ref().map(|record| record.label(self.private_hashes())) }
     }
 
-    /// The fingerprint of a grade, which includes the settings, because the teacher keeps it private.
+    /// The fingerprint in the JSON file of a class, which includes the settings, because the teacher keeps it private.
     pub fn whole_fingerprint(&self) -> Option<Fingerprint> {
         let files = self.watched()?;
         let mut all = files.first.clone();
