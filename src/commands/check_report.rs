@@ -84,6 +84,7 @@ fn check_sources(lab: &Lab, all: &[SavedExperiment<'_>]) -> Answer {
     }
     match answer {
         _ if !comparison.changed.is_empty() => Answer::No(labctl_text::list(&comparison.changed)),
+        Answer::Yes(_) if let Some(doubt) = comparison.doubt => Answer::Unknown(doubt.to_string()),
         Answer::Yes(_) if !comparison.skipped.is_empty() => {
             Answer::Yes(format!("; not compared in this copy: {}", labctl_text::list(&comparison.skipped)))
         }

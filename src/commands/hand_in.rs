@@ -79,6 +79,9 @@ impl HandIn {
             "the node has changed since it was measured ({}); undo the change, or measure it again",
             list(&comparison.changed)
         );
+        if let Some(doubt) = comparison.doubt {
+            lab.remark(format!("warning: labctl cannot confirm that the sources are as measured, because {doubt}"));
+        }
         let names = lab.file.iter().flat_map(|config| config.systems.values()).flat_map(|own| own.settings.variables());
         let credentials = Vec::from_iter(names.filter(|name| is_secret_name(name)).flat_map(env::var));
         for (file, privacy) in sources.inventory(first.node_version(), &credentials) {

@@ -11,9 +11,9 @@ use labctl_core::paths::normalize;
 use labctl_systems::system_of;
 
 use super::Sources;
-use super::kinds::{is_source, name_of};
+use super::kinds::{is_build_file, is_compose_file, is_source, name_of};
 use super::private::{Privacy, classify};
-use super::search::Selection;
+use super::search::{MAX_FILES, Selection};
 use crate::machine::is_ignored;
 
 /// How a project differs from the versions that were measured.
@@ -23,6 +23,32 @@ pub struct SourceComparison {
     pub changed: BTreeSet<String>,
     /// The files that cannot be compared in a copy: the settings, and the missing sources that Git ignores.
     pub skipped: BTreeSet<String>,
+    pub doubt: Option<Doubt>,
+}
+
+/// Why equal files do not confirm that the node is unchanged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Doubt {
+    #[error("no program file of the node could be compared")]
+    NoProgram,
+    #[error("the fingerprint reached its limit of {} files", labctl_text::grouped(MAX_FILES as u64))]
+    Limit,
+}
+
+impl Doubt {
+    fn about(measured: &NodeVersion, skipped: &BTreeSet<String>) -> Option<Self> {
+        let fingerprint = measured.fingerprint.as_ref()?;
+        let files = fingerprint.files();
+        if files.len() >= MAX_FILES {
+            return Some(Self::Limit);
+        }
+        let mut compared = files.iter().filter(|name| !skipped.contains(*name) && !fingerprint.is_output(name));
+        if compared.any(|name| is_program(name_of(Path::new(name)))) { None } else { Some(Self::NoProgram) }
+    }
+}
+
+fn is_program(name: &str) -> bool {
+    is_source(name) && !is_build_file(name) && !is_compose_file(name)
 }
 
 impl Sources {
@@ -46,6 +72,7 @@ impl Sources {
             if is_skipped { &mut comparison.skipped } else { &mut comparison.changed }.insert(name);
         }
         comparison.skipped.extend(present.incomparable_files(measured));
+        comparison.doubt = comparison.doubt.or(Doubt::about(measured, &comparison.skipped));
     }
 
     /// The absolute path of each source and settings file, and the reason if it is private. `credentials` are the values
@@ -78,4 +105,28 @@ fn with_measured_sources(mut selection: Selection, base: &Path, measured: &NodeV
         }
     }
     selection
+}
+
+#[cfg(test)]
+mod tests {
+    use labctl_core::model::Fingerprint;
+
+    use super::*;
+
+    fn doubt(files: &str, skipped: &str) -> Option<Doubt> {
+        let files = files.split_whitespace().map(|name| (name.to_owned(), String::new()));
+        let measured = NodeVersion { fingerprint: Some(Fingerprint::new(files.collect())), revisions: None };
+        Doubt::about(&measured, &[skipped.to_owned()].into())
+    }
+
+    #[test]
+    fn only_a_whole_fingerprint_with_a_program_confirms_the_sources() {
+        assert_eq!(doubt("compose.yaml app/node.py", ""), None);
+        assert_eq!(doubt("", ""), Some(Doubt::NoProgram));
+        assert_eq!(doubt("compose.yaml Dockerfile package.json", ""), Some(Doubt::NoProgram));
+        assert_eq!(doubt("compose.yaml node.py", "node.py"), Some(Doubt::NoProgram));
+        let modules = |count| (0..count).map(|number| format!("m{number}.py ")).collect::<String>();
+        assert_eq!(doubt(&modules(MAX_FILES - 1), ""), None);
+        assert_eq!(doubt(&modules(MAX_FILES), ""), Some(Doubt::Limit));
+    }
 }

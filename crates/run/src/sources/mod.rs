@@ -26,7 +26,7 @@ use labctl_systems::System;
 
 pub use self::edits::Edited;
 use self::edits::WatchedFiles;
-pub use self::hand_in::SourceComparison;
+pub use self::hand_in::{Doubt, SourceComparison};
 pub use self::private::Privacy;
 use self::record::Record;
 use self::search::{Search, inputs_of};

@@ -16,7 +16,7 @@ use labctl_core::project_folders::{is_build_file, is_dockerfile};
 
 use super::kinds::{is_labctls, is_setting, is_skipped, is_source, name_of, named_files};
 
-const MAX_FILES: usize = 1_000;
+pub(super) const MAX_FILES: usize = 1_000;
 /// Ends the search early if the project's directory is something as large as a home directory.
 const MAX_DIRECTORIES: usize = 20_000;
 
