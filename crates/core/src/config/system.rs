@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fmt};
 
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use super::declaration::Declaration;
@@ -77,6 +77,7 @@ impl Setting for SystemConfig {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SystemSettings {
+    #[serde(deserialize_with = "with_fractional_seconds")]
     settings: Map<String, Value>,
     /// The base directory for relative paths. It is machine-specific, so manifests omit it.
     #[serde(skip)]
@@ -97,6 +98,27 @@ pub struct SystemSettings {
     /// The values of `order` and `link` that the file or a flag gives explicitly. Manifests omit it.
     #[serde(skip)]
     pub declaration: Declaration,
+}
+
+/// Some formatters write `30.0` as `30`, which would make the settings differ from those of the other runs and of the file.
+/// Only the times are fractional. The tables other than `start` may have the user's own names.
+fn with_fractional_seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Map<String, Value>, D::Error> {
+    let mut settings = Map::deserialize(deserializer)?;
+    restore_fractions(&mut settings);
+    if let Some(Value::Object(start)) = settings.get_mut("start") {
+        restore_fractions(start);
+    }
+    Ok(settings)
+}
+
+fn restore_fractions(table: &mut Map<String, Value>) {
+    for (key, value) in table {
+        if key.ends_with("_s")
+            && let Some(seconds) = value.as_f64()
+        {
+            *value = seconds.into();
+        }
+    }
 }
 
 /// Equality ignores the location of the configuration file.

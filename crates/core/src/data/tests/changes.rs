@@ -36,6 +36,20 @@ fn a_changed_value_names_its_file_but_another_format_does_not() {
 }
 
 #[test]
+fn a_manifest_keeps_its_settings_if_a_formatter_drops_their_fractions() {
+    let (_folder, path) = saved();
+    let mut run = RunData::load(&path).unwrap();
+    let settings = r#"{"settle_quiet_s": 2.0, "start": {"start_limit_s": 30.0, "port": 80}, "write": {"ttl_s": 5}}"#;
+    run.manifest.config.system.settings = serde_json::from_str(settings).unwrap();
+    run.save(&path).unwrap();
+    edit(&path.join("manifest.json"), reformatted);
+    assert_eq!(RunData::load(&path).unwrap().manifest.config, run.manifest.config);
+    assert!(serde_json::to_string(&run.manifest).unwrap().contains(r#""ttl_s":5}"#));
+    edit(&path.join("manifest.json"), |text| text.replace("\"start_limit_s\":30", "\"start_limit_s\":31"));
+    assert_eq!(changed(&path), [path.join("manifest.json")]);
+}
+
+#[test]
 fn a_removed_added_or_malformed_file_is_a_change_but_a_log_is_not() {
     let (_folder, path) = saved();
     fs::remove_dir_all(path.join("logs")).unwrap();
