@@ -5,11 +5,12 @@ use std::path::Path;
 
 use labctl_core::data::{DataError, DataFolder, SavedExperiment};
 use labctl_core::model::Quorum;
+use labctl_core::paths::resolve;
 use labctl_run::execute::Plan;
 use labctl_run::sources::Edited;
 
-use super::closing;
 use super::{Invocation, Lab, Planned, Results, State, remember_flags};
+use super::{closing, experiments};
 use crate::cli::{Exit, Paths};
 use crate::exit;
 
@@ -65,7 +66,10 @@ pub(crate) fn end_run(
 }
 
 fn state(lab: &Lab, folder: &DataFolder, invocation: Invocation) -> Option<State> {
-    let is_lab = folder.path() == lab.paths.data && lab.paths.data == Path::new("data");
+    let Paths { config, data, .. } = &lab.paths;
+    let is_beside_file =
+        config.ends_with(experiments::FILE) && resolve(data) == resolve(&config.with_file_name("data"));
+    let is_lab = folder.path() == data && (data == Path::new("data") || is_beside_file);
     State::of(if is_lab { lab.file.as_ref() } else { None }, &results(lab, folder)?, invocation)
 }
 

@@ -9,6 +9,14 @@ pub fn relative_path(from: &Path, to: &Path) -> PathBuf {
     up.chain(to.components().skip(shared)).collect()
 }
 
+/// The deepest of `folder` and its parents that contains all `paths`. All must be absolute.
+pub fn common_folder(mut folder: &Path, paths: impl IntoIterator<Item: AsRef<Path>>) -> &Path {
+    for path in paths {
+        folder = folder.ancestors().find(|parent| path.as_ref().starts_with(parent)).unwrap_or(folder);
+    }
+    folder
+}
+
 /// Joins paths with commas, for a message.
 pub fn list(paths: &[PathBuf]) -> String {
     labctl_text::list(paths.iter().map(|path| path.display()))

@@ -32,9 +32,6 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     if departs && run.manifest.config.system.kind.as_str() == "http" {
         text += &format!("\n{}", Suggestion::new("conformance").arg(&analysis.experiment).path("--config", &recipe));
     }
-    let place = if report_dir.is_some() { "where labctl was run" } else { "that contains this report" };
-    Ok(vec![
-        Block::paragraph(format!("To find out, run this in the directory {place}:")),
-        Block::Code { language: "sh", text },
-    ])
+    let place = page.inputs.presentation.place_of_commands();
+    Ok(vec![Block::paragraph(format!("To find out, run this in {place}:")), Block::Code { language: "sh", text }])
 }

@@ -24,10 +24,10 @@ fn blocks(analysis: &ExperimentAnalysis, page: &mut Page<'_>) -> Blocks {
     // If TOML cannot represent the configuration, the SHA-256 in the table of conditions still identifies it.
     if let Some(recipe) = page.inputs.recipe {
         let report_dir = page.inputs.presentation.report_dir.as_deref();
-        let place = if report_dir.is_some() { "where labctl was run" } else { "that contains this report" };
+        let place = page.inputs.presentation.place_of_commands();
         blocks.extend([
             Block::paragraph(format!(
-                "Run this command in the directory {place}. The command saves its results in `rerun/`.{}",
+                "Run this command in {place}. The command saves its results in `rerun/`.{}",
                 masked_values(recipe)
             )),
             Block::Code { language: "sh", text: command(analysis, manifest, report_dir.unwrap_or(Path::new(""))) },
