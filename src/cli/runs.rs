@@ -146,7 +146,7 @@ pub(crate) struct ReportArgs {
     /// Change nothing, and check that the data are as saved, the sources as measured, and the report as they give it
     #[arg(long, conflicts_with_all = ["before", "no_before", "zip", "format"])]
     pub check: bool,
-    /// Also pack the report with its data, notes and sources into this file, without private settings
+    /// Also pack the report with its data and your project into this file, without ignored and private files
     #[arg(long, value_name = "FILE")]
     pub zip: Option<PathBuf>,
     #[command(flatten)]

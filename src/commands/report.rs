@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use labctl_core::config::ExperimentName;
-use labctl_core::data::{Checksums, DataError, DataFolder, LeftOut, Lock, SavedExperiment};
+use labctl_core::data::{DataError, DataFolder, LeftOut, Lock, SavedExperiment};
 use labctl_core::programs::shell_word;
 use labctl_metrics::{ExperimentAnalysis, QuorumChoice};
 use labctl_report::{Answer, Presentation, Rendered, ReportError, Templates};
@@ -14,9 +14,9 @@ use super::hand_in::HandIn;
 use super::saved;
 use crate::analysis::analyze;
 use crate::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
-use crate::lab::cover::{self, ChosenCover};
+use crate::lab::cover::ChosenCover;
 use crate::lab::{self, Lab, own_text};
-use crate::terminal::output::{check_output, note, say, say_json};
+use crate::terminal::output::{note, say, say_json};
 use crate::terminal::wrapping::columns;
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
@@ -34,8 +34,7 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     let mut all = saved::select(lab, args.experiment.as_ref())?;
     let mut hand_in = None;
     if let Some(archive) = &args.zip {
-        check_output(archive, [&paths.data]).context("--zip")?;
-        hand_in = Some((HandIn::select(lab, &all, &presentation).context("--zip")?, archive));
+        hand_in = Some(HandIn::select(lab, archive, &all, &presentation).context("--zip")?);
     }
     let _lock = lock(paths)?;
     super::before::apply(paths, args, &all)?;
@@ -46,17 +45,16 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     }
     let files = reports.iter().flat_map(|report| &report.files);
     match args.format {
-        Format::Json => say_json(&files.clone().map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
+        Format::Json => say_json(&files.map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
         Format::Text => say!("{}", reports.iter().map(|report| &*report.summary).collect::<Vec<_>>().join("\n\n")),
     }
     all.iter().try_for_each(SavedExperiment::check_sound)?;
-    if let Some((hand_in, archive)) = hand_in {
-        let records = all.iter().map(|saved| folder(paths, saved).join(Checksums::FILE));
-        let files = files.cloned().chain(records).chain([paths.report.join(cover::FILE)]).collect();
-        hand_in.write(lab, files, archive).context("--zip")?;
-        note!("packed {}", archive.display());
+    let warning = hand_in.map_or(Ok(None), HandIn::write).context("--zip")?;
+    let states = lab::compare(lab, &all);
+    if let Some(warning) = warning {
+        lab.remark(warning);
     }
-    if lab::compare(lab, &all).iter().any(|state| state.gaps.lacks_planned_run) {
+    if states.iter().any(|state| state.gaps.lacks_planned_run) {
         return Ok(Exit::Incomplete);
     }
     Ok(reports.iter().filter_map(|report| report.limits).min().unwrap_or(Exit::Success))
@@ -64,7 +62,7 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
 
 /// The directory of an experiment's report.
 pub(super) fn folder(paths: &Paths, saved: &SavedExperiment<'_>) -> PathBuf {
-    if saved.folder.path() == paths.data { paths.report.clone() } else { paths.report.join(saved.name.as_str()) }
+    saved::report_folder(paths, &saved.name, &saved.folder)
 }
 
 /// A report that has been written.

@@ -1,6 +1,6 @@
 //! Finds the saved experiments that `-e` selects, and prints the warnings about their runs.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{DataError, DataFolder, LeftOut, SavedExperiment};
@@ -39,6 +39,11 @@ pub(super) fn first_round_notice(saved: &SavedExperiment<'_>) -> Option<String> 
             Some(format!("These results cover only the first of {rounds} rounds in {}", saved.folder.path().display()))
         }
     }
+}
+
+/// The directory of the report on the experiment `name`, whose runs are in `data`.
+pub(super) fn report_folder(paths: &Paths, name: &ExperimentName, data: &DataFolder) -> PathBuf {
+    if data.path() == paths.data { paths.report.clone() } else { paths.report.join(name.as_str()) }
 }
 
 /// The experiments that `-e` selects, or by default the one that is stored directly in the data directory.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::config::{BackendChoice, Config, ExperimentName};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
 use labctl_core::data::{Conditions, OutdatedRuns};
 use labctl_core::model::Quorum;
 use labctl_grading::has_integration_tests;
@@ -146,10 +146,17 @@ impl Gaps {
             changes: results.changes.clone(),
             outdated: OutdatedRuns::among(runs.iter().map(|run| (1, run))).map(|outdated| outdated.quorums()),
             round: results.incomplete_round(&wanted),
-            tests: !results.has_tests && planned.is_some_and(has_integration_tests),
+            tests: !results.has_tests && needs_tests(planned.unwrap_or(&first.config)),
             damaged: None,
         }
     }
+}
+
+/// The answer must not depend on the user's variables, which a teacher lacks.
+fn needs_tests(experiment: &Experiment) -> bool {
+    let mut experiment = experiment.clone();
+    experiment.system.settings = experiment.system.settings.with_stand_ins();
+    has_integration_tests(&experiment)
 }
 
 fn is_replaced_lab(old: &Results, now: &Results) -> bool {

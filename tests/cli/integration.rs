@@ -64,7 +64,10 @@ fn a_list_of_quorums_runs_no_tests_and_the_report_says_so() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1,3", "--backend", "sim"]);
     let report = lab.read("report/report.md");
-    assert!(report.contains("The integration tests were not run.") && !report.contains("no defect"), "{report}");
+    assert!(
+        report.contains("The data have no results of the integration tests.") && !report.contains("no defect"),
+        "{report}"
+    );
 
     let sources = report.split('`').skip(1).step_by(2).filter(|code| code.contains("/src/") || code.contains("ocker"));
     let sources: Vec<&str> = sources.collect();
@@ -97,7 +100,7 @@ fn the_results_survive_a_repeated_run_until_the_settings_change() {
     assert_eq!(lab.read("report/report.md"), report);
 
     lab.ok(&["run", "3", "--backend", "sim", "--seed", "99"]);
-    assert!(lab.read("report/report.md").contains("The integration tests were not run."));
+    assert!(lab.read("report/report.md").contains("The data have no results of the integration tests."));
     // The first archive has the run whose manifest was edited.
     assert!(lab.path("data/aside.2/integration-tests.json").exists());
 }

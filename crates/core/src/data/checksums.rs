@@ -92,6 +92,10 @@ impl Checksums {
         self.rows.get(name).is_some_and(|sum| other.rows.get(name) == Some(sum))
     }
 
+    pub fn lists(&self, name: &Path) -> bool {
+        self.files.contains_key(name)
+    }
+
     /// Whether the file `name` in `folder` has its recorded content.
     pub fn matches(&self, folder: &Path, name: &Path) -> bool {
         let Some(sum) = self.files.get(name) else { return false };
@@ -100,7 +104,7 @@ impl Checksums {
     }
 
     /// The listed files that are directly in `folder`.
-    pub(super) fn files(&self, folder: &Path) -> Vec<PathBuf> {
+    pub fn files(&self, folder: &Path) -> Vec<PathBuf> {
         let names = self.files.keys().filter(|name| name.file_name() == Some(name.as_os_str()));
         names.filter(|name| folder.join(name).is_file()).cloned().collect()
     }

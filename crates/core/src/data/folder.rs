@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::changes::changed_in_run;
 use super::files::has_saved_values;
 use super::own_files::{RESULT_FILES, RUN_FOLDERS, foreign_in_run, is_file_manager_metadata};
-use super::{ARCHIVE_PREFIX, Checksums, DataError, LabArchive, Lock, Manifest, entries, read, staging};
+use super::{ARCHIVE_PREFIX, Checksums, DataError, LISTINGS, LabArchive, Lock, Manifest, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 use crate::output::folder_of;
@@ -112,7 +112,7 @@ impl DataFolder {
         self.all_runs().into_iter().filter(|run| Checksums::read(run).is_empty()).chain(results).collect()
     }
 
-    /// The files that labctl saved for this experiment, without archives.
+    /// The files that labctl saved for this experiment, without archives and without the logs that no report quotes.
     pub fn saved_files(&self) -> Result<Vec<PathBuf>, DataError> {
         let mut files = Vec::from_iter(self.result_files().chain([self.path.join(Self::FLAGS_FILE)]));
         for run in self.all_runs() {
@@ -121,6 +121,10 @@ impl DataFolder {
                 for entry in entries(&run.join(folder))? {
                     let name = entry?.file_name().to_string_lossy().into_owned();
                     let path = Path::new(folder).join(&name);
+                    let is_listing = LISTINGS.iter().any(|listing| name.strip_suffix(".log") == Some(listing));
+                    if folder == "logs" && !is_listing {
+                        continue;
+                    }
                     if !is_file_manager_metadata(&name) && !foreign.iter().any(|other| path == *other) {
                         files.push(run.join(path));
                     }

@@ -97,6 +97,12 @@ pub const LEADER: &str = "leader";
 /// The prefix of archive names. It cannot occur in an experiment name.
 const ARCHIVE_PREFIX: &str = "aside.";
 
+/// Whether the directory is named like an archive of earlier results.
+pub fn is_archive(folder: &std::path::Path) -> bool {
+    let number = folder.file_name().and_then(|name| name.to_str()?.strip_prefix(ARCHIVE_PREFIX));
+    number.is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
 /// The log with an excerpt of a user's Compose file, which the report quotes.
 pub const COMPOSE_LOG: &str = "compose-excerpt";
 

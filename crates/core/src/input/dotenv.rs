@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use super::harmless::is_harmless;
+
 /// Node.js also accepts backticks.
 const QUOTES: [char; 3] = ['"', '\'', '`'];
 
@@ -19,6 +21,27 @@ pub fn dotenv(text: &str) -> BTreeMap<String, String> {
         variables.insert(name.to_owned(), value);
     }
     variables
+}
+
+/// The assignments of a `.env` file without its comments. Returns `None` if the file has a value that a report would mask, or
+/// any other text. `services` are the project's host names.
+pub fn harmless_dotenv(text: &str, services: &[&str]) -> Option<String> {
+    for (name, readings) in dotenv_readings(text) {
+        if !readings.iter().all(|value| is_harmless(name, value, services)) {
+            return None;
+        }
+    }
+    let mut assignments = String::new();
+    for line in text.lines().map(without_comment).filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        let (name, value) = line.split_once(['=', ':'])?;
+        let name = name.strip_prefix("export ").unwrap_or(name).trim();
+        let is_name = name.chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c));
+        if !is_name || !is_harmless(name, value.trim().trim_matches(QUOTES), services) {
+            return None;
+        }
+        assignments += &format!("{line}\n");
+    }
+    Some(assignments)
 }
 
 /// Each assignment with its value as it is written, with escapes resolved, and with references resolved as well. A node's
@@ -109,6 +132,16 @@ fn with_variables<'a>(text: &str, lookup: impl Fn(&str) -> Option<&'a String>) -
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_assignments_with_harmless_values_are_published() {
+        let text = "# token: abc\r\nexport W=3 # was abc\n\nON='true'\nDB=store\nPEERS=\"http://f1:80,http://f2:80\"";
+        let expected = "export W=3\nON='true'\nDB=store\nPEERS=\"http://f1:80,http://f2:80\"\n";
+        assert_eq!(harmless_dotenv(text, &["store"]).as_deref(), Some(expected));
+        for text in ["W=3\nMODE=x7f", "W=3\nx7f", "W=\"3\"#x7f", "x7f W=3", "A=1234\nPIN=$A", "A=\"1\n# x7f\n\""] {
+            assert_eq!(harmless_dotenv(text, &[]), None, "{text}");
+        }
+    }
 
     #[test]
     fn every_form_of_a_value_is_read() {

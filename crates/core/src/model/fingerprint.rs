@@ -56,6 +56,11 @@ impl Fingerprint {
         self.files.keys().cloned().collect()
     }
 
+    /// The directories that were searched, as paths within the project.
+    pub fn folders(&self) -> impl Iterator<Item = &String> {
+        self.folders.iter().flatten()
+    }
+
     pub fn is_output(&self, file: &str) -> bool {
         self.written.contains(file)
     }

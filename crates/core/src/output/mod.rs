@@ -181,6 +181,6 @@ fn follow_links(path: &Path) -> io::Result<PathBuf> {
 }
 
 /// The directory that contains `path`, which is `.` for a bare name.
-pub(crate) fn folder_of(path: &Path) -> &Path {
+pub fn folder_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

@@ -22,10 +22,20 @@ const RELEASE: &str = env!("CARGO_PKG_VERSION");
 /// How the report in a directory differs from a new one.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ReportComparison {
-    /// The missing files, and those that differ in more than their line endings. Empty if the report is reproduced.
-    Files(Vec<PathBuf>),
-    /// The files differ, but they are as another release may have written them.
+    /// All files are equal, apart from their line endings.
+    Reproduced,
+    /// These files differ both from the new report and from their checksums.
+    Edited(Vec<PathBuf>),
+    /// The directory has no file of a report.
+    Absent,
+    /// The files differ, and there are no checksums to show who changed them.
+    Unrecorded,
+    /// These files were written, but are missing, as in a clone that ignores them.
+    Incomplete(Vec<PathBuf>),
+    /// The files are as another release wrote them.
     OtherRelease,
+    /// The files are as labctl wrote them, from other inputs.
+    OutOfDate,
 }
 
 pub(crate) fn compare(folder: &Path, files: &[(&str, Vec<u8>)]) -> ReportComparison {
@@ -33,15 +43,27 @@ pub(crate) fn compare(folder: &Path, files: &[(&str, Vec<u8>)]) -> ReportCompari
     for (name, content) in files {
         let text: Vec<u8> = content.iter().copied().filter(|byte| *byte != b'\r').collect();
         if sha256_of_text(&folder.join(name)) != Some(sha256(&text)) {
-            differing.push(folder.join(name));
+            differing.push(Path::new(name));
         }
     }
     let recorded = Checksums::read(folder);
-    if recorded.release.as_deref() == Some(RELEASE) || !differing.iter().any(|file| file.exists()) {
-        return ReportComparison::Files(differing);
+    let listed = differing.iter().filter(|name| recorded.lists(name) && !recorded.matches(folder, name));
+    let (edited, missing): (Vec<_>, Vec<_>) = listed.map(|name| folder.join(name)).partition(|file| file.exists());
+    if differing.is_empty() {
+        ReportComparison::Reproduced
+    } else if !edited.is_empty() {
+        ReportComparison::Edited(edited)
+    } else if !files.iter().any(|(name, _)| folder.join(name).exists()) {
+        ReportComparison::Absent
+    } else if recorded.is_empty() {
+        ReportComparison::Unrecorded
+    } else if !missing.is_empty() {
+        ReportComparison::Incomplete(missing)
+    } else if recorded.release.as_deref() != Some(RELEASE) {
+        ReportComparison::OtherRelease
+    } else {
+        ReportComparison::OutOfDate
     }
-    let edited: Vec<PathBuf> = recorded.edited(folder).map(|name| folder.join(name)).collect();
-    if edited.is_empty() { ReportComparison::OtherRelease } else { ReportComparison::Files(edited) }
 }
 
 /// Writes files to `folder`, creating it if necessary. No file is replaced until all new files have been written.
@@ -195,4 +217,30 @@ pub fn shows_any(folder: &Path, runs: &[Manifest]) -> bool {
     shown.any(|shown| {
         runs.iter().any(|run| run.started == shown.started && Conditions::of(run) == Conditions::of(&shown))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_file_that_contradicts_its_checksum_is_edited() {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        let with_page = |page: &str| compare(folder, &[("page", page.into()), ("table", b"1\n".into())]);
+        assert_eq!(with_page("old"), ReportComparison::Absent);
+        write_pages(folder, &[("page", b"old"), ("table", b"1\n")]).unwrap();
+        fs::write(folder.join("table"), "1\r\n").unwrap();
+        assert_eq!(with_page("old"), ReportComparison::Reproduced);
+        assert_eq!(with_page("new"), ReportComparison::OutOfDate);
+        let record = folder.join(Checksums::FILE);
+        fs::write(&record, fs::read_to_string(&record).unwrap().replace(RELEASE, "0.1.0")).unwrap();
+        assert_eq!(with_page("new"), ReportComparison::OtherRelease);
+        fs::remove_file(folder.join("table")).unwrap();
+        assert_eq!(with_page("old"), ReportComparison::Incomplete(vec![folder.join("table")]));
+        fs::write(folder.join("page"), "forged").unwrap();
+        assert_eq!(with_page("new"), ReportComparison::Edited(vec![folder.join("page")]));
+        fs::remove_file(record).unwrap();
+        assert_eq!(with_page("new"), ReportComparison::Unrecorded);
+    }
 }

@@ -1,6 +1,7 @@
-//! Describes the Git checkout for each run's `manifest.json`, and reads the commit of a submission.
+//! Describes the Git checkout for each run's `manifest.json`, and reads the commit and the files of a project.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::mpsc;
 use std::thread;
@@ -23,13 +24,10 @@ pub fn commit_of(folder: &Path) -> Option<String> {
     within_limit(folder, query_commit)
 }
 
-/// Whether Git ignores a file, which need not exist. The rules of a repository that ignores all of `folder` do not count.
-pub(crate) fn is_ignored(folder: &Path, file: &str) -> bool {
-    let [file, all] = [file, "."].map(|name| {
-        let name = name.to_owned();
-        within_limit(folder, move |folder| run_git(folder, &["check-ignore", "--no-index", "--", &name])).is_some()
-    });
-    file && !all
+/// The absolute paths of the files below `folder` that Git tracks. Empty if Git does not answer.
+pub(crate) fn tracked_files(folder: &Path) -> BTreeSet<PathBuf> {
+    let names = within_limit(folder, |folder| run_git(folder, &["ls-files", "-z"])).unwrap_or_default();
+    names.split_terminator('\0').map(|name| folder.join(name)).collect()
 }
 
 fn within_limit<T: Send + 'static>(

@@ -17,7 +17,7 @@ pub use self::cpu::CpuTicks;
 pub(crate) use self::cpu::is_busy;
 pub use self::error::{LimitError, MemoryError};
 pub use self::footprint::Task;
-pub(crate) use self::git::is_ignored;
+pub(crate) use self::git::tracked_files;
 pub use self::git::{commit_of, git};
 use self::memory::memory_mib;
 pub use self::memory::{available_memory_mib, check_file_memory, check_memory, check_workload, usable_memory_mib};

@@ -1,34 +1,36 @@
 //! Compares a project with the version that was measured, and lists its files. The project may be a copy, on a machine
 //! without Compose, the private record or the user's variables.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use labctl_core::config::Experiment;
 use labctl_core::data::sha256_of_text;
-use labctl_core::model::NodeVersion;
-use labctl_core::paths::normalize;
+use labctl_core::model::{NodeVersion, file_list};
+use labctl_core::paths::{common_folder, normalize};
+use labctl_core::project_folders::is_build_file;
 use labctl_systems::system_of;
 
 use super::Sources;
-use super::kinds::{is_build_file, is_compose_file, is_source, name_of};
-use super::private::{Privacy, classify};
+use super::ignore_rules::IgnoreRules;
+use super::kinds::{is_compose_file, is_source, name_of};
 use super::search::{MAX_FILES, Selection};
-use crate::machine::is_ignored;
 
 /// How a project differs from the versions that were measured.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct SourceComparison {
-    /// The edited and the missing files, and the changed values.
+    /// The edited files and values. A missing file counts only where it was measured.
     pub changed: BTreeSet<String>,
-    /// The files that cannot be compared in a copy: the settings, and the missing sources that Git ignores.
+    /// The files that cannot be compared in a copy: the settings, and the missing sources that its rules ignore.
     pub skipped: BTreeSet<String>,
     pub doubt: Option<Doubt>,
 }
 
 /// Why equal files do not confirm that the node is unchanged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Doubt {
+    #[error("this copy lacks {}", file_list(.0))]
+    Missing(BTreeSet<String>),
     #[error("no program file of the node could be compared")]
     NoProgram,
     #[error("the fingerprint reached its limit of {} files", labctl_text::grouped(MAX_FILES as u64))]
@@ -51,6 +53,16 @@ fn is_program(name: &str) -> bool {
     is_source(name) && !is_build_file(name) && !is_compose_file(name)
 }
 
+/// The files of the measured versions. All paths are absolute.
+#[derive(Debug, Default)]
+pub struct MeasuredFiles {
+    pub(super) files: BTreeSet<PathBuf>,
+    /// The files of variables and secrets that Compose has resolved.
+    pub(super) variables: BTreeSet<PathBuf>,
+    /// The build contexts and mounts.
+    pub folders: BTreeSet<PathBuf>,
+}
+
 impl Sources {
     /// Reads the node of an experiment that will not run. Returns `None` unless labctl would start a user's own HTTP node.
     pub fn of_saved(experiment: &Experiment) -> Option<Self> {
@@ -67,31 +79,50 @@ impl Sources {
         present.fingerprint =
             Some(with_measured_sources(files.first.clone(), &files.search.base, measured).fingerprint());
         let edits = present.edits_since(measured);
-        for name in present.changes_since(measured) {
-            let is_skipped = !edits.contains(&name) && is_ignored(&files.search.base, &name);
-            if is_skipped { &mut comparison.skipped } else { &mut comparison.changed }.insert(name);
+        let base = &files.search.base;
+        let paths = paths_of(measured, base);
+        // The record is beside the configuration, which may be above the node's directory.
+        let project = common_folder(base, self.0.record.iter().map(|record| &record.folder));
+        let [mut inside, mut outside] =
+            [project, common_folder(project, &paths)].map(|top| IgnoreRules::new(top, &paths));
+        let mut missing = BTreeSet::new();
+        for name in &present.changes_since(measured) - &edits {
+            let file = normalize(&base.join(&name)).unwrap_or_default();
+            let rules = if file.starts_with(project) { &mut inside } else { &mut outside };
+            if rules.ignores(&file, false) { &mut comparison.skipped } else { &mut missing }.insert(name);
         }
         comparison.skipped.extend(present.incomparable_files(measured));
-        comparison.doubt = comparison.doubt.or(Doubt::about(measured, &comparison.skipped));
+        comparison.changed.extend(edits);
+        if !missing.is_empty() {
+            comparison.doubt = Some(Doubt::Missing(missing));
+        } else if comparison.doubt.is_none() {
+            comparison.doubt = Doubt::about(measured, &comparison.skipped);
+        }
     }
 
-    /// The absolute path of each source and settings file, and the reason if it is private. `credentials` are the values
-    /// that the nodes get from the user's environment.
-    pub fn inventory(&self, measured: &NodeVersion, credentials: &[String]) -> BTreeMap<PathBuf, Option<Privacy>> {
-        let Some(files) = self.watched() else { return BTreeMap::new() };
-        let all = files.search.select_up_to(usize::MAX);
-        let Selection { sources, settings, .. } = with_measured_sources(all, &files.search.base, measured);
-        let path = |name: &String| normalize(&files.search.base.join(name));
-        let is_output = |name: &&String| measured.fingerprint.as_ref().is_some_and(|saved| saved.is_output(name));
-        let outputs: Vec<_> = sources.keys().chain(settings.keys()).filter(is_output).filter_map(path).collect();
-        let unwatched: Vec<_> =
-            settings.keys().filter(|name| !files.first.settings.contains_key(*name)).filter_map(path).collect();
-        let [sources, settings] = [sources, settings].map(|names| names.keys().filter_map(path).collect());
-        let mut inventory = classify(&sources, &settings, &files.search.variables, credentials);
-        inventory.extend(unwatched.into_iter().map(|file| (file, Some(Privacy::Unwatched))));
-        inventory.extend(outputs.into_iter().map(|file| (file, Some(Privacy::Output))));
-        inventory
+    /// The directory of the Compose file, or the one in which local nodes start.
+    pub fn folder(&self) -> Option<PathBuf> {
+        Some(self.watched()?.search.base.clone())
     }
+
+    /// Adds the files of the `measured` version to `all`.
+    pub fn add_measured(&self, measured: &NodeVersion, all: &mut MeasuredFiles) {
+        let present = self.version();
+        let Some(files) = self.watched() else { return };
+        let base = &files.search.base;
+        // The data of labctl 0.4 and earlier list no files.
+        all.files.extend(paths_of(if measured.fingerprint.is_some() { measured } else { &present }, base));
+        all.variables.extend(files.search.variables.iter().cloned());
+        let folders = present.fingerprint.iter().flat_map(|fingerprint| fingerprint.folders());
+        all.folders.extend(folders.filter_map(|folder| normalize(&base.join(folder))));
+    }
+}
+
+/// The absolute paths of a version's sources and settings.
+fn paths_of(version: &NodeVersion, base: &Path) -> BTreeSet<PathBuf> {
+    let sources = version.fingerprint.iter().flat_map(|fingerprint| fingerprint.files());
+    let settings = version.revisions.iter().flat_map(|revisions| revisions.files.keys().cloned());
+    sources.chain(settings).filter_map(|name| normalize(&base.join(name))).collect()
 }
 
 /// Without Compose or an `env_file`, the search misses the build contexts outside the Compose file's directory.

@@ -3,12 +3,14 @@
 //! A command reads the project's files once, before any node starts, and all of its results carry that version. `search`
 //! selects the files. `edits` keeps the version true, by stopping the command before an edit can reach new nodes. `record`
 //! keeps the hashes that must not be published; [`NodeVersion`] explains how saved data do without them.
-//! `hand_in` compares and lists the files for a report, and `private` finds those that must not be handed in.
+//! `hand_in` compares the files with a measured version. `project` makes the wider selection for a zip file.
 
 mod edits;
 mod hand_in;
+mod ignore_rules;
 mod kinds;
 mod private;
+mod project;
 mod record;
 mod search;
 #[cfg(test)]
@@ -26,8 +28,8 @@ use labctl_systems::System;
 
 pub use self::edits::Edited;
 use self::edits::WatchedFiles;
-pub use self::hand_in::{Doubt, SourceComparison};
-pub use self::private::Privacy;
+pub use self::hand_in::{Doubt, MeasuredFiles, SourceComparison};
+pub use self::project::{Content, Inventory, Omission, ProjectFiles, TooLarge, contains_home};
 use self::record::Record;
 use self::search::{Search, inputs_of};
 pub use self::search::{find_source, project_directory};

@@ -140,10 +140,6 @@ impl Search {
 
     /// The files of a version. Their number is limited, because they are read again for each cluster.
     pub(super) fn select(&self) -> Selection {
-        self.select_up_to(MAX_FILES)
-    }
-
-    pub(super) fn select_up_to(&self, max_files: usize) -> Selection {
         let (sources, others): (Vec<_>, Vec<_>) =
             self.candidates().into_iter().partition(|path| is_source(name_of(path)));
         let settings = others.iter().filter(|path| {
@@ -154,7 +150,7 @@ impl Search {
         let folders = self.roots.iter().map(|root| self.name(root)).collect_btree();
         let mut selection = Selection { folders, ..Selection::default() };
         let explicit = self.recipes.iter().chain(&self.variables);
-        for path in explicit.chain(sources.iter().take(max_files)).chain(settings.take(max_files)) {
+        for path in explicit.chain(sources.iter().take(MAX_FILES)).chain(settings.take(MAX_FILES)) {
             let Some(sum) = sha256_of_text(path) else { continue };
             let (name, file_name) = (self.name(path), name_of(path));
             let is_public = (self.recipes.contains(path) || is_source(file_name)) && !self.variables.contains(path);

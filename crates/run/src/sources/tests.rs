@@ -173,34 +173,6 @@ fn the_fingerprint_depends_only_on_the_names_and_text_of_the_files() {
 }
 
 #[test]
-fn a_hand_in_has_the_files_beyond_the_limit_of_a_fingerprint() {
-    let project = tempfile::tempdir().unwrap();
-    for number in 0..1_001 {
-        write(project.path(), &format!("m{number}.py"), "");
-    }
-    let sources = local(project.path());
-    assert_eq!(sources.files().len(), 1_000);
-    assert_eq!(sources.inventory(&sources.version(), &[]).len(), 1_001);
-}
-
-#[test]
-fn settings_beyond_the_limit_are_omitted_and_their_passwords_stay_private() {
-    let project = tempfile::tempdir().unwrap();
-    let root = resolve(project.path()).unwrap();
-    for number in 0..999 {
-        write(&root, &format!("conf/{number}.yaml"), "");
-    }
-    write(&root, "app.yaml", "dsn: me/Xy-123456");
-    write(&root, "deploy/prod/.env.local", "DB_PASSWORD=Xy-123456");
-    write(&root, "deploy/prod/node.yaml", "");
-    let sources = local(&root);
-    let inventory = sources.inventory(&sources.version(), &[]);
-    assert_eq!(inventory[&root.join("conf/998.yaml")], None);
-    assert_eq!(inventory[&root.join("app.yaml")], Some(Privacy::Credential));
-    assert_eq!(inventory[&root.join("deploy/prod/node.yaml")], Some(Privacy::Unwatched));
-}
-
-#[test]
 fn a_grade_covers_settings_but_no_results() {
     let project = tempfile::tempdir().unwrap();
     let settings = ".dockerignore .env .env.local appsettings.Development.json config/cluster.json data/config.json \
@@ -242,7 +214,6 @@ fn a_run_covers_the_build_contexts_and_the_projects_own_mounts() {
 }
 
 #[test]
-#[ignore = "needs git"]
 fn a_copy_may_lack_only_settings_and_the_sources_that_git_ignores() {
     let folder = tempfile::tempdir().unwrap();
     let root = resolve(folder.path()).unwrap();
@@ -255,18 +226,19 @@ fn a_copy_may_lack_only_settings_and_the_sources_that_git_ignores() {
     let compare = || {
         let mut comparison = SourceComparison::default();
         local(&deploy).compare(&measured, &mut comparison);
-        [comparison.changed, comparison.skipped].map(|names| file_list(&names))
+        let missing = if let Some(Doubt::Missing(files)) = comparison.doubt { files } else { BTreeSet::new() };
+        [comparison.changed, missing, comparison.skipped].map(|names| file_list(&names))
     };
     write(&root, "app/node.py", "a\r\n");
     fs::remove_file(deploy.join(".env")).unwrap();
-    assert_eq!(compare(), ["", "`.env`"]);
+    assert_eq!(compare(), ["", "", "`.env`"]);
     fs::remove_file(deploy.join("scratch.py")).unwrap();
     write(&root, "app/node.py", "b\n");
-    assert_eq!(compare(), ["`../app/node.py`, `scratch.py`", "`.env`"]);
+    assert_eq!(compare(), ["`../app/node.py`", "`scratch.py`", "`.env`"]);
 
-    assert!(std::process::Command::new("git").args(["init", "-q"]).current_dir(&root).status().unwrap().success());
+    write(&root, ".git/HEAD", "");
     write(&root, ".gitignore", "scratch.py\nnode.py\n");
-    assert_eq!(compare(), ["`../app/node.py`", "`.env`, `scratch.py`"]);
+    assert_eq!(compare(), ["`../app/node.py`", "", "`.env`, `scratch.py`"]);
     write(&root, ".gitignore", "deploy/\n");
-    assert_eq!(compare(), ["`../app/node.py`, `scratch.py`", "`.env`"]);
+    assert_eq!(compare(), ["`../app/node.py`", "`scratch.py`", "`.env`"]);
 }

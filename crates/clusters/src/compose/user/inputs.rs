@@ -86,18 +86,20 @@ impl ProjectInputs {
         inputs
     }
 
-    /// The [`Self::variables`] that a Compose file names literally. This works even if Compose is missing or rejects the file.
-    pub fn literal_variables(file: &Path) -> BTreeSet<PathBuf> {
+    /// The files of variables, and those of `secrets`, that a Compose file names literally. This works even if Compose is
+    /// missing or rejects the file.
+    pub fn literal_variables(file: &Path) -> (BTreeSet<PathBuf>, BTreeSet<PathBuf>) {
         let files = [file.to_owned()];
         let scope = Scope { folder: PathBuf::new(), variables: Vec::new(), interpolate: &|_, _| None }.of(&files);
         let mut inputs = Self::default();
         inputs.add_compose_files(&files, &scope);
+        let mut secret_files = BTreeSet::new();
         for recipe in inputs.recipes {
             let content = yaml::parse(&text_of(&recipe)).unwrap_or_default();
             let secrets = entries(&content["secrets"]).map(|secret| &secret["file"]);
-            inputs.variables.extend(scope.of(&[recipe]).paths(secrets));
+            secret_files.extend(scope.of(&[recipe]).paths(secrets));
         }
-        inputs.variables
+        (inputs.variables, secret_files)
     }
 
     /// Adds Compose files and the files that they name, because `compose config` prints only the contents of those.
