@@ -60,6 +60,7 @@ fn an_archive_has_no_secrets_and_its_copy_passes_until_a_file_changes() {
         assert!(ended.stderr.contains(omitted), "{ended:?}");
     }
     assert!(ended.stderr.lines().last().unwrap().contains("may not start, because it lacks local.py"), "{ended:?}");
+    assert!(lab.read("data/W1/logs/leader.log").starts_with("{\"token\": \"***\"}"));
     let copy = Lab::new("");
     let mut archive = zip::ZipArchive::new(File::open(lab.path("lab.zip")).unwrap()).unwrap();
     archive.extract(copy.path("")).unwrap();

@@ -71,6 +71,7 @@ pub use crate::model::{
 };
 
 use crate::collections::CollectBTree as _;
+use crate::config::Secrets;
 use crate::model::{NodeId, Packed, RowIndex, WriteId};
 
 /// Every node's store at one point in time. Unreachable nodes are absent.
@@ -181,6 +182,15 @@ impl RunData {
             // The other logs are labctl's own records, in which a word such as `postgres` is not the password.
             let is_output = name.parse::<NodeId>().is_ok() || name == "adapter" || name == EXAMPLE_WRITE_LOG;
             *log = if is_output { secrets.redact_log(log) } else { secrets.redact_bytes(log) };
+        }
+    }
+
+    /// Removes further values from the logs that no report quotes.
+    pub fn redact_logs(&mut self, secrets: &Secrets) {
+        for (name, log) in &mut self.logs {
+            if !secrets.is_empty() && !LISTINGS.contains(&name.as_str()) {
+                *log = secrets.redact_log(log);
+            }
         }
     }
 

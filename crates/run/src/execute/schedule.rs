@@ -334,6 +334,7 @@ impl<O: Observer> Attempt<'_, O> {
         self.choice.settle(&data.manifest.backend);
         data.manifest.backend.reason = data.manifest.backend.reason.or_else(|| self.choice.reason.clone());
         self.round.sources.remember(O::backend_note);
+        data.redact_logs(&self.round.sources.credentials_in_settings());
         data.manifest.project = self.round.project(data.manifest.quorum);
         let path = self.round.data.as_ref().map(|folder| folder.run(data.manifest.quorum));
         if let (Some(path), Some(placement)) = (&path, placement) {

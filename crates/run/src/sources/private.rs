@@ -2,12 +2,29 @@
 
 use std::path::Path;
 
-use labctl_core::input::{credentials_in_line, is_secret_name};
+use labctl_core::config::Secrets;
+use labctl_core::input::{credentials_in_line, is_secret_name, text_of};
 
+use super::Sources;
 use super::kinds::name_of;
 
 /// A shorter password, or one that is a word, could occur in another file by chance.
 const MIN_DISTINCT_CHARS: usize = 6;
+
+impl Sources {
+    /// The credentials in the version's settings files. The search also matches some ordinary settings, such as
+    /// `test_key: a`, so these values must not be removed from results.
+    pub(crate) fn credentials_in_settings(&self) -> Secrets {
+        let mut secrets = Secrets::new();
+        let Some(files) = self.watched() else { return secrets };
+        for file in files.first.settings.keys().map(|name| files.search.base.join(name)) {
+            for (name, value) in credentials_in(&file, &text_of(&file)) {
+                secrets.add_credential(&name, value);
+            }
+        }
+        secrets
+    }
+}
 
 pub(super) fn is_env_file(file: &Path) -> bool {
     let name = name_of(file);
