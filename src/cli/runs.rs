@@ -6,13 +6,12 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::{Args, ValueEnum};
-use labctl_core::config::{BackendChoice, ExperimentName, MAX_SEED};
+use labctl_core::config::{BackendChoice, ExperimentName, MAX_ROUNDS, MAX_SEED};
 use labctl_core::model::{Millis, Quorum, ReadQuorum};
 
 use super::report::ReportOptions;
 use super::{ExperimentSelection, Format, OverrideArgs, QuorumSelection, millis};
 
-const MAX_ROUNDS: i64 = 100;
 /// A random seed is below this limit, so that it is easy to type again.
 const RANDOM_SEEDS: u64 = 1_000_000_000;
 
@@ -52,7 +51,7 @@ pub(crate) struct Run {
     #[arg(long, value_name = "SEED|random", value_parser = seed)]
     pub seed: Option<Seed>,
     /// Repeat the experiments in N rounds; each round runs every selected experiment once, with a new seed
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=MAX_ROUNDS))]
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=MAX_ROUNDS as i64))]
     pub rounds: u32,
     /// Keep completed runs, and run only the values of W that have no saved run
     #[arg(long)]

@@ -17,13 +17,19 @@ fn written(input: &str, options: &str) -> (Lab, String) {
 
 #[test]
 fn spikes_get_their_share_of_the_writes() {
-    for (spike_ms, verdict) in [(1.0, "passes"), (100.0, "fails")] {
+    for (spike_ms, rounds, verdict) in [(1.0, 3, "passes"), (100.0, 6, "fails")] {
         let (lab, output) = written(&format!("a :{}", format!("{} {spike_ms}", " 1".repeat(14)).repeat(20)), "");
-        lab.ok(&words("run all --rounds 3 --config a.toml --backend sim --no-report"));
+        lab.ok(&words(&format!("run all --rounds {rounds} --config a.toml --backend sim --no-report")));
         let row = &json(&lab, "advise data --config a.toml --p99 20ms")["quorums"][0];
         assert_eq!((row["p99_ms"].as_f64(), row["limits"][0]["verdict"].as_str()), (Some(spike_ms), Some(verdict)));
         assert!(output.contains("5 writes/s in 3 runs of 20 s. It takes up to 1 minute,"), "{output}");
     }
+}
+
+#[test]
+fn a_p99_limit_gets_enough_writes() {
+    let (_, output) = written(EXTREMES, "--p99 200ms");
+    assert!(output.contains("5 writes/s in 12 runs of 20 s") && output.contains("--rounds 12 "), "{output}");
 }
 
 #[test]

@@ -109,6 +109,16 @@ fn each_round_is_judged_by_the_faults_that_happened_in_it() {
 }
 
 #[test]
+fn a_timeout_does_not_help_to_pass_a_limit() {
+    // The true median is 500 ms. Of the writes that take less than the timeout, most take less than 350 ms.
+    let settings = "followers = 1\nquorums = [1]\nworkload.writes = 200\nnetwork.replication_timeout_s = 0.6";
+    let lab = experiment(&format!("{settings}\nexpect.median_ms = 350"));
+    assert_eq!(verdict(&agreed_rows(&lab, 1)[0]), "fails");
+    let output = lab.ok(&["advise", "data", "--median", "590ms"]);
+    assert!(output.contains("The table omits the writes that failed: "), "{output}");
+}
+
+#[test]
 fn a_configuration_passes_survive_only_with_a_guarantee() {
     for (settings, expected) in [
         (String::new(), "passes"),

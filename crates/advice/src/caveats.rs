@@ -4,7 +4,7 @@ use labctl_core::config::{Successor, Survive, Workload};
 use labctl_core::model::LinkOrder;
 use labctl_core::model::store::{Rules, StoreModel};
 use labctl_metrics::in_three_digits;
-use labctl_text::{count, listed};
+use labctl_text::{count, grouped, listed};
 
 use crate::evaluate::{QuorumRow, nearest};
 use crate::gap::Scope;
@@ -94,6 +94,7 @@ pub(crate) fn assumptions(question: &Question, has_rounds: bool) -> Vec<String> 
         let nodes = if *scope == Scope::WithoutDisk { "the leader and the followers" } else { "the leader" };
         lines.push(format!("Disk and processing time on {nodes} is not included; add it with --work."));
     }
+    lines.extend(failed_writes(question));
     if !question.rounds(0).is_empty() {
         lines.push("The saved runs include W=0, which this advice does not consider.".to_owned());
     }
@@ -125,6 +126,25 @@ pub(crate) fn assumptions(question: &Question, has_rounds: bool) -> Vec<String> 
         }
     }
     lines
+}
+
+fn failed_writes(question: &Question) -> Option<String> {
+    let mut counts = Vec::new();
+    for quorum in 1..=question.replicas.len() as u32 {
+        let rounds = question.rounds(quorum);
+        let failed: u64 = rounds.iter().map(|run| run.results.latency.failed + run.results.latency.unknown).sum();
+        let acknowledged: u64 = rounds.iter().map(|run| run.results.latency.n).sum();
+        if failed > 0 {
+            counts.push(format!("{} of {} at W={quorum}", grouped(failed), grouped(failed + acknowledged)));
+        }
+    }
+    if counts.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "The table omits the writes that failed: {}. They exceed any latency limit, unless the leader had a fault.",
+        listed(counts)
+    ))
 }
 
 fn method(question: &Question, has_rounds: bool) -> Option<String> {

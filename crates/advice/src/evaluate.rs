@@ -129,8 +129,7 @@ impl<'a> Evaluator<'a> {
 
     fn estimated_facts(&self, latency: &WriteLatency, quorum: u32) -> LimitFacts {
         LimitFacts {
-            median: Ok(latency.median.evidence(0.5)),
-            p99: Ok(latency.p99.evidence(0.99)),
+            latency: latency.evidence(),
             none_lost_from: Some(1),
             ..LimitFacts::unknown(quorum, self.all.replicas.len() as u32)
         }

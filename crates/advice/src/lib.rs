@@ -30,7 +30,7 @@ mod workload;
 
 pub use caveats::{conditions, row_lock_limit};
 pub use evaluate::{QuorumRow, evaluate};
-pub use experiment::{experiment_outline, experiment_toml};
+pub use experiment::{experiment_outline, experiment_rounds, experiment_toml};
 pub use gap::{Gap, Scope};
 pub use latency::{Estimate, WriteLatency};
 pub use question::{AdviceError, Basis, MAX_FOLLOWERS, Question};

@@ -93,8 +93,8 @@ pub(crate) use latency::samples::LatencySamples;
 pub(crate) use latency::timeline::write_timelines;
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline};
 pub use limits::{
-    FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts, LimitKind,
-    LimitVerdict, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
+    FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LatencyBounds, LatencyEvidence,
+    LimitFacts, LimitKind, LimitVerdict, MeasuredWrites, QuorumChoice, decisive, in_three_digits, judge,
 };
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,

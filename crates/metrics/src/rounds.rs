@@ -15,7 +15,7 @@ pub(crate) struct AllRounds<'a> {
 }
 
 impl<'a> AllRounds<'a> {
-    /// The runs must have been analyzed at [`Depth::Report`](crate::Depth::Report), which keeps their samples.
+    /// The runs must have been analyzed at least at [`Depth::Arrivals`](crate::Depth::Arrivals), which keeps their samples.
     pub(crate) fn new(first: &'a ExperimentFigures, later: &'a [RunAnalysis]) -> Self {
         let mut latencies = Vec::new();
         for quorum in first.runs.iter().map(|run| run.quorum) {

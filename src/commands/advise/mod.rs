@@ -8,12 +8,12 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, bail};
-use labctl_advice::{Advice, Question, advise, experiment_outline, experiment_toml};
+use labctl_advice::{Advice, Question, advise, experiment_outline, experiment_rounds, experiment_toml};
 use labctl_core::config::Config;
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
 use labctl_measure::{Assessment, STOPPED_EARLY};
-use labctl_metrics::{LEAST_ROUNDS, LimitKind, QuorumChoice};
+use labctl_metrics::{LimitKind, QuorumChoice};
 use labctl_run::systems::KINDS;
 
 use crate::cli::{Advise, Exit, Format, Paths};
@@ -178,7 +178,7 @@ fn write_experiment(file: &Path, question: &Question, advice: &Advice) -> anyhow
     let stem = file.with_extension("").display().to_string();
     Ok(Suggestion::new("run")
         .arg("all")
-        .option("--rounds", LEAST_ROUNDS)
+        .option("--rounds", experiment_rounds(question, advice))
         .path("--config", file)
         .option("--data", format!("{stem}-data"))
         .option("--report", format!("{stem}-report"))

@@ -19,6 +19,7 @@ use crate::evaluate::QuorumRow;
 use crate::latency::Curve;
 use crate::question::{AdviceError, Basis, Question};
 use crate::recommend::Advice;
+use crate::remedy::PROBES;
 use crate::replica::{Delay, Replica};
 use crate::workload::{self, RATE_PER_S};
 
@@ -41,10 +42,19 @@ pub fn experiment_toml(question: &Question, advice: &Advice) -> Result<String, A
     Ok(text)
 }
 
+/// The number of rounds that decides a limit if the latency is clearly inside it.
+pub fn experiment_rounds(question: &Question, advice: &Advice) -> usize {
+    if question.limits.p99_ms.is_none() || omits_limits(question, advice) {
+        return LEAST_ROUNDS;
+    }
+    // Many short rounds bound the variation between rounds more tightly than a few long ones.
+    PROBES.div_ceil(workload::steady().writes.get().into()) as usize
+}
+
 /// Sentences on the runs of the experiment, followed by its caveats.
 pub fn experiment_outline(question: &Question, advice: &Advice) -> Vec<String> {
     let run_s = workload::steady().writes.get() / RATE_PER_S;
-    let runs = (LEAST_ROUNDS * quorums(question, advice).len()) as u32;
+    let runs = (experiment_rounds(question, advice) * quorums(question, advice).len()) as u32;
     let mut lines = vec![format!(
         "The experiment sends a constant {RATE_PER_S} writes/s in {runs} runs of {run_s} s. It takes up to {}, plus the time to start the nodes.",
         count((runs * run_s).div_ceil(60).into(), "minute")

@@ -2,7 +2,7 @@
 
 use labctl_core::config::Expect;
 use labctl_core::model::Millis;
-use labctl_metrics::RoundTime;
+use labctl_metrics::{LatencyBounds, LatencyEvidence};
 
 /// Bounds that are further apart than this ratio give no single figure.
 const MAX_RATIO_FOR_FIGURE: f64 = 2.0;
@@ -50,9 +50,8 @@ impl Estimate {
         self.upper_ms <= limit.get() || (self.upper_ms / factor..self.lower_ms * factor).contains(&limit.get())
     }
 
-    /// The evidence for a limit on the `p` quantile.
-    pub(crate) fn evidence(&self, p: f64) -> Vec<RoundTime> {
-        vec![RoundTime::between(p, self.lower_ms, self.upper_ms, self.uncertainty.clone())]
+    fn bounds(&self) -> LatencyBounds {
+        LatencyBounds { lower_ms: self.lower_ms, upper_ms: self.upper_ms, uncertainty: self.uncertainty.clone() }
     }
 }
 
@@ -66,6 +65,10 @@ pub struct WriteLatency {
 impl WriteLatency {
     pub(crate) fn from_quantiles(quantile: impl Fn(f64) -> Estimate) -> Self {
         Self { median: quantile(0.5), p99: quantile(0.99) }
+    }
+
+    pub(crate) fn evidence(&self) -> LatencyEvidence {
+        LatencyEvidence::Estimated { median: self.median.bounds(), p99: self.p99.bounds() }
     }
 
     /// Widens the upper bounds for a store that may need several round trips per write.

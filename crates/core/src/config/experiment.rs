@@ -23,6 +23,9 @@ use crate::model::{Accepted as _, Followers, LinkOrder, NodeAction, NodeId, Quor
 /// The largest seed: TOML guarantees no larger integers.
 pub const MAX_SEED: u64 = i64::MAX.cast_unsigned();
 
+/// The largest value of `--rounds`.
+pub const MAX_ROUNDS: usize = 100;
+
 settings! {
     /// One experiment. The defaults match the lab assignment.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

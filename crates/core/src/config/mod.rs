@@ -40,7 +40,7 @@ pub use cover::{Author, Cover, CoverLine};
 pub use declaration::Declaration;
 pub use environment::labnode_environment;
 pub use expect::{Expect, LeaderChecks, Successor, Survive};
-pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_SEED};
+pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_ROUNDS, MAX_SEED};
 pub use faults::{CutFrom, Elapsed, Fault, FaultAction, FaultEvent, FaultKind, Trigger};
 pub use file::{Config, SCHEMA, parse};
 pub use labctl_history::Guarantee;

@@ -54,6 +54,9 @@ impl ExperimentAnalysis {
         if let Some(configured) = &input.configured {
             analysis.limits = check_limits(&analysis, configured);
         }
+        for run in analysis.runs.iter_mut().chain(&mut analysis.rounds) {
+            run.samples = LatencySamples::default();
+        }
         analysis.grade = input.grade;
         analysis.before = input.before;
         analysis.configured = input.configured;
@@ -83,8 +86,8 @@ impl ExperimentAnalysis {
         let mut causes = Causes::new(&all_rounds);
         let mut analysis = Self {
             experiment: first.name.clone(),
-            runs: first.runs.iter().map(without_samples).collect(),
-            rounds: later.iter().map(without_samples).collect(),
+            runs: first.runs.iter().map(without_pairs).collect(),
+            rounds: later.iter().map(without_pairs).collect(),
             paired: first.steps().cloned().collect(),
             cost_per_ack: first.cost_per_ack,
             diagnoses: causes.diagnose(&all_rounds.runs().collect::<Vec<_>>(), &convergence),
@@ -156,8 +159,8 @@ impl Rounds {
     }
 }
 
-fn without_samples(run: &RunAnalysis) -> RunAnalysis {
-    RunAnalysis { pairable: None, samples: LatencySamples::default(), ..run.clone() }
+fn without_pairs(run: &RunAnalysis) -> RunAnalysis {
+    RunAnalysis { pairable: None, ..run.clone() }
 }
 
 /// Simulates labnode with version checks at each W that the model applies to.

@@ -1,13 +1,16 @@
 //! Checks the measurements of each W against the experiment's limits.
 
+use std::collections::BTreeSet;
+
 use labctl_core::config::Experiment;
 use labctl_core::model::store::Rules;
 
 use super::loss::{lost_writes, measured_loss};
-use crate::metric::{MEDIAN, Metric, P99};
+use crate::latency::usability::usability;
+use crate::limits::RoundWrites;
 use crate::{
-    Bounds, ExperimentAnalysis, FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime,
-    RunAnalysis, judge,
+    Bounds, ExperimentAnalysis, FailureContext, JudgedQuorums, LatencyEvidence, LimitFacts, LimitVerdict,
+    MeasuredWrites, Need, RunAnalysis, judge,
 };
 
 /// Applies the limits of `current`, the experiment as it is configured now, so that changing a limit needs no new run.
@@ -46,10 +49,11 @@ pub struct MeasuredFacts {
 }
 
 impl MeasuredFacts {
-    /// `all` has every run of the experiment, starting with the first round. Returns `None` if none is at `quorum`.
+    /// `all` has every run of the experiment, with its samples, starting with the first round. Returns `None` if none is
+    /// at `quorum`.
     pub fn at(quorum: u32, all: &[&RunAnalysis], documented: Option<u32>) -> Option<Self> {
         let rounds: Vec<&RunAnalysis> = all.iter().copied().filter(|run| run.quorum == quorum).collect();
-        let (first, later) = rounds.split_first()?;
+        let first = rounds.first()?;
         let loss = measured_loss(&rounds).map(|lost| lost.writes.map(|writes| writes as u64));
         let lost = lost_writes(all.iter().copied(), &rounds).value().map(|lost| lost.writes);
         let is_unverified = lost.is_none() && rounds.iter().any(|run| run.leader_failed());
@@ -57,8 +61,7 @@ impl MeasuredFacts {
             loss.is_some_and(|lost| lost.lower > 0) || rounds.iter().any(|run| run.has_evidence_of_loss());
         let guarantee_is_void = first.has_durability_guarantee(documented) && (is_contradicted || is_unverified);
         let facts = LimitFacts {
-            median: quantile_per_round(first, later, MEDIAN, 0.5),
-            p99: quantile_per_round(first, later, P99, 0.99),
+            latency: LatencyEvidence::Measured(measured_writes(&rounds)),
             unanswered: unacknowledged_fraction(&rounds),
             none_lost_from: if guarantee_is_void { None } else { first.none_lost_from(documented) },
             lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0),
@@ -81,28 +84,23 @@ fn unacknowledged_fraction(rounds: &[&RunAnalysis]) -> f64 {
     failed as f64 / sent.max(1) as f64
 }
 
-fn quantile_per_round(
-    first: &RunAnalysis,
-    later: &[&RunAnalysis],
-    metric: Metric,
-    p: f64,
-) -> Result<Vec<RoundTime>, String> {
-    let mut times = vec![round_time(first, metric, p)?];
-    // A round with the same seed repeats the random delays of the first round, so it is not an independent sample.
-    let has_constant_delays = first.manifest.config.network.has_constant_delays(first.followers());
-    for round in later {
-        let time = round_time(round, metric, p)?;
-        if round.manifest.seed != first.manifest.seed || has_constant_delays {
-            times.push(time);
-        }
+fn measured_writes(rounds: &[&RunAnalysis]) -> MeasuredWrites {
+    let mut seeds = BTreeSet::new();
+    let mut independent = rounds.to_vec();
+    // A round that repeats a seed also repeats its random delays.
+    independent.retain(|run| {
+        seeds.insert(run.manifest.seed) || run.manifest.config.network.has_constant_delays(run.followers())
+    });
+    let writes = independent.iter().map(|run| RoundWrites {
+        acknowledged: run.samples.acknowledged(),
+        failed: run.samples.failed_with_healthy_leader,
+    });
+    MeasuredWrites {
+        rounds: writes.collect(),
+        repeated_rounds: rounds.len() - independent.len(),
+        are_correlated: usability(&independent).correlation.is_some(),
+        are_cut_off: independent.iter().any(|run| run.samples.is_cut_off_by_leader),
     }
-    Ok(times)
-}
-
-fn round_time(run: &RunAnalysis, metric: Metric, p: f64) -> Result<RoundTime, String> {
-    let result = metric.measure(run);
-    let (value_ms, interval_ms) = result.estimate().ok_or(result.why_not.unwrap_or_default())?;
-    Ok(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: result.samples, uncertainty: None })
 }
 
 /// Combines the checks of the leader's behaviour over all quorums.

@@ -39,12 +39,8 @@ pub fn judge(expect: &Expect, facts: &LimitFacts, context: &FailureContext<'_>) 
     let mut judged = Vec::new();
     for kind in LimitKind::all(expect) {
         let (limit, verdict) = match kind {
-            LimitKind::Median(ms) => {
-                (format!("median_ms = {ms}"), latency::check(0.5, ms.get(), &facts.median, facts.unanswered))
-            }
-            LimitKind::P99(ms) => {
-                (format!("p99_ms = {ms}"), latency::check(0.99, ms.get(), &facts.p99, facts.unanswered))
-            }
+            LimitKind::Median(ms) => (format!("median_ms = {ms}"), latency::check_median(&facts.latency, ms.get())),
+            LimitKind::P99(ms) => (format!("p99_ms = {ms}"), latency::check_p99(&facts.latency, ms.get())),
             LimitKind::Survive(survive) => {
                 (format!("survive = {survive}"), survival::check(survive, expect, facts, context))
             }

@@ -5,18 +5,15 @@ use labctl_core::model::Zones;
 use labctl_core::model::store::Rules;
 
 use super::verdict::LimitVerdict;
+use super::writes::MeasuredWrites;
 use crate::statistics::bounds::Bounds;
-use crate::statistics::descriptive::{Interval, Quantile};
 
 /// The measurements and guarantees for one W.
 #[derive(Debug, Clone)]
 pub struct LimitFacts {
     pub quorum: u32,
     pub followers: u32,
-    /// The median latency of each round, or the reason why it is unavailable.
-    pub median: Result<Vec<RoundTime>, String>,
-    /// The p99 latency of each round, or the reason why it is unavailable.
-    pub p99: Result<Vec<RoundTime>, String>,
+    pub latency: LatencyEvidence,
     /// The fraction of writes that were not acknowledged. Runs in which the leader was killed on purpose do not count.
     pub unanswered: f64,
     /// The smallest W that is guaranteed to lose nothing if only the leader fails and the most up-to-date follower is
@@ -33,12 +30,10 @@ pub struct LimitFacts {
 impl LimitFacts {
     /// Facts for a W with no measurements and no guarantee.
     pub fn unknown(quorum: u32, followers: u32) -> Self {
-        let nothing = || Err("no run has been made at this W".to_owned());
         Self {
             quorum,
             followers,
-            median: nothing(),
-            p99: nothing(),
+            latency: LatencyEvidence::Measured(MeasuredWrites::default()),
             unanswered: 0.0,
             none_lost_from: None,
             lost: None,
@@ -48,22 +43,24 @@ impl LimitFacts {
     }
 }
 
-/// A latency quantile of one round.
-#[derive(Debug, Clone, PartialEq)]
-pub struct RoundTime {
-    pub quantile: Quantile,
-    /// The sample size, or `None` if the interval does not describe sampling error.
-    pub writes: Option<u64>,
-    /// What the evidence leaves open and how to decide it, if only the interval is known.
-    pub uncertainty: Option<String>,
+/// The evidence for the limits on latency.
+#[derive(Debug, Clone)]
+pub enum LatencyEvidence {
+    /// Bounds from round trips or from a model.
+    Estimated {
+        median: LatencyBounds,
+        p99: LatencyBounds,
+    },
+    Measured(MeasuredWrites),
 }
 
-impl RoundTime {
-    /// A quantile that is known only by its bounds. Its value is the lower bound, and either bound may be infinite.
-    pub fn between(p: f64, lower_ms: f64, upper_ms: f64, uncertainty: Option<String>) -> Self {
-        let interval_ms = Interval { lower: Some(lower_ms), upper: Some(upper_ms) };
-        Self { quantile: Quantile { p, value_ms: lower_ms, interval_ms }, writes: None, uncertainty }
-    }
+/// The bounds on a latency quantile. Either may be infinite.
+#[derive(Debug, Clone, PartialEq)]
+pub struct LatencyBounds {
+    pub lower_ms: f64,
+    pub upper_ms: f64,
+    /// Why the bounds differ, and how to narrow them.
+    pub uncertainty: Option<String>,
 }
 
 /// The store-specific inputs to the `survive` limit.

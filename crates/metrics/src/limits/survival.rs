@@ -54,7 +54,7 @@ fn observed_violation(expect: &Expect, facts: &LimitFacts, context: &FailureCont
             LimitVerdict::Fails(format!("{mean} acknowledged writes are lost per leader failure, on average"))
         }
         _ if facts.unanswered > MAX_UNACKNOWLEDGED && !expect.writes_may_pause => {
-            LimitVerdict::unacknowledged(facts.unanswered)
+            LimitVerdict::Fails(format!("{:.0}% of writes were not acknowledged", facts.unanswered * 100.0))
         }
         _ => return None,
     })

@@ -1,10 +1,9 @@
 use std::assert_matches;
 
 use super::*;
-use crate::statistics::descriptive::{Interval, Quantile};
 use labctl_core::config::{Expect, Successor, Survive};
-use labctl_core::model::Zones;
 use labctl_core::model::store::Rules;
+use labctl_core::model::{Micros, Zones};
 
 #[test]
 fn times_have_three_digits() {
@@ -14,24 +13,9 @@ fn times_have_three_digits() {
     );
 }
 
-fn round(p: f64, value_ms: f64, ends: (Option<f64>, Option<f64>), writes: u64) -> RoundTime {
-    let interval_ms = Interval { lower: ends.0, upper: ends.1 };
-    RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: Some(writes), uncertainty: None }
-}
-
 /// Ordered links, three followers.
 fn facts(quorum: u32) -> LimitFacts {
-    LimitFacts {
-        quorum,
-        followers: 3,
-        median: Ok(Vec::new()),
-        p99: Ok(Vec::new()),
-        unanswered: 0.0,
-        none_lost_from: Some(1),
-        lost: None,
-        beside_leader: Some(1),
-        leader: LimitVerdict::Passes,
-    }
+    LimitFacts { none_lost_from: Some(1), beside_leader: Some(1), ..LimitFacts::unknown(quorum, 3) }
 }
 
 fn passing(expect: &Expect) -> Vec<u32> {
@@ -41,8 +25,8 @@ fn passing(expect: &Expect) -> Vec<u32> {
 #[test]
 fn bounds_decide_only_a_limit_outside_them() {
     let verdict = |upper_ms, limit_ms| {
-        let bounds = RoundTime::between(0.99, 10.0, upper_ms, Some("open".to_owned()));
-        latency::check(0.99, limit_ms, &Ok(vec![bounds]), 0.0)
+        let bounds = LatencyBounds { lower_ms: 10.0, upper_ms, uncertainty: Some("open".to_owned()) };
+        latency::check_p99(&LatencyEvidence::Estimated { median: bounds.clone(), p99: bounds }, limit_ms)
     };
     assert_eq!(verdict(20.0, 9.0), LimitVerdict::Fails("the latency is at least 10.0 ms".to_owned()));
     assert_eq!(verdict(20.0, 20.0), LimitVerdict::Passes);
@@ -91,33 +75,84 @@ fn a_missing_guarantee_removes_every_pass_and_no_failure() {
     }
 }
 
+/// Rounds of `size` writes, of which the given numbers take 90 ms and the others 1 ms.
+fn writes(size: usize, slow_per_round: &[usize]) -> MeasuredWrites {
+    let mut rounds = Vec::new();
+    for slow in slow_per_round {
+        let times = (0..size).map(|write| Micros::new(if write < *slow { 90_000 } else { 1_000 }));
+        rounds.push(RoundWrites { acknowledged: times.collect(), failed: 0 });
+    }
+    MeasuredWrites { rounds, ..MeasuredWrites::default() }
+}
+
+fn correlated(size: usize, slow_per_round: &[usize]) -> MeasuredWrites {
+    MeasuredWrites { are_correlated: true, ..writes(size, slow_per_round) }
+}
+
+/// The verdict on a limit of 20 ms, or the remedy if it is inconclusive.
+fn outcome(writes: &MeasuredWrites, p: f64) -> String {
+    match writes.check(p, 20.0) {
+        LimitVerdict::NotJudged(reason) => reason.rsplit([';', ',']).next().unwrap().trim().to_owned(),
+        verdict => verdict.name().to_owned(),
+    }
+}
+
 #[test]
-fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
-    let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
-    let verdict = |rounds: &[RoundTime]| {
-        let mut judged = judge_promotion(&expect, &LimitFacts { p99: Ok(rounds.to_vec()), ..facts(1) });
-        judged.pop().unwrap().verdict
-    };
-    let p99 = |value_ms, lower, upper| round(0.99, value_ms, (lower, upper), 100);
-    assert_eq!(verdict(&[p99(40.0, Some(30.0), Some(59.0))]), LimitVerdict::Passes);
-    let unbounded = verdict(&[p99(40.0, Some(30.0), None)]);
-    assert_matches!(unbounded, LimitVerdict::NotJudged(why) if why.contains("--rounds 3"));
-    let fails = verdict(&[p99(80.0, Some(64.3), None)]);
-    assert_eq!(fails, LimitVerdict::Fails("the latency is 80.0 ms, at least 20.0 ms over the limit".to_owned()));
-    let plain = |value_ms| p99(value_ms, None, None);
-    assert_eq!(verdict(&[plain(40.0), plain(45.0), plain(59.0)]), LimitVerdict::Passes);
-    assert_matches!(verdict(&[plain(70.0), plain(61.0), plain(90.0)]), LimitVerdict::Fails(_));
-    let mixed = verdict(&[plain(23.0), plain(69.0), plain(40.0), plain(30.0)]);
-    let reason = "the latency is 23.0 ms to 69.0 ms, and 1 of 4 rounds exceeded";
-    assert_matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with(reason));
+fn the_writes_of_all_rounds_have_the_bound_of_probes() {
+    for (p, size, most, fewest) in [(0.99, 299, 0, 7), (0.99, 1200, 6, 19), (0.5, 100, 41, 59)] {
+        let verdicts = [most, most + 1, fewest - 1, fewest].map(|slow| writes(size, &[slow]).check(p, 20.0).name());
+        assert_eq!(verdicts, ["passes", "not judged", "not judged", "fails"], "{p} of {size}");
+    }
+    assert_eq!(outcome(&writes(400, &[0, 6, 0]), 0.99), "passes");
+    assert_matches!(writes(100, &[1, 1, 1]).check(0.99, 20.0), LimitVerdict::NotJudged(_));
+    assert_eq!(writes(100, &[100]).check(0.5, 90.0), LimitVerdict::Passes);
 }
 
 #[test]
 fn writes_that_were_not_acknowledged_count_as_slow() {
-    let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
-    let p99 = Ok(vec![round(0.99, 1.0, (Some(1.0), Some(1.0)), 1_000)]);
-    let judged = judge_promotion(&expect, &LimitFacts { p99, unanswered: 0.2, ..facts(1) });
-    assert_eq!(judged[0].verdict, LimitVerdict::Fails("20% of writes were not acknowledged".to_owned()));
+    let mut measured = writes(150, &[60]);
+    assert_eq!(outcome(&measured, 0.5), "passes");
+    measured.rounds[0].failed = 60;
+    let reason =
+        "120 of 210 writes (57.1%) exceeded the limit, including 60 without an acknowledgement, but at most 50% may";
+    assert_eq!(measured.check(0.5, 20.0), LimitVerdict::Fails(reason.to_owned()));
+    measured.rounds[0].acknowledged = crate::Sample::default();
+    assert_eq!(outcome(&measured, 0.5), "fails");
+}
+
+#[test]
+fn correlated_writes_need_three_rounds_that_agree() {
+    for (slow, independent, expected) in [
+        (&[10][..], "passes", "run again with `--rounds 3`"),
+        (&[90, 90], "fails", "run again with `--rounds 4`"),
+        (&[10, 12, 14], "passes", "passes"),
+        (&[90, 92, 94], "fails", "fails"),
+        (&[0, 10, 80], "passes", "run again with `--rounds 21`"),
+        (&[100, 90, 20], "fails", "run again with `--rounds 21`"),
+    ] {
+        assert_eq!([writes(100, slow), correlated(100, slow)].map(|all| outcome(&all, 0.5)), [independent, expected]);
+    }
+}
+
+#[test]
+fn the_remedy_decides_the_observed_share() {
+    for (measured, p, expected) in [
+        (writes(100, &[0]), 0.99, "run again with `--rounds 3`"),
+        (writes(100, &[0, 0]), 0.99, "run again with `--rounds 4`"),
+        (MeasuredWrites { repeated_rounds: 2, ..writes(100, &[0]) }, 0.99, "run again with `--rounds 6`"),
+        (writes(100, &[47; 3]), 0.5, "run again with `--rounds 8`"),
+        (writes(100, &[1; 3]), 0.99, "the latency is too close to the limit for more rounds to decide"),
+        (writes(2, &[0]), 0.99, "run again with more `--writes`"),
+    ] {
+        assert_eq!(outcome(&measured, p), expected);
+    }
+    assert_eq!([7, 8].map(|rounds| writes(100, &vec![47; rounds]).check(0.5, 20.0).name()), ["not judged", "passes"]);
+}
+
+#[test]
+fn interrupted_writes_prevent_a_pass_but_not_a_failure() {
+    let verdicts = [0, 100].map(|slow| MeasuredWrites { are_cut_off: true, ..writes(100, &[slow]) }.check(0.5, 20.0));
+    assert_matches!(verdicts, [LimitVerdict::NotJudged(_), LimitVerdict::Fails(_)]);
 }
 
 #[test]
@@ -139,13 +174,6 @@ fn a_measured_loss_or_failure_overrides_the_guarantee() {
         assert_eq!(verdict(estimated, None), LimitVerdict::Fails(reason));
     }
     assert_matches!(verdict(LimitFacts { unanswered: 0.4, ..facts(1) }, None), LimitVerdict::Fails(_));
-}
-
-#[test]
-fn a_latency_limit_fails_if_every_write_failed() {
-    let expect = Expect { median_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
-    let judged = judge_promotion(&expect, &LimitFacts { unanswered: 1.0, ..LimitFacts::unknown(1, 3) });
-    assert_matches!(judged[0].verdict, LimitVerdict::Fails(_));
 }
 
 fn judge_promotion(expect: &Expect, facts: &LimitFacts) -> Vec<JudgedLimit> {

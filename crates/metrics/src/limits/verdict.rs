@@ -19,10 +19,6 @@ impl LimitVerdict {
             Self::NotJudged(_) => "not judged",
         }
     }
-
-    pub(super) fn unacknowledged(fraction: f64) -> Self {
-        Self::Fails(format!("{:.0}% of writes were not acknowledged", fraction * 100.0))
-    }
 }
 
 /// A limit, written as in `experiments.toml`, and its verdict at one W.

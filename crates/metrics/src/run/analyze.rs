@@ -18,7 +18,7 @@ use crate::{
 pub enum Depth {
     /// Latency, the counts of divergent values, faults and losses.
     Totals,
-    /// Lag, staleness and durability, which are the slowest analyses.
+    /// Lag, staleness and durability, which are the slowest analyses, and the latency of each write.
     Arrivals,
     /// The evidence for causes, and the excerpts and examples that a report shows.
     Report,
@@ -53,6 +53,7 @@ impl RunAnalysis {
         }
         if depth >= Depth::Arrivals {
             analysis.add_arrivals(&history);
+            analysis.samples = LatencySamples::of(run);
         }
         if depth >= Depth::Report {
             analysis.add_write_histories(&history);
@@ -171,7 +172,6 @@ impl RunAnalysis {
         self.spacing = Spacing::of(run);
         self.last_writes = LastWrites::of(run, settled);
         self.messages = Messages::of(run);
-        self.samples = LatencySamples::of(run);
     }
 }
 

@@ -44,8 +44,7 @@ fn outcome(verdict: &LimitVerdict, p: f64, fraction: f64) -> Outcome {
 /// The verdicts on the median and the p99.
 fn verdicts(latency: &WriteLatency, limits_ms: [f64; 2]) -> Vec<LimitVerdict> {
     let [median_ms, p99_ms] = limits_ms.map(|ms| Some(ms.try_into().unwrap()));
-    let (median, p99) = (Ok(latency.median.evidence(0.5)), Ok(latency.p99.evidence(0.99)));
-    let facts = LimitFacts { median, p99, ..LimitFacts::unknown(1, 1) };
+    let facts = LimitFacts { latency: latency.evidence(), ..LimitFacts::unknown(1, 1) };
     let context = FailureContext { rules: Rules::Promotion, zones: &Zones::default(), measured_loss: None };
     judge(&Expect { median_ms, p99_ms, ..Expect::default() }, &facts, &context)
         .into_iter()
