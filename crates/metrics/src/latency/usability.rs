@@ -90,7 +90,7 @@ pub(super) fn is_constant(runs: &[&RunAnalysis]) -> bool {
     })
 }
 
-pub(super) fn has_repeated_delays(runs: &[&RunAnalysis]) -> bool {
+pub(crate) fn has_repeated_delays(runs: &[&RunAnalysis]) -> bool {
     let seeds: BTreeSet<u64> = runs.iter().map(|run| run.manifest.seed).collect_btree();
     let mut configs = runs.iter().map(|run| &run.manifest.config);
     seeds.len() < runs.len() && configs.any(|config| !config.network.has_constant_delays(config.followers.get()))

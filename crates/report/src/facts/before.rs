@@ -45,6 +45,8 @@ pub(super) struct Before {
     failed_writes: Option<[String; 2]>,
     /// Whether the labs may be too small to show a change.
     needs_rounds: bool,
+    /// Whether more rounds in both labs would give correlated writes an interval.
+    lacks_rounds: bool,
 }
 
 #[derive(Serialize)]
@@ -65,7 +67,8 @@ impl Before {
             names.push(count(more as u64, "other file"));
         }
         let conditions: Vec<String> = changes.other_conditions.iter().map(|text| without_markup(text)).collect();
-        let obstacles = changes.quorums.iter().filter_map(|row| Some((row.quorum, row.usability?.obstacle()?)));
+        let inconclusive = changes.quorums.iter().filter(|row| row.latency == Significance::Inconclusive);
+        let obstacles = inconclusive.filter_map(|row| Some((row.quorum, row.usability?.obstacle()?)));
         Self {
             has_code: changes.changed_files.is_some(),
             has_other_binary: changes.has_other_binary,
@@ -90,6 +93,7 @@ impl Before {
             was_busy: changes.was_busy,
             failed_writes: failed_writes(changes).map(|totals| totals.map(grouped)),
             needs_rounds: changes.needs_rounds(),
+            lacks_rounds: changes.quorums.iter().any(|row| row.lacks_rounds),
         }
     }
 }

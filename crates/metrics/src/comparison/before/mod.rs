@@ -5,25 +5,25 @@
 //!
 //! The earlier lab's runs may be gone when the report is rendered again, so its sample also saves the decision on whether
 //! its latencies are usable. A W whose latencies are unusable in either lab has no test. The test of divergence needs no
-//! latencies, so it also applies on a busy machine.
+//! latencies, so it also applies on a busy machine. If writes are correlated, the means of the rounds are the samples.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{
-    Conditions, KeyGroup, LabSample, Manifest, Marks, QuorumSample, RunData, RunSample, SavedGrade, Usability,
-    WriteOutcome,
+    Conditions, Correlation, Exclusion, KeyGroup, LabSample, Manifest, Marks, QuorumSample, RunData, RunSample,
+    SavedGrade, Usability, WriteOutcome,
 };
 use labctl_core::model::{Micros, Quorum, SystemName, TimeSpan};
 use statrs::distribution::{ContinuousCDF as _, Normal};
 
 use super::data_sets::{Shift, mean_shift};
-use crate::DivergentValues;
 use crate::consistency::{RunConsistency, pairs};
 use crate::latency::distribution::cut_off_us;
-use crate::latency::usability::{failed_writes, usability};
+use crate::latency::usability::{failed_writes, has_repeated_delays, usability};
 use crate::run::RunAnalysis;
-use crate::statistics::descriptive::CONFIDENCE;
+use crate::statistics::descriptive::{CONFIDENCE, Interval, Mean, Sample};
+use crate::{DivergentValues, LEAST_ROUNDS};
 
 #[cfg(test)]
 mod tests;
@@ -55,6 +55,8 @@ pub struct QuorumChange {
     pub latency: Significance,
     /// The usability of both labs' latencies. `None` if the earlier lab was saved without it.
     pub usability: Option<Usability>,
+    /// Whether the latency is inconclusive only because correlated writes need more rounds.
+    pub lacks_rounds: bool,
     /// The failed writes before and after.
     pub failed_writes: [Option<u64>; 2],
     /// `None` unless every round has a count.
@@ -105,12 +107,12 @@ pub fn lab_sample(runs: &[RunAnalysis], samples: Vec<RunSample>, grade: Option<&
     for quorum in quorums_of(&samples) {
         let rounds: Vec<&RunAnalysis> = runs.iter().filter(|run| run.manifest.quorum == quorum).collect();
         let was_busy = rounds.iter().any(|run| run.was_disturbed() || run.distortion.is_some());
-        quorums.push(QuorumSample {
-            quorum,
-            failed_writes: failed_writes(&rounds),
-            was_busy,
-            usability: usability(&rounds),
-        });
+        let mut usability = usability(&rounds);
+        // The samples have no seeds, and this reason also rules out an interval from the means of the rounds.
+        if has_repeated_delays(&rounds) && usability.correlation > Some(Correlation::BusyMachine) {
+            usability.correlation = Some(Correlation::RepeatedSeed);
+        }
+        quorums.push(QuorumSample { quorum, failed_writes: failed_writes(&rounds), was_busy, usability });
     }
     let tests = Manifest::newest_tests(runs.iter().filter(|run| run.round == 1).map(|run| &run.manifest));
     let marks = Marks {
@@ -129,28 +131,34 @@ impl BeforeAfter {
     pub fn new(before: &LabSample, after: &LabSample) -> Option<Self> {
         let (earlier, present) = (before.first_run(), after.first_run());
         let common: Vec<Quorum> = quorums_of(&before.runs).intersection(&quorums_of(&after.runs)).copied().collect();
-        let critical = critical_value(common.len() + 1);
+        let tests = common.len() + 1;
         let mut quorums = Vec::new();
-        let (mut keys_before, mut keys_after) = (Vec::new(), Vec::new());
+        let mut keys = Vec::new();
         for quorum in common {
             let [left, right] = [before, after].map(|lab| pooled(lab, quorum));
             let [left_us, right_us] = [&left, &right].map(latencies_us);
             let findings = [before, after].map(|lab| lab.quorums.iter().find(|found| found.quorum == quorum));
             let usability = findings[0].zip(findings[1]).map(|(old, new)| old.usability.and(new.usability));
             let lacks_interval = usability.is_none_or(|usability| usability.obstacle().is_some());
-            let mean = mean_shift(&left_us, &right_us, lacks_interval, earlier.seed, quorum);
+            let mut mean = mean_shift(&left_us, &right_us, lacks_interval, earlier.seed, quorum);
+            let mut latency = latency_change(&mean, critical_value(tests));
+            let compares_rounds = lacks_interval && findings.iter().all(|found| found.is_some_and(has_usable_rounds));
+            if compares_rounds {
+                (mean.interval_ms, latency) = change_between_rounds([before, after], quorum, &mean, tests)
+                    .unwrap_or((Interval::OPEN, Significance::Inconclusive));
+            }
             quorums.push(QuorumChange {
                 quorum: quorum.get(),
                 mean,
-                latency: latency_change(&mean, critical),
+                latency,
                 usability,
+                lacks_rounds: compares_rounds && latency == Significance::Inconclusive,
                 failed_writes: findings.map(|found| Some(found?.failed_writes)),
                 before: DivergentValues::of(&left.keys),
                 after: DivergentValues::of(&right.keys),
             });
             if !left.keys.is_empty() && !right.keys.is_empty() {
-                keys_before.extend(left.keys);
-                keys_after.extend(right.keys);
+                keys.push([left.keys, right.keys]);
             }
         }
         if quorums.is_empty() {
@@ -171,19 +179,60 @@ impl BeforeAfter {
             was_busy: [before, after].map(|lab| lab.quorums.iter().any(|found| found.was_busy)),
             marks: [before, after].map(|lab| lab.marks.clone()),
             quorums,
-            divergence: DivergenceChange::new(&keys_before, &keys_after, critical),
+            divergence: DivergenceChange::new(&keys, critical_value(tests)),
         })
     }
 
     /// Whether more writes could show a change that these labs do not.
     pub fn needs_rounds(&self) -> bool {
+        if let Some(DivergenceChange { before, after, change: Significance::WithinChance }) = self.divergence
+            && before.divergent * after.compared != after.divergent * before.compared
+        {
+            return true;
+        }
         let latency = self.quorums.iter().map(|row| row.latency);
         let mut all = latency.chain(self.divergence.map(|divergence| divergence.change));
         !all.any(|change| matches!(change, Significance::Rose | Significance::Fell))
-            || self
-                .divergence
-                .is_some_and(|found| found.change == Significance::WithinChance && found.before != found.after)
+            && self.quorums.iter().any(QuorumChange::gains_from_writes)
     }
+}
+
+impl QuorumChange {
+    fn gains_from_writes(&self) -> bool {
+        self.latency == Significance::WithinChance
+            || self.usability.is_some_and(|usability| usability.exclusion == Some(Exclusion::TooFewWrites))
+    }
+}
+
+/// Whether the rounds are independent samples, even if the writes within them are not.
+fn has_usable_rounds(found: &QuorumSample) -> bool {
+    let Usability { exclusion, correlation } = found.usability;
+    !found.was_busy
+        && exclusion.is_none()
+        && matches!(correlation, None | Some(Correlation::Queueing | Correlation::Consecutive))
+}
+
+/// Welch's 95% interval and test of the change, with one sample per round. `None` if a lab has too few rounds.
+fn change_between_rounds(
+    labs: [&LabSample; 2],
+    quorum: Quorum,
+    mean: &Shift,
+    tests: usize,
+) -> Option<(Interval, Significance)> {
+    let before = mean_of_rounds(labs[0], quorum)?;
+    let after = mean_of_rounds(labs[1], quorum)?;
+    let difference_ms = mean.difference_ms?;
+    let interval = Interval::around(difference_ms, after.welch_half_width_ms(&before, 1));
+    Some((interval, Significance::of(difference_ms, after.welch_half_width_ms(&before, tests)?)))
+}
+
+fn mean_of_rounds(lab: &LabSample, quorum: Quorum) -> Option<Mean> {
+    let mut means = Vec::new();
+    for run in lab.runs.iter().filter(|run| run.quorum == quorum) {
+        let mean_ms = run.latencies_us.iter().copied().collect::<Sample>().mean_ms()?;
+        means.push(Micros::new((mean_ms * 1000.0).round() as i64));
+    }
+    if means.len() < LEAST_ROUNDS { None } else { Sample::from_iter(means).mean() }
 }
 
 fn quorums_of(runs: &[RunSample]) -> BTreeSet<Quorum> {
@@ -219,13 +268,20 @@ fn latency_change(mean: &Shift, critical: f64) -> Significance {
     else {
         return Significance::Inconclusive;
     };
-    let widening = critical / critical_value(1);
-    if difference - widening * (difference - lower) > 0.0 {
-        Significance::Rose
-    } else if difference + widening * (upper - difference) < 0.0 {
-        Significance::Fell
-    } else {
-        Significance::WithinChance
+    let half_width = if difference > 0.0 { difference - lower } else { upper - difference };
+    Significance::of(difference, half_width * critical / critical_value(1))
+}
+
+impl Significance {
+    /// `margin` is the largest difference that chance explains.
+    fn of(difference: f64, margin: f64) -> Self {
+        if difference.abs() <= margin.max(0.0) {
+            Self::WithinChance
+        } else if difference > 0.0 {
+            Self::Rose
+        } else {
+            Self::Fell
+        }
     }
 }
 
@@ -239,25 +295,26 @@ impl DivergentValues {
 
 impl DivergenceChange {
     /// A permutation test of the share of divergent followers per key, in its normal approximation. The keys are the
-    /// samples, because one race can affect every follower's value of a key.
-    fn new(before: &[KeyGroup], after: &[KeyGroup], critical: f64) -> Option<Self> {
-        let counts = (DivergentValues::of(before)?, DivergentValues::of(after)?);
-        let all = [before, after].concat();
-        let mean = mean_of(&all, |share| share);
-        let variance = mean_of(&all, |share| (share - mean).powi(2));
-        let weight = 1.0 / key_count(before) + 1.0 / key_count(after);
-        let standard_error = (variance * weight * key_count(&all) / (key_count(&all) - 1.0)).sqrt();
+    /// samples, because one race can affect every follower's value of a key. `quorums` has the keys of both labs at each W.
+    ///
+    /// Keys are permuted only within one W, because the effect of W is neither noise nor a change. See Mantel, "Chi-square
+    /// tests with one degree of freedom", Journal of the American Statistical Association 58 (1963), 690-700.
+    fn new(quorums: &[[Vec<KeyGroup>; 2]], critical: f64) -> Option<Self> {
+        let mut excess = 0.0;
+        let mut variance = 0.0;
+        let mut smallest_step: f64 = 1.0;
+        for [before, after] in quorums {
+            let all = [&before[..], after].concat();
+            let mean = mean_of(&all, |share| share);
+            let weight = key_count(before) * key_count(after) / (key_count(&all) - 1.0);
+            excess += key_count(after) * (mean_of(after, |share| share) - mean);
+            variance += weight * mean_of(&all, |share| (share - mean).powi(2));
+            smallest_step = smallest_step.min(key_count(&all) / DivergentValues::of(&all)?.compared as f64);
+        }
+        let [before, after] = [0, 1].map(|lab| Vec::from_iter(quorums.iter().flat_map(|keys| &keys[lab]).copied()));
         // The continuity correction is half of the difference that one value makes.
-        let correction = (1.0 / counts.0.compared as f64 + 1.0 / counts.1.compared as f64) / 2.0;
-        let difference = mean_of(after, |share| share) - mean_of(before, |share| share);
-        let change = if difference.abs() - correction <= critical * standard_error {
-            Significance::WithinChance
-        } else if difference > 0.0 {
-            Significance::Rose
-        } else {
-            Significance::Fell
-        };
-        Some(Self { before: counts.0, after: counts.1, change })
+        let change = Significance::of(excess, critical * variance.sqrt() + smallest_step / 2.0);
+        Some(Self { before: DivergentValues::of(&before)?, after: DivergentValues::of(&after)?, change })
     }
 }
 

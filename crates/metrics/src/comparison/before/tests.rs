@@ -1,5 +1,5 @@
 use labctl_core::config::Experiment;
-use labctl_core::model::{Fingerprint, NodeVersion, Project, ReplicationOrder, uniform_ms};
+use labctl_core::model::{Fingerprint, LinkOrder, NodeVersion, Project, ReplicationOrder, uniform_ms};
 
 use super::*;
 use crate::fixture::{RunBuilder, right_leader};
@@ -62,12 +62,56 @@ fn other_seeds_are_rarely_a_change() {
 #[test]
 fn a_few_values_or_one_key_are_within_chance() {
     let group = |keys, divergent| KeyGroup { keys, compared: 5, divergent };
-    let change =
-        |before: &[KeyGroup]| DivergenceChange::new(before, &[group(50, 0)], critical_value(6)).unwrap().change;
+    let change = |before: &[KeyGroup]| {
+        DivergenceChange::new(&[[before.to_vec(), vec![group(50, 0)]]], critical_value(6)).unwrap().change
+    };
     assert_eq!(change(&[group(50, 0)]), Significance::WithinChance);
     assert_eq!(change(&[group(47, 0), group(3, 1)]), Significance::WithinChance);
     assert_eq!(change(&[group(48, 0), group(2, 5)]), Significance::WithinChance);
     assert_eq!(change(&[group(40, 0), group(10, 1)]), Significance::Fell);
+}
+
+#[test]
+fn divergence_is_compared_within_each_quorum() {
+    let keys = |keys, divergent| vec![KeyGroup { keys, compared: 3, divergent }];
+    let change = |quorums: &[[Vec<KeyGroup>; 2]]| DivergenceChange::new(quorums, critical_value(4)).unwrap().change;
+    let none = || [keys(10, 0), keys(10, 0)];
+    assert_eq!(change(&[[keys(10, 2), keys(10, 1)], [keys(10, 1), keys(10, 1)], none()]), Significance::Fell);
+    assert_eq!(change(&[[keys(10, 2), keys(10, 2)], [keys(10, 0), keys(100, 0)]]), Significance::WithinChance);
+}
+
+/// One W whose rounds have these mean latencies, with correlated writes.
+fn correlated_lab(template: &LabSample, means_ms: &[u64]) -> LabSample {
+    let mut lab = template.clone();
+    let quorum = lab.quorums[0].quorum;
+    let round = |ms: &u64| RunSample { quorum, latencies_us: vec![TimeSpan::new(ms * 1000); 20], keys: Vec::new() };
+    lab.runs = means_ms.iter().map(round).collect();
+    lab.quorums[0].usability.correlation = Some(Correlation::Consecutive);
+    lab
+}
+
+#[test]
+fn correlated_writes_are_compared_by_their_rounds() {
+    let template = lab(&[RunBuilder::new(1).load(right_leader).build()]);
+    let before = correlated_lab(&template, &[800, 820, 840]);
+    let found = |after: &LabSample| {
+        let changes = BeforeAfter::new(&before, after).unwrap();
+        (changes.quorums[0].latency, changes.quorums[0].lacks_rounds, changes.needs_rounds())
+    };
+    let mut faster = correlated_lab(&template, &[150, 160, 170]);
+    assert_eq!(found(&faster), (Significance::Fell, false, false));
+    // The 95% interval excludes 0, but there are two tests.
+    assert_eq!(found(&correlated_lab(&template, &[745, 765, 785])), (Significance::WithinChance, false, true));
+    assert_eq!(found(&correlated_lab(&template, &[150, 160])), (Significance::Inconclusive, true, false));
+    faster.quorums[0].was_busy = true;
+    assert_eq!(found(&faster), (Significance::Inconclusive, false, false));
+}
+
+#[test]
+fn rounds_with_one_seed_give_no_interval() {
+    let ordered = |config: &mut Experiment| config.network.link = Some(LinkOrder::Ordered);
+    let repeated = lab(&vec![RunBuilder::new(1).configure(ordered).load(right_leader).build(); 3]);
+    assert_eq!(latency_changes(&BeforeAfter::new(&repeated, &repeated).unwrap()), [Significance::Inconclusive]);
 }
 
 #[test]

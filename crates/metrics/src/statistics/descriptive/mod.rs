@@ -174,16 +174,17 @@ impl Mean {
     /// involved", Biometrika 34 (1947), 28-35.
     pub fn above(&self, earlier: &Self) -> Difference {
         let value_ms = self.value_ms - earlier.value_ms;
-        Difference { value_ms, interval_ms: Interval::around(value_ms, self.welch_half_width_ms(earlier)) }
+        Difference { value_ms, interval_ms: Interval::around(value_ms, self.welch_half_width_ms(earlier, 1)) }
     }
 
-    fn welch_half_width_ms(&self, other: &Self) -> Option<f64> {
+    /// The half-width at which `tests` such intervals hold together with 95% confidence (Bonferroni).
+    pub(crate) fn welch_half_width_ms(&self, other: &Self, tests: usize) -> Option<f64> {
         let (a, b) = (self.standard_error_ms?.powi(2), other.standard_error_ms?.powi(2));
         if a + b == 0.0 {
             return Some(0.0);
         }
         let freedom = (a + b).powi(2) / (a.powi(2) / (self.n as f64 - 1.0) + b.powi(2) / (other.n as f64 - 1.0));
-        Some((a + b).sqrt() * t_quantile(freedom)?)
+        Some((a + b).sqrt() * t_quantile_among(tests, freedom)?)
     }
 }
 
@@ -231,8 +232,12 @@ pub(crate) fn first_matching(last: u64, holds: impl Fn(u64) -> bool) -> u64 {
 
 /// The critical value for Student's two-sided 95% interval.
 pub(crate) fn t_quantile(freedom: f64) -> Option<f64> {
+    t_quantile_among(1, freedom)
+}
+
+fn t_quantile_among(tests: usize, freedom: f64) -> Option<f64> {
     let student = StudentsT::new(0.0, 1.0, freedom).ok()?;
-    Some(student.inverse_cdf(0.5 + CONFIDENCE / 2.0)).filter(|t| t.is_finite())
+    Some(student.inverse_cdf(1.0 - (1.0 - CONFIDENCE) / 2.0 / tests as f64)).filter(|t| t.is_finite())
 }
 
 /// The minimum sample size for the autocorrelation test.
