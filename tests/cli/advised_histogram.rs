@@ -88,6 +88,6 @@ fn requests_that_may_be_in_flight_fail_no_limit() {
     let buckets = bucket_lines(&[("0.1", 0), ("0.2", 950), ("+Inf", 950)]);
     for (requests, expected) in [(951, "passes"), (965, "not judged"), (1000, "fails")] {
         let input = format!("{buckets}{REQUESTS}{{host=\"a\"}} {requests}\n");
-        assert_eq!(verdicts(&advise(&input, "--p99 500ms")), [expected], "{requests}");
+        assert_eq!(verdicts(&advise(&input, "--p99 600ms")), [expected], "{requests}");
     }
 }

@@ -5,7 +5,7 @@ use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVe
 use labctl_text::listed;
 
 use crate::gap::Gap;
-use crate::latency::{Estimate, Sampled, WriteLatency, predict, quantile};
+use crate::latency::{Estimate, Sampled, WriteLatency, allow_for_retransmissions, predict, quantile};
 use crate::question::{Basis, Question};
 use crate::remedy::Remedy;
 use crate::replica::Replica;
@@ -207,7 +207,11 @@ impl<'a> Evaluator<'a> {
         match &self.question.basis {
             _ if quorum == 0 => WriteLatency::from_quantiles(|_| Estimate::exact(0.0)),
             _ if quorum as usize > available => WriteLatency::from_quantiles(|_| Estimate::exact(f64::INFINITY)),
-            Basis::RoundTrips => group.latency(awaited, limits).with_round_trips(round_trips, limits),
+            Basis::RoundTrips => {
+                let mut latency = group.latency(awaited, limits).with_round_trips(round_trips, limits);
+                allow_for_retransmissions(&mut latency, group, awaited, limits, store);
+                latency
+            }
             Basis::Model(experiment) => {
                 predict(experiment, &group.replicas, awaited).with_round_trips(round_trips, limits)
             }

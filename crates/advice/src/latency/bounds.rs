@@ -29,6 +29,8 @@ impl Steps {
 struct Link {
     slowest: Steps,
     fastest: Steps,
+    /// The share of the probes that may have had no response.
+    unanswered: f64,
 }
 
 impl Link {
@@ -37,9 +39,11 @@ impl Link {
             Delay::Probes(probes) => Self {
                 slowest: Steps::of_sample(probes.iter().map(|probe| probe.upper_ms).collect()),
                 fastest: Steps::of_sample(probes.iter().map(|probe| probe.lower_ms).collect()),
+                unanswered: probes.iter().filter(|probe| probe.upper_ms.is_infinite()).count() as f64
+                    / probes.len().max(1) as f64,
             },
             Delay::Summary(summary) => Self::of_summary(summary, 1.0 - replica.delay.loss_rate()),
-            Delay::Link(_) => Self { slowest: Steps::default(), fastest: Steps(vec![(0.0, 1.0)]) },
+            Delay::Link(_) => Self { slowest: Steps::default(), fastest: Steps(vec![(0.0, 1.0)]), unanswered: 0.0 },
         };
         if replica.gap.is_some_and(Gap::hides_loss) {
             link.slowest = Steps::default();
@@ -64,7 +68,7 @@ impl Link {
         if let Some(floor_ms) = summary.floor_ms {
             fastest = vec![(floor_ms, 1.0)];
         }
-        Self { slowest: Steps(slowest), fastest: Steps(fastest) }
+        Self { slowest: Steps(slowest), fastest: Steps(fastest), unanswered: 1.0 - success_rate }
     }
 }
 
@@ -95,6 +99,11 @@ impl Links {
             highest_probability(quorum, self.links.iter().map(|link| link.fastest.at(ms)).collect())
         });
         (lower_ms.min(upper_ms), upper_ms)
+    }
+
+    /// The highest probability that fewer than `quorum` followers respond.
+    pub(super) fn unanswered_share(&self, quorum: usize) -> f64 {
+        highest_probability(self.links.len() - quorum + 1, self.links.iter().map(|link| link.unanswered).collect())
     }
 
     /// The first time at which `probability` reaches `p`. Infinite if it never does.

@@ -86,8 +86,7 @@ impl<'a> Sampled<'a> {
 
     fn estimate(&self, quorum: usize, p: f64, limit: Option<Millis>) -> Estimate {
         let recorded = self.of_sample(quorum, p);
-        let counts = self.replicas.iter().filter_map(|replica| Some((replica.delay.samples()?, replica)));
-        let Some((samples, replica)) = counts.min_by_key(|(samples, _)| *samples) else { return recorded };
+        let Some((samples, replica)) = self.fewest_samples() else { return recorded };
 
         let (lower_rank, upper_rank) = one_sided_ranks(samples as usize, p);
         let lower_ms = lower_rank.map_or(0.0, |rank| self.bounds_at(quorum, rank, samples).0);
@@ -107,6 +106,32 @@ impl<'a> Sampled<'a> {
             lower_ms,
             upper_ms,
             uncertainty: if lower_ms < upper_ms { Some(reason) } else { None },
+        }
+    }
+
+    fn fewest_samples(&self) -> Option<(u64, &'a Replica)> {
+        let counts = self.replicas.iter().filter_map(|replica| Some((replica.delay.samples()?, *replica)));
+        counts.min_by_key(|(samples, _)| *samples)
+    }
+
+    /// The largest possible share of the rounds in which fewer than `quorum` followers responded.
+    pub(super) fn unanswered_share(&self, quorum: usize) -> f64 {
+        let mut share = self.links.as_ref().map_or(1.0, |links| links.unanswered_share(quorum));
+        if self.has_rounds() {
+            let rounds = self.rounds.upper_ms.chunks(self.replicas.len());
+            let unanswered = rounds.clone().filter(|round| round[quorum - 1].is_infinite()).count();
+            share = share.min(unanswered as f64 / rounds.len() as f64);
+        }
+        share
+    }
+
+    /// The upper bound on the `p` quantile if a further share of the samples were slower than any limit.
+    pub(super) fn upper_bound_ms(&self, quorum: usize, p: f64, further_share: f64) -> f64 {
+        let samples = self.fewest_samples().map_or(0, |(samples, _)| samples);
+        let further = (further_share * samples as f64).round() as usize;
+        match one_sided_ranks(samples as usize, p).1.map(|rank| rank.saturating_add(further)) {
+            Some(rank) if rank as u64 <= samples => self.bounds_at(quorum, rank, samples).1,
+            _ => f64::INFINITY,
         }
     }
 

@@ -34,7 +34,8 @@ pub(super) fn verdicts(advice: &Advice) -> String {
             LimitVerdict::Fails(_) => "fails",
             LimitVerdict::NotJudged(reason) => {
                 let remedies = [Remedy::Longer, Remedy::Fping, Remedy::Ping, Remedy::Table, Remedy::Measure];
-                assert!(remedies.iter().any(|remedy| reason.ends_with(&remedy.to_string())), "{reason}");
+                let end = reason.trim_end_matches(" under load");
+                assert!(remedies.iter().any(|remedy| end.ends_with(&remedy.to_string())), "{reason}");
                 "open"
             }
         });
@@ -236,6 +237,39 @@ fn a_probe_that_fping_gave_up_on_is_only_slower_than_the_others() {
         for input in [list(unanswered), summary(unanswered)] {
             assert_eq!([100.0, 500.0].map(|ms| verdicts(&with_p99(&[&input], ms))), ["fails", at_500_ms], "{input}");
         }
+    }
+}
+
+#[test]
+fn a_lost_packet_delays_the_writes_behind_it() {
+    let list = |host, ms: &str, lost| format!("{host} :{}{}\n", ms.repeat(1200 - lost), " -".repeat(lost));
+    let summary = |ms, lost| format!("a : xmt/rcv/%loss = 1200/{}/0%, min/avg/max = {ms}/{ms}/{ms}\n", 1200 - lost);
+    for (ms, lost, limit_ms, expected) in [
+        (200, 0, 320.0, "passes"),
+        (200, 1, 320.0, "open"),
+        (200, 1, 599.0, "open"),
+        (200, 6, 600.0, "passes"),
+        (30, 2, 50.0, "passes"),
+        (30, 3, 50.0, "open"),
+        (1, 6, 2.0, "passes"),
+    ] {
+        for input in [list("a", &format!(" {ms}"), lost), summary(ms, lost)] {
+            assert_eq!(verdicts(&with_p99(&[&input], limit_ms)), expected, "{ms} ms, {lost} lost");
+        }
+    }
+    // Another follower hides the loss, whether or not the rounds are known.
+    let [a, b] = [list("a", " 200", 3), list("b", " 200", 0)];
+    assert_eq!(verdicts(&with_p99(&[&format!("{a}{b}")], 320.0)), "passes open");
+    assert_eq!(verdicts(&with_p99(&[&a, &b], 320.0)), "passes open");
+    assert_eq!(verdicts(&with_median(&a, 320.0)), "passes");
+
+    for (store, passing, can_be_measured) in [("postgres", "600 ms", true), ("mongodb", "800 ms", false)] {
+        let mut question = question(&[&a]);
+        question.store = labctl_core::model::store::StoreModel::named(store);
+        question.limits.p99_ms = Some(450.0.try_into().unwrap());
+        let text = advise(&question).unwrap().explanations().concat();
+        assert!(text.contains("100 writes/s") && text.contains(&format!("{passing} would pass")), "{text}");
+        assert_eq!(text.contains("labctl measure"), can_be_measured, "{text}");
     }
 }
 
