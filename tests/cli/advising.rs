@@ -39,7 +39,10 @@ fn the_first_line_is_the_recommendation_and_the_second_the_setting() {
     assert_eq!(json(&lab, command)["setting"], Value::Null);
     let output = lab.ok(&words(&format!("{command} --standby-name db2=a --standby-name db3=b --standby-name db4=c")));
     let lines: Vec<&str> = output.lines().collect();
-    assert_eq!(lines[0], "Recommended: W=1. W=1 and W=2 meet your limits, not counting disk and processing time.");
+    assert_eq!(
+        lines[0],
+        "Recommended: W=1. W=1 and W=2 meet your limits, for the recorded period only, not counting disk and processing time."
+    );
     assert_eq!(lines[1], "PostgreSQL: synchronous_standby_names = 'ANY 1 (a, b, c)'");
     assert!(
         output.contains("p99_ms = 20 fails at W=3: the latency is 30.9 ms, at least 10.9 ms over the limit."),

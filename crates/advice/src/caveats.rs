@@ -9,6 +9,7 @@ use labctl_text::{count, grouped, listed};
 use crate::evaluate::{QuorumRow, nearest};
 use crate::gap::Scope;
 use crate::question::{Basis, Question};
+use crate::remedy::{Remedy, fping};
 use crate::replica::Replica;
 use crate::workload::{self, RATE_PER_S};
 use crate::{guarantee, leader_move};
@@ -93,6 +94,12 @@ pub(crate) fn assumptions(question: &Question, has_rounds: bool) -> Vec<String> 
     if let Some(scope) = question.scope.iter().find(|scope| scope.is_about_disk()) {
         let nodes = if *scope == Scope::WithoutDisk { "the leader and the followers" } else { "the leader" };
         lines.push(format!("Disk and processing time on {nodes} is not included; add it with --work."));
+    }
+    if question.limits.p99_ms.is_some() && question.replicas.iter().any(|replica| replica.remedy == Remedy::Fping) {
+        lines.push(format!(
+            "A few minutes of probes can miss bursts of delay. For a p99, cover the busiest hour, as `{}` does.",
+            fping()
+        ));
     }
     lines.extend(failed_writes(question));
     if !question.rounds(0).is_empty() {

@@ -80,6 +80,8 @@ impl Gap {
 /// A restriction that is stated in the verdict, because the verdict claims nothing beyond it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
+    /// The network may be slower at other times than those of the probes.
+    RecordedPeriod,
     /// The latencies are network delays.
     WithoutDisk,
     /// The latencies include the followers' disk flush, but not the leader's.
@@ -97,6 +99,7 @@ impl Scope {
 
     pub(crate) fn clause(self) -> &'static str {
         match self {
+            Self::RecordedPeriod => "for the recorded period only",
             Self::WithoutDisk => "not counting disk and processing time",
             Self::WithoutLeaderDisk => "not counting the leader's disk and processing time",
             Self::OtherSystem => "with the latencies of the system in the saved runs",

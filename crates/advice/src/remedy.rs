@@ -5,8 +5,12 @@ use std::fmt;
 /// The number of probes in the recommended commands. A p99 limit then passes although six of them are lost.
 pub(crate) const PROBES: u64 = 1200;
 
-/// A prime number, so that the probes meet every phase of a timer such as the 100 ms period of a CPU limit.
-const PERIOD_MS: u32 = 97;
+/// Spreads the probes over an hour, because a shorter capture often misses the bursts that decide a p99. Both periods are
+/// prime numbers, so that the probes meet every phase of a timer such as the 100 ms period of a CPU limit.
+const PERIOD_MS: u64 = 2971;
+
+/// The period for a first look, which takes two minutes.
+const SHORT_PERIOD_MS: u64 = 97;
 
 /// The recommended command, without its hosts. Without `-i`, fping waits 10 ms between hosts, so that a short stall of
 /// all links would miss one of them.
@@ -31,7 +35,11 @@ impl fmt::Display for Remedy {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Longer => write!(formatter, "measure for longer"),
-            Self::Fping => write!(formatter, "probe all followers together with `{} HOST...`", fping()),
+            Self::Fping => write!(
+                formatter,
+                "probe all followers together for an hour with `{} HOST...`, or with `-p {SHORT_PERIOD_MS}` for a first look",
+                fping()
+            ),
             // ping rounds its interval up to the kernel's timer, which can turn 97 ms into 100 ms or more.
             Self::Ping => write!(
                 formatter,
@@ -59,11 +67,12 @@ mod tests {
     }
 
     #[test]
-    fn the_probes_take_two_minutes_at_most_and_meet_every_phase_of_a_timer() {
-        let period_ms = u64::from(PERIOD_MS);
-        assert!(PROBES * period_ms <= 120_000);
-        for timer_ms in [4, 10, 100, 250, 1000] {
-            assert!((0..timer_ms).all(|phase| (0..PROBES).any(|probe| probe * period_ms % timer_ms == phase)));
+    fn the_probes_end_in_time_and_meet_every_phase_of_a_timer() {
+        for (period_ms, minutes) in [(PERIOD_MS, 60), (SHORT_PERIOD_MS, 2)] {
+            assert!(PROBES * period_ms <= minutes * 60_000);
+            for timer_ms in [4, 10, 100, 250, 1000] {
+                assert!((0..timer_ms).all(|phase| (0..PROBES).any(|probe| probe * period_ms % timer_ms == phase)));
+            }
         }
     }
 }

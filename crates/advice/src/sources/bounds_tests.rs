@@ -212,11 +212,14 @@ fn the_verdict_names_what_it_does_not_claim() {
     let mut question = question(&["a : 1 1 1 1 1"]);
     question.limits.median_ms = Some(5.0.try_into().unwrap());
     let advice = advise(&question).unwrap();
-    assert_eq!(advice.sentence(), "Recommended: W=1. It meets your limits, not counting disk and processing time.");
+    assert_eq!(
+        advice.sentence(),
+        "Recommended: W=1. It meets your limits, for the recorded period only, not counting disk and processing time."
+    );
     assert!(advice.notes.concat().contains("add it with --work"));
     question.add_work(1.0.try_into().unwrap()).unwrap();
     let advice = advise(&question).unwrap();
-    assert_eq!(advice.sentence(), "Recommended: W=1. It meets your limits.");
+    assert_eq!(advice.sentence(), "Recommended: W=1. It meets your limits, for the recorded period only.");
     assert!(!advice.notes.concat().contains("add it with --work"));
 
     for (column, cell, is_named) in [("", "", true), (",slot_type", ",", false)] {

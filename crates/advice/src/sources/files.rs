@@ -57,6 +57,7 @@ pub fn from_probe_files(
 
     let followers = followers::select(hosts, excluded, &mut question.notes)?;
     let has_disk = followers.iter().all(|host| host.measured.has_disk);
+    question.scope.push(Scope::RecordedPeriod);
     question.scope.push(if has_disk { Scope::WithoutLeaderDisk } else { Scope::WithoutDisk });
     if followers.iter().any(|host| host.may_be_subscriber) {
         question.scope.push(Scope::UnconfirmedStandbys);

@@ -6,7 +6,6 @@ use labctl_core::input::excerpt;
 use labctl_core::programs::shell_word;
 
 use crate::question::{AdviceError, MAX_FOLLOWERS};
-use crate::remedy::fping;
 use crate::round_trips::{Host, canonical};
 
 /// Returns the followers, and adds a note for every host that is dropped.
@@ -79,8 +78,7 @@ fn check_responds(host: &Host) -> Result<(), AdviceError> {
         (_, _, lost) if host.is_standby => format!("responded to none of {lost} probes; measure it again"),
         (_, _, lost) => format!(
             "responded to none of {lost} probes; if it is up, measure it again with a probe timeout above its round \
-             trip, such as `{}`",
-            fping()
+             trip, such as fping's `-t 2000`"
         ),
     };
     let name = &host.measured.name;
