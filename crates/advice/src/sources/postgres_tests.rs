@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::bounds_tests::{verdicts, with_median, with_p99};
+use super::{ProbeFile, from_probe_files};
 
 /// When a standby acknowledges the write of a given millisecond.
 type Standby = fn(u32) -> u32;
@@ -141,23 +142,34 @@ fn writes_in_flight_when_the_capture_ends_are_not_lost() {
     }
 }
 
-#[test]
-fn a_standby_whose_old_connection_is_still_listed_is_one_follower() {
-    // Both connections have the same name and address. The first acknowledges WAL until `silent`, and is listed until `gone`.
-    for (silent, gone, second_starts, followers) in
-        [(60, 60, 60, 1), (60, 80, 60, 1), (60, 100, 60, 1), (0, 50, 0, 1), (100, 100, 60, 2), (60, 100, 0, 2)]
-    {
-        let mut text = String::new();
-        for now in 0..100 {
-            text += "pid,application_name,client_addr,flush_lag,flush_lsn,pg_current_wal_flush_lsn,epoch\n";
-            for (pid, is_listed, flushed) in [(2, now >= second_starts, now), (1, now < gone, now.min(silent - 1))] {
-                if is_listed {
-                    writeln!(text, "{pid},a,192.0.2.2,0:0:0.001,0/{:X},0/{:X},{now}", flushed + 9, now + 9).unwrap();
-                }
+/// Two connections with the same name and address. The first acknowledges WAL until `silent`, and is listed until `gone`.
+fn two_connections(silent: i32, gone: i32, second_starts: i32) -> String {
+    let mut text = String::new();
+    for now in 0..100 {
+        text += "pid,application_name,client_addr,flush_lag,flush_lsn,pg_current_wal_flush_lsn,epoch\n";
+        for (pid, is_listed, flushed) in [(2, now >= second_starts, now), (1, now < gone, now.min(silent - 1))] {
+            if is_listed {
+                writeln!(text, "{pid},a,192.0.2.2,0:0:0.001,0/{:X},0/{:X},{now}", flushed + 9, now + 9).unwrap();
             }
         }
-        let advice = with_median(&text, 5.0);
+    }
+    text
+}
+
+#[test]
+fn a_standby_whose_old_connection_is_still_listed_is_one_follower() {
+    for (silent, gone, second_starts, followers) in
+        [(60, 60, 60, 1), (60, 80, 60, 1), (60, 100, 60, 1), (1, 50, 1, 1), (100, 100, 60, 2), (60, 100, 0, 2)]
+    {
+        let advice = with_median(&two_connections(silent, gone, second_starts), 5.0);
         assert_eq!(advice.followers.len(), followers, "{silent} {gone} {second_starts}");
         assert!(followers == 2 || verdicts(&advice) == "passes" && advice.followers[0].samples == Some(100));
     }
+}
+
+#[test]
+fn a_stalled_standby_is_not_the_old_connection_of_another() {
+    let file = ProbeFile { name: "in".to_owned(), content: two_connections(0, 100, 0).into() };
+    let error = from_probe_files(&[file], &[], None).unwrap_err().to_string();
+    assert!(error.starts_with("1 responded to none"), "{error}");
 }

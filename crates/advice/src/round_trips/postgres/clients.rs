@@ -74,11 +74,14 @@ impl Client {
     }
 
     /// Whether two connections with one name and address belong to one standby. After a network fault, the old connection
-    /// stays listed until it times out, but acknowledges nothing more.
+    /// stays listed until it times out, but acknowledges nothing more. If both were listed from the start, the silent one may
+    /// as well be another standby that has stalled.
     fn is_same_standby(&self, other: &Self) -> bool {
         let overlap = self.first_snapshot.max(other.first_snapshot);
         let working = [self, other].iter().filter(|client| client.last_progress > overlap).count();
-        self.is_tool == other.is_tool && (working == 1 || (working == 0 && self.first_snapshot != other.first_snapshot))
+        self.is_tool == other.is_tool
+            && overlap > 0
+            && (working == 1 || (working == 0 && self.first_snapshot != other.first_snapshot))
     }
 }
 
