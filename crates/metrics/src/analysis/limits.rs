@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use labctl_core::config::Experiment;
+use labctl_core::model::LinkOrder;
 use labctl_core::model::store::Rules;
 
 use super::loss::{lost_writes, measured_loss};
@@ -95,10 +96,14 @@ fn measured_writes(rounds: &[&RunAnalysis]) -> MeasuredWrites {
         acknowledged: run.samples.acknowledged(),
         failed: run.samples.failed_with_healthy_leader,
     });
+    let are_correlated = usability(&independent).correlation.is_some();
+    let ordered = independent.iter().filter(|run| run.manifest.config.link_order() == LinkOrder::Ordered);
+    let in_flight = ordered.filter_map(|run| Some(run.load?.in_flight)).reduce(f64::max);
     MeasuredWrites {
         rounds: writes.collect(),
         repeated_rounds: rounds.len() - independent.len(),
-        are_correlated: usability(&independent).correlation.is_some(),
+        are_correlated,
+        burst: if are_correlated { in_flight } else { None },
         are_cut_off: independent.iter().any(|run| run.samples.is_cut_off_by_leader),
     }
 }

@@ -135,6 +135,16 @@ fn correlated_writes_need_three_rounds_that_agree() {
 }
 
 #[test]
+fn writes_that_wait_for_each_other_are_one_sample() {
+    let in_bursts = |burst, slow: &[usize]| MeasuredWrites { burst: Some(burst), ..correlated(100, slow) };
+    assert_eq!(outcome(&in_bursts(0.2, &[0; 3]), 0.99), "passes");
+    assert_eq!(outcome(&in_bursts(10.0, &[0; 3]), 0.99), "run again with `--rounds 30`");
+    assert_eq!(outcome(&in_bursts(10.0, &[0; 30]), 0.99), "passes");
+    assert_eq!(outcome(&in_bursts(10.0, &[0; 3]), 0.5), "passes");
+    assert_eq!(outcome(&in_bursts(10.0, &[20; 3]), 0.99), "fails");
+}
+
+#[test]
 fn the_remedy_decides_the_observed_share() {
     for (measured, p, expected) in [
         (writes(100, &[0]), 0.99, "run again with `--rounds 3`"),

@@ -6,6 +6,9 @@
 //!
 //! That bound assumes independent writes. Slow writes that come in bursts make the rounds differ more than it expects, so
 //! for correlated writes, Student's interval of the rounds' shares of slow writes must agree with it.
+//!
+//! Rounds that all missed a rare burst agree too. On an ordered link, a slow write delays all writes in flight, so those
+//! count as one sample. With ten writers, a p99 thus needs ten times as many writes.
 
 use std::ops::RangeInclusive;
 
@@ -26,6 +29,8 @@ pub struct MeasuredWrites {
     /// The number of other rounds, which repeat a seed.
     pub(crate) repeated_rounds: usize,
     pub(crate) are_correlated: bool,
+    /// The mean number of writes in flight, if they wait for each other.
+    pub(crate) burst: Option<f64>,
     /// Whether a fault of the leader interrupted writes. Those are mostly slow ones, so the others cannot pass a limit.
     pub(crate) are_cut_off: bool,
 }
@@ -84,12 +89,14 @@ struct SlowWrites {
     failed: usize,
     /// The standard deviation of the rounds' shares of slow writes. `None` if the writes are independent.
     deviation: Option<f64>,
+    writes_per_sample: f64,
 }
 
 impl SlowWrites {
     /// Returns `None` if there are no writes.
     fn count(writes: &MeasuredWrites, limit_ms: f64) -> Option<Self> {
-        let mut counts = Self { rounds: 0, total: 0, slow: 0, failed: 0, deviation: None };
+        let writes_per_sample = writes.burst.unwrap_or(1.0).max(1.0);
+        let mut counts = Self { rounds: 0, total: 0, slow: 0, failed: 0, deviation: None, writes_per_sample };
         let mut shares = Vec::new();
         for round in writes.rounds.iter().filter(|round| round.total() > 0) {
             let slow = round.slow(limit_ms);
@@ -112,9 +119,9 @@ impl SlowWrites {
 
     /// The side of the limit that this number of rounds proves, if they have the observed size, share and deviation.
     fn side(&self, p: f64, rounds: usize) -> Option<Side> {
-        let total = self.total * rounds / self.rounds;
-        let fast = total - (self.share() * total as f64).round() as usize;
-        let side = match one_sided_ranks(total, p) {
+        let samples = ((self.total * rounds / self.rounds) as f64 / self.writes_per_sample).round() as usize;
+        let fast = samples - (self.share() * samples as f64).round() as usize;
+        let side = match one_sided_ranks(samples, p) {
             (_, Some(upper_rank)) if fast >= upper_rank => Side::Inside,
             (Some(lower_rank), _) if fast < lower_rank => Side::Outside,
             _ => return None,
