@@ -28,6 +28,10 @@ use crate::{DivergentValues, LEAST_ROUNDS};
 #[cfg(test)]
 mod tests;
 
+/// The runs of one round share their delays, so their divergence is correlated between any two W. In simulations of the
+/// default lab with three and five followers, the coefficient is about 1/3.
+const CORRELATION_BETWEEN_QUORUMS: f64 = 0.4;
+
 /// The comparison of the present lab with an earlier one, over all rounds of each.
 #[derive(Debug, Clone, PartialEq)]
 pub struct BeforeAfter {
@@ -172,6 +176,9 @@ impl BeforeAfter {
         if earlier.host != present.host {
             other_conditions.push("another machine".to_owned());
         }
+        // The chance in delays that both labs share is no part of their difference.
+        let has_same_delays = earlier.seed == present.seed && before.runs.len() == after.runs.len();
+        let correlation = if has_same_delays { 0.0 } else { CORRELATION_BETWEEN_QUORUMS };
         Some(Self {
             changed_files: if has_code || !changed.is_empty() { Some(changed) } else { None },
             has_other_binary: has_other_binary(&earlier, &present),
@@ -179,7 +186,7 @@ impl BeforeAfter {
             was_busy: [before, after].map(|lab| lab.quorums.iter().any(|found| found.was_busy)),
             marks: [before, after].map(|lab| lab.marks.clone()),
             quorums,
-            divergence: DivergenceChange::new(&keys, critical_value(tests)),
+            divergence: DivergenceChange::new(&keys, correlation, critical_value(tests)),
         })
     }
 
@@ -299,19 +306,21 @@ impl DivergenceChange {
     ///
     /// Keys are permuted only within one W, because the effect of W is neither noise nor a change. See Mantel, "Chi-square
     /// tests with one degree of freedom", Journal of the American Statistical Association 58 (1963), 690-700.
-    fn new(quorums: &[[Vec<KeyGroup>; 2]], critical: f64) -> Option<Self> {
+    fn new(quorums: &[[Vec<KeyGroup>; 2]], correlation: f64, critical: f64) -> Option<Self> {
         let mut excess = 0.0;
-        let mut variance = 0.0;
+        let mut errors = Vec::new();
         let mut smallest_step: f64 = 1.0;
         for [before, after] in quorums {
             let all = [&before[..], after].concat();
             let mean = mean_of(&all, |share| share);
             let weight = key_count(before) * key_count(after) / (key_count(&all) - 1.0);
             excess += key_count(after) * (mean_of(after, |share| share) - mean);
-            variance += weight * mean_of(&all, |share| (share - mean).powi(2));
+            errors.push((weight * mean_of(&all, |share| (share - mean).powi(2))).sqrt());
             smallest_step = smallest_step.min(key_count(&all) / DivergentValues::of(&all)?.compared as f64);
         }
         let [before, after] = [0, 1].map(|lab| Vec::from_iter(quorums.iter().flat_map(|keys| &keys[lab]).copied()));
+        let squares: f64 = errors.iter().map(|error| error.powi(2)).sum();
+        let variance = (1.0 - correlation) * squares + correlation * errors.iter().sum::<f64>().powi(2);
         // The continuity correction is half of the difference that one value makes.
         let change = Significance::of(excess, critical * variance.sqrt() + smallest_step / 2.0);
         Some(Self { before: DivergentValues::of(&before)?, after: DivergentValues::of(&after)?, change })

@@ -63,7 +63,7 @@ fn other_seeds_are_rarely_a_change() {
 fn a_few_values_or_one_key_are_within_chance() {
     let group = |keys, divergent| KeyGroup { keys, compared: 5, divergent };
     let change = |before: &[KeyGroup]| {
-        DivergenceChange::new(&[[before.to_vec(), vec![group(50, 0)]]], critical_value(6)).unwrap().change
+        DivergenceChange::new(&[[before.to_vec(), vec![group(50, 0)]]], 0.0, critical_value(6)).unwrap().change
     };
     assert_eq!(change(&[group(50, 0)]), Significance::WithinChance);
     assert_eq!(change(&[group(47, 0), group(3, 1)]), Significance::WithinChance);
@@ -74,10 +74,19 @@ fn a_few_values_or_one_key_are_within_chance() {
 #[test]
 fn divergence_is_compared_within_each_quorum() {
     let keys = |keys, divergent| vec![KeyGroup { keys, compared: 3, divergent }];
-    let change = |quorums: &[[Vec<KeyGroup>; 2]]| DivergenceChange::new(quorums, critical_value(4)).unwrap().change;
+    let change =
+        |quorums: &[[Vec<KeyGroup>; 2]]| DivergenceChange::new(quorums, 0.0, critical_value(4)).unwrap().change;
     let none = || [keys(10, 0), keys(10, 0)];
     assert_eq!(change(&[[keys(10, 2), keys(10, 1)], [keys(10, 1), keys(10, 1)], none()]), Significance::Fell);
     assert_eq!(change(&[[keys(10, 2), keys(10, 2)], [keys(10, 0), keys(100, 0)]]), Significance::WithinChance);
+}
+
+#[test]
+fn the_same_small_change_at_every_quorum_may_come_from_another_seed() {
+    let group = |keys, divergent| KeyGroup { keys, compared: 5, divergent };
+    let quorums = vec![[vec![group(6, 1), group(4, 0)], vec![group(3, 1), group(7, 0)]]; 5];
+    let change = |correlation| DivergenceChange::new(&quorums, correlation, critical_value(6)).unwrap().change;
+    assert_eq!([0.0, CORRELATION_BETWEEN_QUORUMS].map(change), [Significance::Fell, Significance::WithinChance]);
 }
 
 /// One W whose rounds have these mean latencies, with correlated writes.
