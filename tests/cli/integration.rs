@@ -174,6 +174,7 @@ fn a_failed_start_is_the_result_only_of_the_first_test() {
         ("[ -e data/W1 ]", [fail, open, open, open, open, open]),
     ] {
         let lab = users_node(&format!("if {exits_if}; then exit 1; fi"));
+        lab.edit("experiments.toml", |text| text + "\nstart.in_place = true");
         let printed = lab.exits_with(i32::from(expected.contains(&fail)), &["run", "all", "--max-delay-ms", "300"]);
         assert_eq!(outcomes(&lab), expected, "{exits_if}: {printed}");
         for quorum in [1, 3] {
