@@ -7,10 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{anyhow, bail};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
-use labctl_core::model::LinkOrder;
 use labctl_core::programs::shell_word;
 use labctl_core::suggestion::Suggestion;
-use labctl_metrics::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, quantile_ranks};
 use labctl_run::systems::{KINDS, system_of};
 use labctl_run::{catalog, discovery};
 use labctl_text::count;
@@ -212,7 +210,7 @@ fn describe_all(config: &Config) {
     }
 }
 
-/// Describes an experiment's limits, and the number of rounds needed to check them.
+/// Describes an experiment's limits.
 fn limits(experiment: &Experiment) -> Option<String> {
     let expect = &experiment.expect;
     let times = [("median_ms", expect.median_ms), ("p99_ms", expect.p99_ms)];
@@ -220,21 +218,7 @@ fn limits(experiment: &Experiment) -> Option<String> {
         times.iter().filter_map(|(name, limit)| Some(format!("{name} = {}", (*limit)?))).collect();
     limits.extend(expect.survive.map(|survive| format!("survive = {survive}")));
     limits.extend(expect.leader_checks.map(|checks| format!("leader_checks = \"{checks}\"")));
-    if limits.is_empty() {
-        return None;
-    }
-    let writes = u64::from(experiment.workload.writes.get());
-    let rounds = LEAST_SAMPLES_FOR_P99.div_ceil(writes).max(LEAST_ROUNDS as u64);
-    // Latencies on an ordered link are correlated, so one run cannot bound a percentile.
-    let is_correlated =
-        experiment.link_order() == LinkOrder::Ordered && (expect.median_ms.is_some() || expect.p99_ms.is_some());
-    let has_few_samples = expect.p99_ms.is_some() && quantile_ranks(writes as usize, 0.99).1.is_none();
-    let needed = if is_correlated || has_few_samples {
-        format!("; to check the latency limits, run with `--rounds {rounds}`")
-    } else {
-        String::new()
-    };
-    Some(format!("limits: {}{needed}", limits.join(", ")))
+    if limits.is_empty() { None } else { Some(format!("limits: {}", limits.join(", "))) }
 }
 
 /// Describes the network without per-follower overrides. `order` is omitted for systems with a replicated log, where it
