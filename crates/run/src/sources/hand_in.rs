@@ -41,7 +41,8 @@ impl Doubt {
     fn about(measured: &NodeVersion, skipped: &BTreeSet<String>) -> Option<Self> {
         let fingerprint = measured.fingerprint.as_ref()?;
         let files = fingerprint.files();
-        if files.len() >= MAX_FILES {
+        let settings = measured.revisions.as_ref().map_or(0, |revisions| revisions.files.len());
+        if files.len().max(settings) >= MAX_FILES {
             return Some(Self::Limit);
         }
         let mut compared = files.iter().filter(|name| !skipped.contains(*name) && !fingerprint.is_output(name));
@@ -92,6 +93,11 @@ impl Sources {
             if rules.ignores(&file, false) { &mut comparison.skipped } else { &mut missing }.insert(name);
         }
         comparison.skipped.extend(present.incomparable_files(measured));
+        // A lab of labctl 0.7 has no version of the files that it took for the nodes' output.
+        let names = files.first.sources.keys().chain(files.first.settings.keys());
+        comparison
+            .skipped
+            .extend(names.filter(|name| measured.fingerprint.iter().any(|saved| saved.is_output(name))).cloned());
         comparison.changed.extend(edits);
         if !missing.is_empty() {
             comparison.doubt = Some(Doubt::Missing(missing));
