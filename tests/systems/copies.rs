@@ -31,6 +31,7 @@ fn the_nodes_files_change_the_version_only_in_place_or_by_hand() {
     for ended in [lab.run(&resume), lab.run(&["check-consistency"])] {
         assert!(ended.stderr.split_once(offer).unwrap().1.contains("`labctl run all"), "{ended:?}");
     }
+    assert!(lab.run(&["report", "--zip", "lab.zip"]).stderr.contains(offer) && !lab.path("lab.zip").exists());
     fs::remove_file(lab.path("peers.json")).unwrap();
     lab.ok(&resume);
 

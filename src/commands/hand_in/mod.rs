@@ -169,6 +169,9 @@ fn unchanged_sources(lab: &Lab, saved: &SavedExperiment<'_>) -> anyhow::Result<O
     };
     let mut comparison = SourceComparison::default();
     saved.runs().for_each(|run| sources.compare(run.manifest.node_version(), &mut comparison));
+    if let Some(files) = comparison.new_files {
+        bail!("the node has changed since it was measured, but {files}; otherwise measure the node again");
+    }
     ensure!(
         comparison.changed.is_empty(),
         "the node has changed since it was measured ({}); undo the change, or measure it again",

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use labctl_core::config::Experiment;
 use labctl_core::data::sha256_of_text;
-use labctl_core::model::{NodeVersion, file_list};
+use labctl_core::model::{NewFiles, NodeVersion, file_list};
 use labctl_core::paths::{common_folder, normalize};
 use labctl_core::project_folders::is_build_file;
 use labctl_systems::system_of;
@@ -24,6 +24,8 @@ pub struct SourceComparison {
     /// The files that cannot be compared in a copy: the settings, and the missing sources that its rules ignore.
     pub skipped: BTreeSet<String>,
     pub doubt: Option<Doubt>,
+    /// The `changed` files, if the measured version had none of them.
+    pub new_files: Option<NewFiles>,
 }
 
 /// Why equal files do not confirm that the node is unchanged.
@@ -99,6 +101,7 @@ impl Sources {
             .skipped
             .extend(names.filter(|name| measured.fingerprint.iter().any(|saved| saved.is_output(name))).cloned());
         comparison.changed.extend(edits);
+        comparison.new_files = present.new_files(&comparison.changed, measured);
         if !missing.is_empty() {
             comparison.doubt = Some(Doubt::Missing(missing));
         } else if comparison.doubt.is_none() {
