@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use labctl_core::input::{decode_lossy, harmless_dotenv, read_file};
 use labctl_core::paths::{relative_path, resolve};
+use labctl_core::project_folders::extension;
 
 use super::contents::{Content, Inventory, Omission};
 use super::recipes::Recipes;
@@ -93,11 +94,15 @@ impl<'a> Screen<'a> {
         Ok(Content::OnDisk)
     }
 
-    /// Hidden files, such as `.npmrc`, are the settings of tools.
+    /// Hidden files, such as `.npmrc`, are the settings of tools. Files such as `db.json` and `env.local` are settings even
+    /// if the measured code does not read them.
     fn is_setting(&self, file: &Path) -> bool {
-        name_of(file).starts_with('.')
+        let name = name_of(file);
+        let may_be_read =
+            self.recipes.words.contains(name) || extension(name) == "json" || name.split('.').any(|part| part == "env");
+        name.starts_with('.')
             || self.measured.contains(file)
-            || is_setting(&relative_path(self.project, file), self.recipes.words.contains(name_of(file)))
+            || is_setting(&relative_path(self.project, file), may_be_read)
     }
 
     fn has_known_credential(&self, text: &str) -> bool {
