@@ -78,7 +78,7 @@ fn check_report(lab: &Lab) {
         assert!(!text.contains("NaN") && !text.contains("inf,"), "{file}");
     }
     lab.ok(&["report", "--report", "again"]);
-    assert_eq!(lab.read("report/report.md"), lab.read("again/report.md").replace("again/recipe", "report/recipe"));
+    assert_eq!(lab.read("report/report.md"), lab.read("again/report.md").replace("again/", "report/"));
 }
 
 /// In the first tier, because binding a port again differs between platforms, and only that tier runs on macOS.

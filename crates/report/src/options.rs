@@ -38,8 +38,9 @@ impl Presentation {
         let nearest =
             spellings.into_iter().flatten().min_by_key(|(report, data)| relative_path(report, data).iter().count());
         if let Some((report, data)) = nearest {
-            let report_dir = relative_path(common_folder(&report, [&data]), &report);
-            self.report_dir = if report_dir.is_empty() { None } else { Some(report_dir) };
+            let common = common_folder(&report, [&data]);
+            let is_in_project = common != report && common.parent().is_some();
+            self.report_dir = if is_in_project { Some(relative_path(common, &report)) } else { None };
             self.data_dir = Some(relative_path(&report, &data));
         }
         self.location = Some(report.to_owned());
@@ -86,5 +87,7 @@ mod tests {
             assert_eq!(presentation.report_dir, Some("report".into()), "{report:?}");
             assert_eq!(presentation.data_dir, Some("../data".into()), "{report:?}");
         }
+        presentation.locate(Path::new("/no-such/lab/report"), Path::new("/elsewhere/data"));
+        assert_eq!(presentation.report_dir, None);
     }
 }
