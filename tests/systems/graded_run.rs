@@ -54,11 +54,15 @@ fn the_grade_stays_with_the_runs_of_its_code() {
 fn an_edit_stops_the_grade() {
     let lab = lab("sound");
     // The leader stands in for a user who saves the file. It connects to its followers only once all nodes have started.
-    let editor = "import os, sys
+    let editor = format!(
+        "import os, sys
 def edit(event, _):
-    if event == 'socket.connect' and os.path.exists('data/integration-tests.json'):
-        print('# edited', file=open('node.py', 'a'))
-sys.addaudithook(edit)";
+    if event == 'socket.connect' and os.path.exists({:?}):
+        print('# edited', file=open({:?}, 'a'))
+sys.addaudithook(edit)",
+        lab.path("data/integration-tests.json"),
+        lab.path("node.py")
+    );
     lab.edit("node.py", |text| format!("{editor}\n{text}"));
     let ended = lab.run(&["run", "all", "--grade", "--no-report"]);
     assert!(ended.code == Some(2) && ended.stderr.contains("stopped, because `node.py` changed"), "{ended:?}");

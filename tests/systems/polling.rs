@@ -46,7 +46,7 @@ const MISLEADING_READ_HANDLER: &str = r#"
         if name == "f1":
             return self.answer(500, {"error": "no"})
         if name == "f2":
-            leader = "http://127.0.0.1:" + open("leader.port").read() + self.path
+            leader = "http://127.0.0.1:" + open("leader-port").read() + self.path
             try:
                 return self.answer(200, json.load(urllib.request.urlopen(leader, timeout=5)))
             except urllib.error.HTTPError as error:
@@ -64,12 +64,15 @@ fn misleading_followers_are_detected_or_widen_the_bounds() {
     require::python();
     let lab = Lab::new(CONFIG);
     let read_handler = "        key = self.path.removeprefix(\"/kv/\")\n";
-    let leader = "if role == \"leader\":\n    open(\"leader.port\", \"w\").write(str(port))\n";
+    let leader = "if role == \"leader\":\n    open(\"leader-port\", \"w\").write(str(port))\n";
     let node = NODE.replacen(read_handler, MISLEADING_READ_HANDLER, 1).replacen(
         "if bad == \"slow\":",
         &format!("{leader}if bad == \"slow\":"),
         1,
     );
+    // The nodes' copies of the project share the target of a link that leaves it.
+    let port_file = tempfile::NamedTempFile::new().unwrap();
+    std::os::unix::fs::symlink(port_file.path(), lab.path("leader-port")).unwrap();
     fs::write(lab.path("node.py"), node).unwrap();
     let result = lab.run(&["run", "1"]);
     assert_eq!(result.code, Some(0), "{}", result.stderr);
