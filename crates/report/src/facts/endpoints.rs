@@ -45,10 +45,12 @@ pub(super) fn endpoints(settings: &Value, records: &[&ServedRequests], followers
             (None, _) => continue,
         };
         let body = table.get("json").map(|json| format!(" The body is {}.", code(&with_stars(&json.to_string()))));
+        let of_leader = table["leader_request"].as_str();
+        let of_leader = of_leader.map(|own| format!(" The leader's request is {}.", code(&with_stars(own))));
         endpoints.push(Endpoint {
             request: code(&with_stars(request)),
             served_by: in_words(&nodes, followers),
-            purpose: format!("{purpose}{}", body.unwrap_or_default()),
+            purpose: format!("{purpose}{}{}", body.unwrap_or_default(), of_leader.unwrap_or_default()),
         });
     }
     endpoints

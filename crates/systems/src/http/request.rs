@@ -143,12 +143,7 @@ impl Exchange {
         statuses: &[Status],
         problems: &mut Problems<'_>,
     ) -> Option<Self> {
-        let path = format!("{}request", fields.path);
-        let given = fields.take("request");
-        let given = given.as_ref().and_then(|value| Some((read_text(value, &path, REQUEST, problems)?, value.span())));
-        let request = given.map(|(text, span)| {
-            RequestLine::parse(text, known).map_err(|message| problems.add(span, format!("{path}: {message}")))
-        });
+        let request = RequestLine::read(fields, "request", known, problems);
         let headers = read_headers(fields, known, problems);
         let body = Body::read(fields, known, problems);
         let default_status = default.as_ref().map_or_else(|| statuses.to_vec(), |default| default.status.clone());
@@ -229,6 +224,19 @@ pub(super) struct RequestLine {
 }
 
 impl RequestLine {
+    /// `None` if the table has no such text, and an error if a problem with the text has been reported.
+    pub(super) fn read(
+        fields: &mut Fields<'_>,
+        key: &'static str,
+        known: &[&str],
+        problems: &mut Problems<'_>,
+    ) -> Option<Result<Self, ()>> {
+        let path = format!("{}{key}", fields.path);
+        let value = fields.take(key)?;
+        let text = read_text(&value, &path, REQUEST, problems)?;
+        Some(Self::parse(text, known).map_err(|message| problems.add(value.span(), format!("{path}: {message}"))))
+    }
+
     /// Reads `METHOD /path?query` with placeholders among `known`.
     fn parse(text: &str, known: &[&str]) -> Result<Self, String> {
         let line = Self::try_from(text.to_owned())?;

@@ -237,6 +237,10 @@ impl HttpSession {
         limits: Limits,
     ) -> Done<Entries> {
         let is_log = self.settings.state == State::Log;
+        let request = match &rules.leader_request {
+            Some(own) if node.is_leader() => Exchange { request: own.clone(), ..exchange.clone() }.fill(&self.values()),
+            _ => exchange.fill(&self.values()),
+        };
         let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
             let mut judged = judge::dump(exchange, &rules.entries, is_log, response, outputs);
             if self.lenient_entries.is_some() && exchange.accepts(response.status) {
@@ -247,7 +251,7 @@ impl HttpSession {
         };
         let filters = (vec![("dump.entries", self.lenient_entries.as_ref().unwrap_or(&rules.entries))], Take::All);
         let describe = |entries: &Entries| format!("{} entries", entries.store.len());
-        let done = self.exchange(node, exchange.fill(&self.values()), limits, filters, judge, describe).await;
+        let done = self.exchange(node, request, limits, filters, judge, describe).await;
         if done.result.is_ok() {
             self.listings.record_served(RequestKind::Dump, node);
         }

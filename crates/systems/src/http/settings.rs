@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use super::filter::Filter;
-use super::request::{COMMON_PLACEHOLDERS, Exchange, READ_PLACEHOLDERS, Status, WRITE_PLACEHOLDERS};
+use super::request::{COMMON_PLACEHOLDERS, Exchange, READ_PLACEHOLDERS, RequestLine, Status, WRITE_PLACEHOLDERS};
 use crate::delays::DelaysBy;
 use crate::start::{Environment, StartSettings};
 use labctl_core::config::{Fields, Problems, Setting as _, Timeout, choice};
@@ -102,6 +102,9 @@ pub(super) struct DumpRules {
     /// `None` if every node is read key by key.
     #[serde(flatten)]
     pub(super) exchange: Option<Exchange>,
+    /// The leader's method and path, if they differ from the followers'.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) leader_request: Option<RequestLine>,
     /// Produces one object per key, with `key`, `value` and an optional `version`, or one string per log message.
     pub(super) entries: Filter,
 }
@@ -176,17 +179,20 @@ impl DumpRules {
             by: DumpBy::Request,
             of: DumpOf::All,
             exchange: None,
+            leader_request: None,
             entries: Filter::constant("to_entries[]"),
         });
         let by = DumpBy::read(fields, "by", default.by, problems);
         let of = DumpOf::read(fields, "of", default.of, problems);
         let exchange = Exchange::read_from(fields, default.exchange, &COMMON_PLACEHOLDERS, &[OK], problems);
+        let leader_request =
+            RequestLine::read(fields, "leader_request", &COMMON_PLACEHOLDERS, problems).and_then(Result::ok);
         let entries = Filter::read(fields, "entries", Some(default.entries), problems);
         let exchange = exchange.filter(|_| by == DumpBy::Request);
         if exchange.is_none() && by == DumpBy::Request {
             return None;
         }
-        Some(Self { by, of, exchange, entries: entries? })
+        Some(Self { by, of, exchange, leader_request, entries: entries? })
     }
 }
 

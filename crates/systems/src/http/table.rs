@@ -81,6 +81,7 @@ impl PresetDefaults {
                 by: DumpBy::Request,
                 of: DumpOf::All,
                 exchange: Some(Exchange::constant("GET /debug/store", None)),
+                leader_request: None,
                 entries: Filter::constant(LAB_ENTRIES),
             }),
         }
@@ -214,6 +215,9 @@ fn check(settings: &HttpSettings, path: &str, problems: &mut Problems<'_>) {
         add("dump.by", "a log has no keys to read one by one; define a dump request instead");
     }
     let reads_some = dump.by == DumpBy::Reads || dump.of == DumpOf::Followers;
+    if reads_some && dump.leader_request.is_some() {
+        add("dump.leader_request", "the leader is read key by key; remove this setting, or `by` and `of`");
+    }
     let has_read_version = settings.read.as_ref().is_none_or(|read| read.version.is_some());
     if settings.write.version.is_some() && reads_some && !has_read_version {
         add(

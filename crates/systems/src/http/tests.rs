@@ -147,6 +147,14 @@ fn errors_give_the_location_and_accepted_values() {
     "#);
 }
 
+#[test]
+fn the_leaders_own_dump_request_must_be_valid_and_used() {
+    let table = |rest: &str| format!("preset = \"lab\"\n[system.mine.dump]\n{rest}\n");
+    assert!(settings(&table("leader_request = 'GET /own'")).dump.unwrap().leader_request.is_some());
+    assert!(problems(&table("leader_request = 'own'")).contains("dump.leader_request: it must be a method and a path"));
+    assert!(problems(&table("leader_request = 'GET /own'\nof = 'followers'")).contains("read key by key"));
+}
+
 /// Formats the outcome of a write that receives this response.
 fn written(rules: &str, status: u16, body: &str) -> String {
     let rules = settings(&format!("{WRITE}{rules}")).write;

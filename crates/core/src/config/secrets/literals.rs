@@ -26,7 +26,8 @@ pub(super) fn written_credentials(label: &str, text: &str) -> Vec<Credential> {
 /// Whether `name` refers to a key of the store, as in `record_key = "user-{key}"`, `?key=ping` and the filter `{key: f(.)}`.
 fn is_store_key(label: &str, name: &str, value: &str) -> bool {
     let is_per_write = ["{key}", "{value}", "{write}"].iter().any(|placeholder| value.contains(placeholder));
-    let is_filter = ![name, "request", "text"].contains(&label) && value.contains(['(', '[', '}', ',', '|']);
+    let is_filter =
+        ![name, "request", "leader_request", "text"].contains(&label) && value.contains(['(', '[', '}', ',', '|']);
     let is_word_or_filter = is_prose(value) || is_filter;
     is_per_write && name.to_ascii_lowercase().ends_with("key") || is_word_or_filter && name.eq_ignore_ascii_case("key")
 }

@@ -95,7 +95,7 @@ pub(in crate::config) fn expand(
 /// Escapes a value for the syntax of the setting at `keys`.
 fn escaped(value: &str, keys: &[String]) -> String {
     match keys {
-        [_, key] if key == "request" => utf8_percent_encode(value, RESERVED).to_string(),
+        [_, key] if key == "request" || key == "leader_request" => utf8_percent_encode(value, RESERVED).to_string(),
         // The settings at the top of a system's table, such as an adapter's command, have no placeholders.
         [_] => value.to_owned(),
         _ => value.replace('{', "{{").replace('}', "}}"),
