@@ -190,19 +190,24 @@ fn every_node_must_list_concurrent_messages_once_and_in_one_order() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_restarted_follower_must_catch_up_only_if_the_mapping_says_so() {
+fn a_follower_that_does_not_catch_up_fails_a_required_check_only_if_the_mapping_declares_restart() {
     thread::scope(|scope| {
-        for (mode, restart, fails) in
-            [("resends", "resync", false), ("sound", "empty", false), ("sound", "resync", true)]
-        {
+        for (mode, restart, expected) in [
+            ("resends", "resync", ["passes", "does_not_apply"]),
+            ("resends", "empty", ["passes", "passes"]),
+            ("sound", "empty", ["passes", "fails"]),
+            ("sound", "resync", ["fails", "does_not_apply"]),
+        ] {
             scope.spawn(move || {
                 let lab = log(mode);
                 lab.edit("experiments.toml", |text| {
                     text.replace("state =", &format!("restart = '{restart}'\nstate ="))
                 });
-                let ended = conformance(&lab, "--only no-quorum");
-                assert_eq!(ended.code, Some(i32::from(fails)), "{mode}, {restart}: {ended:?}");
-                assert_eq!(ended.stdout.contains("never reappeared"), fails, "{ended:?}");
+                let ended = conformance(&lab, "--only no-quorum,catch-up --write json=out");
+                let checks = &json(&lab, "out")[0]["checks"];
+                assert_eq!([&checks[0]["verdict"], &checks[1]["verdict"]], expected, "{mode}, {restart}: {ended:?}");
+                assert_eq!(ended.code, Some(i32::from(expected[0] == "fails")), "{mode}, {restart}: {ended:?}");
+                assert_eq!(ended.stdout.contains("never reappeared"), expected.contains(&"fails"), "{ended:?}");
             });
         }
     });

@@ -76,9 +76,9 @@ impl NodeReport {
         cause
     }
 
-    /// The checks that did not pass, grouped by root cause.
+    /// The checks that did not pass, grouped by root cause. An advisory check that does not apply is no issue.
     pub fn issues(&self) -> Vec<Issue<'_>> {
-        let unpassed = self.checks.iter().filter(|check| !check.passes());
+        let unpassed = self.checks.iter().filter(|check| !check.passes() && (check.is_required || check.applies()));
         let causes: Vec<_> = unpassed.clone().map(|check| (check, self.root_cause(check).check)).collect();
         let mut issues = Vec::new();
         for cause in unpassed.filter(|check| causes.iter().any(|(_, cause)| *cause == check.check)) {

@@ -32,6 +32,7 @@ pub enum CheckName {
     OwnCopies,
     ImpossibleQuorum,
     QuickRefusal,
+    CatchUp,
 }
 choice!(CheckName);
 
@@ -46,7 +47,7 @@ impl CheckName {
             Self::AtOnce | Self::OneLeader | Self::SpareFollower => 3,
             Self::UnknownKey | Self::HangUp | Self::ImpossibleQuorum => 2,
             Self::SlowFollower => 1,
-            Self::Values | Self::Keys | Self::OneKey | Self::SideBySide | Self::QuickRefusal => 0,
+            Self::Values | Self::Keys | Self::OneKey | Self::SideBySide | Self::QuickRefusal | Self::CatchUp => 0,
         }
     }
 }

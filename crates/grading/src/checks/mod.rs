@@ -239,4 +239,14 @@ pub const CHECKS: &[Check] = &[
         parts: &[Part::Rule(|cluster| Box::pin(refusals::quick_refusal(cluster)))],
         ..PRECONDITION
     },
+    Check {
+        name: CheckName::CatchUp,
+        title: "A restarted follower of a log shows the earlier messages",
+        is_required: false,
+        at: CheckedQuorum::All,
+        prerequisite: Some(CheckName::NoQuorum),
+        impact: Impact::Disturbed,
+        parts: &[Part::Rule(|cluster| Box::pin(quorum::catch_up(cluster)))],
+        ..PRECONDITION
+    },
 ];

@@ -282,33 +282,56 @@ pub(crate) async fn no_quorum(cluster: &TestCluster<'_>, end: End) -> Checked {
     }
     let rejected = rejects_writes(cluster, &write, patience, NO_QUORUM, cause).await;
     rejected.map_err(|finding| finding.in_state(&format!("after killing {}", list(&killed))))?;
-    cluster.apply(&killed, NodeAction::Start).await?;
-    await_recovery(cluster, &format!("after restarting {}", list(&killed))).await.map_err(|finding| {
+    restart(cluster, &killed).await?;
+    if overwrites {
+        survives_overwrite(cluster, &earlier, &write).await
+    } else if cluster.is_append_log() && declares_restart(cluster) {
+        let rule = "a restarted follower must show the earlier messages, as `restart` declares";
+        shows_again(cluster, &killed, &earlier, rule).await
+    } else {
+        Ok(())
+    }
+}
+
+/// Repeats the outage of `no-quorum` for a log whose mapping does not promise that a restart keeps the messages.
+pub(crate) async fn catch_up(cluster: &TestCluster<'_>) -> Checked {
+    if !cluster.is_append_log() {
+        return Err(Finding::DoesNotApply("the system is not a log".into()));
+    }
+    if declares_restart(cluster) {
+        return Err(Finding::DoesNotApply("the mapping declares `restart`, so no-quorum tests this".into()));
+    }
+    let (earlier, killed) = kill(cluster, End::First, 1).await?;
+    // This write lets the leader notice the outage. Other checks judge its outcome.
+    try_write(cluster, Duration::ZERO).await;
+    restart(cluster, &killed).await?;
+    shows_again(cluster, &killed, &earlier, "a restarted follower should show the earlier messages").await
+}
+
+/// Whether the mapping says that a follower keeps or regains its data after a restart.
+fn declares_restart(cluster: &TestCluster<'_>) -> bool {
+    system_of(cluster.experiment).is_ok_and(|system| system.capabilities().restart != RestartState::Empty)
+}
+
+/// Starts the `killed` followers, and writes until a write succeeds.
+async fn restart(cluster: &TestCluster<'_>, killed: &[NodeId]) -> Checked {
+    cluster.apply(killed, NodeAction::Start).await?;
+    await_recovery(cluster, &format!("after restarting {}", list(killed))).await.map_err(|finding| {
         finding.with_rule("writes must succeed again once the followers are back").hint(
             "the leader crashes when a request fails, stops using a failed follower, keeps a broken connection or a \
              lock, or a restarted follower rejects writes because it missed earlier ones",
         )
-    })?;
-    if overwrites {
-        survives_overwrite(cluster, &earlier, &write).await
-    } else {
-        catch_up(cluster, &killed, &earlier).await
-    }
+    })
 }
 
-/// The `restarted` followers of a log show the `earlier` message again, if the mapping says that a restart keeps the data.
-async fn catch_up(cluster: &TestCluster<'_>, restarted: &[NodeId], earlier: &PlannedWrite) -> Checked {
-    let keeps_data =
-        system_of(cluster.experiment).is_ok_and(|system| system.capabilities().restart != RestartState::Empty);
-    if !cluster.is_append_log() || !keeps_data {
-        return Ok(());
-    }
+/// The `restarted` followers of a log show the `earlier` message again.
+async fn shows_again(cluster: &TestCluster<'_>, restarted: &[NodeId], earlier: &PlannedWrite, rule: &str) -> Checked {
     let missing = cluster.await_arrival(restarted, earlier, cluster.loss_deadline()).await?;
     if missing.is_empty() {
         return Ok(());
     }
     let sent = format!("{}, then a restart of {}", cluster.describe(earlier), list(restarted));
     let got = format!("writes succeed again, but the message never reappeared on {}", list(&missing));
-    Err(Finding::suspected(sent, got, "a restarted follower must show the earlier messages, as `restart` declares")
+    Err(Finding::suspected(sent, got, rule)
         .hint("the leader resends only the messages that the follower has not acknowledged"))
 }

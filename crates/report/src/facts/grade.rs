@@ -45,6 +45,7 @@ impl Grade {
         let required = saved.checks.iter().filter(|check| check.is_required);
         let required: Vec<_> = required.filter(|check| check.outcome != TestOutcome::NotApplicable).collect();
         let unpassed = saved.checks.iter().filter(|check| check.outcome != TestOutcome::Passed);
+        let unpassed = unpassed.filter(|check| check.is_required || check.outcome != TestOutcome::NotApplicable);
         let (problems, others): (Vec<_>, Vec<_>) = unpassed.partition(|check| is_problem(check));
         Self {
             score: saved.score,
