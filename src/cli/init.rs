@@ -22,10 +22,10 @@ pub(crate) struct Init {
     /// The leader's service in the Compose file [default: discovered, or leader]
     #[arg(long, value_name = "SERVICE", help_heading = "How nodes start")]
     pub leader_service: Option<String>,
-    /// The followers' services in the Compose file; {index} counts from 1 [default: discovered, or follower{index}]
+    /// The followers' services, separated by commas, or one name in which {index} counts from 1 [default: discovered, or follower{index}]
     #[arg(long, value_name = "SERVICES", help_heading = "How nodes start")]
     pub follower_services: Option<String>,
-    /// The port on which each node listens in its container [default: discovered, or 8080]
+    /// The port on which each node listens in its container; discovery tries it first [default: discovered, or 8080]
     #[arg(long, value_name = "PORT", help_heading = "How nodes start")]
     pub container_port: Option<u16>,
     /// URLs of nodes that are already running, leader first

@@ -77,6 +77,10 @@ fn a_project_that_is_not_recognized_is_named_instead_of_graded() {
         let is_named = ["not recognized as a lab", "compose.yaml"].iter().all(|text| refused.stderr.contains(text));
         assert!(refused.code == Some(2) && is_named, "{refused:?}");
     }
+    assert!(!lab.run(&["conformance"]).stderr.contains("--compose"));
+    fs::write(lab.path("compose.yaml"), "services: {server: {build: .}, client: {build: .}}").unwrap();
+    let command = "`labctl init --compose compose.yaml --leader-service SERVICE --follower-services SERVICE,SERVICE`";
+    assert!(lab.run(&["conformance"]).stderr.contains(command));
 }
 
 #[test]
@@ -85,6 +89,9 @@ fn a_described_api_takes_its_services_and_port_from_the_compose_file() {
     lab.ok(&["init", "--compose", "compose.yaml", "--interface", "lab", "--followers", "2"]);
     let written = lab.read("experiments.toml");
     assert!(written.contains(r#"leader = "kv-leader", followers = "kv-follower-{index}", port = 7000"#), "{written}");
+    let described = "init --force --compose compose.yaml --interface lab --followers 2 --follower-services b,a";
+    lab.ok(&Vec::from_iter(described.split(' ')));
+    assert!(lab.read("experiments.toml").contains(r#"followers = ["b", "a"]"#));
 }
 
 #[test]
@@ -173,8 +180,9 @@ fn the_cluster_of_discovery_serves_the_checks_that_need_only_the_requests() {
     build_base_image();
     let only = ["conformance", "--only", "read-after-write"];
     assert_eq!(started_quorums(&repository(""), &only), [1]);
-    // No follower returns a value, which may be due to a wrong guess, so the full discovery follows.
-    assert_eq!(started_quorums(&repository("leader-dump"), &only), [1, 1, 2, 1]);
+    // No follower returns a value, which may be due to a wrong guess, so the full discovery follows. It replaces the cluster
+    // on which it has tried the paths in the code.
+    assert_eq!(started_quorums(&repository("leader-dump"), &only), [1, 1, 1, 2, 1]);
 }
 
 #[test]
@@ -275,6 +283,48 @@ fn a_log_is_graded_only_if_its_w_is_seen_to_take_effect() {
             scope.spawn(move || {
                 let ended = log(mode).run(&["conformance", "--only", "read-after-write"]);
                 assert!(ended.code == Some(code) && ended.stderr.contains(expected), "{mode}: {ended:?}");
+            });
+        }
+    });
+}
+
+fn edited(lab: Lab, file: &str, from: &str, to: &str) -> Lab {
+    lab.edit(file, |text| text.replace(from, to));
+    lab
+}
+
+/// A sound log whose followers have no marking name or role. `more` is a further setting of theirs.
+fn log_without_roles(more: &str) -> Lab {
+    let lab = edited(log("sound"), "compose.yaml", "secondary", "sub");
+    edited(lab, "compose.yaml", "ROLE=follower]", &format!("ROLE=other], image: log-master{more}"))
+}
+
+/// Each project, the exit code of a check, and a part of the messages.
+fn unconventional_projects() -> [(Lab, i32, &'static str); 5] {
+    let gateway = "  web: {<<: *node, image: log-master, command: [python3, node.py, '80', gateway]}\n  sub2:";
+    [
+        (log("own-paths"), 0, "GET /journal/lines on the leader, GET /copies on the followers"),
+        (log_without_roles(", expose: [81, 80]"), 0, "nodes     master:80; sub1:80, sub2:80"),
+        (
+            edited(log_without_roles(""), "compose.yaml", "  sub2:", gateway),
+            2,
+            "`labctl init --follower-services sub1,sub2`",
+        ),
+        (edited(log("sound"), "compose.yaml", "['FOLLOWERS", "[WRITE_CONCERN=2, 'FOLLOWERS"), 0, "W in each write;"),
+        (edited(repository(""), "node.py", "/api/", "/shelf/"), 0, "GET /shelf/get?key={key}"),
+    ]
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn paths_ports_followers_and_logs_that_no_convention_names_are_confirmed_by_observation() {
+    build_base_image();
+    std::thread::scope(|scope| {
+        for (lab, code, expected) in unconventional_projects() {
+            scope.spawn(move || {
+                let ended = lab.run(&["conformance", "--only", "read-after-write"]);
+                assert!(ended.code == Some(code) && ended.stderr.contains(expected), "{expected}: {ended:?}");
+                assert_nothing_left(&folder_label(&lab.path("")));
             });
         }
     });

@@ -17,14 +17,18 @@ lazy          The leader replicates nothing at W = 0.
 counts-itself The leader is one of the W nodes.
 ignores-w     The leader waits for no follower.
 verbose       The leader lists objects instead of texts.
+own-paths     The leader and the followers have different, unusual paths. A request to a third one disables a follower.
+gateway       The node stores nothing, and returns the list of the service `master`.
 """
 
 import itertools
+import json
 import pathlib
 import queue
 import sys
 import threading
 import time
+import urllib.request
 
 import lab
 
@@ -36,6 +40,7 @@ messages = {}
 acknowledged = dict.fromkeys(FOLLOWERS, 0)
 pending = queue.Queue()
 completed = []
+disabled = threading.Event()
 STARTED = time.monotonic()
 FILE = pathlib.Path("messages")
 if "keeps-file" in MODES and FILE.exists():
@@ -107,7 +112,20 @@ def write(message, quorum):
     return 200 if has_quorum else 503
 
 
+def is_served(request):
+    path = "/" + "/".join(request.path)
+    if path == "/hush" and not lab.LEADER:
+        disabled.set()
+    if request.method == "POST" and disabled.is_set():
+        return False
+    return path == "/journal" + "/lines" if lab.LEADER else request.method == "POST" or path == "/copies"
+
+
 def answer(request):
+    if "gateway" in MODES:
+        return 200, json.load(urllib.request.build_opener(urllib.request.ProxyHandler({})).open("http://master"))
+    if "own-paths" in MODES and not is_served(request):
+        return 404, {}
     if request.method == "GET":
         with changed:
             has_gap = len(visible()) < len(messages)

@@ -97,6 +97,8 @@ pub struct ClusterSpec {
     pub zones: Zones,
     /// The nodes that a fault will kill with SIGKILL.
     pub killed: BTreeSet<NodeId>,
+    /// Further container ports on which the nodes of a user's Compose file may serve HTTP.
+    pub other_ports: BTreeMap<NodeId, Vec<u16>>,
 }
 
 impl ClusterSpec {
@@ -118,6 +120,7 @@ impl ClusterSpec {
             links,
             zones: experiment.network.zones.clone(),
             killed: experiment.killed().collect_btree(),
+            other_ports: BTreeMap::new(),
         }
     }
 
@@ -212,6 +215,11 @@ pub trait Cluster: Send {
         cancel: &CancellationToken,
     ) -> Result<(), ClusterError> {
         nodes.iter().try_for_each(|node| self.inject(*node, &[act], cancel).map(drop))
+    }
+
+    /// The first node that does not respond to HTTP on its port, but on one of its [`ClusterSpec::other_ports`].
+    fn node_on_other_port(&mut self, _cancel: &CancellationToken) -> Option<NodeId> {
+        None
     }
 
     /// Starts a load generator in the nodes' network. Returns `None` if this process can reach the nodes directly.

@@ -7,7 +7,9 @@ use anyhow::{bail, ensure};
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
-use labctl_run::discovery::{DiscoveryError, GuessedPort, Hints, Purpose, SAVE_ADVICE, Scope, discover, find_lab};
+use labctl_run::discovery::{
+    ChangedVariables, DiscoveryError, GuessedPort, Hints, Purpose, SAVE_ADVICE, Scope, discover, find_lab,
+};
 use labctl_run::start::StartTimeout;
 use tokio_util::sync::CancellationToken;
 
@@ -100,10 +102,10 @@ impl Assignment<'_> {
     }
 }
 
-/// Withholds the grade if labctl may have guessed the Compose file or the port wrongly.
+/// Withholds the grade if labctl may have guessed the Compose file, a port or a variable wrongly.
 fn failed_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
     let output = truncate_lines(&format!("{error:#}"));
-    if error.is::<GuessedPort>() {
+    if error.is::<GuessedPort>() || error.is::<ChangedVariables>() {
         return Finding::NotJudged(output);
     }
     if error.downcast_ref::<StartTimeout>().is_some_and(|timeout| timeout.failure == Some(NodeFailure::OtherPort)) {

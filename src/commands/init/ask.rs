@@ -144,7 +144,7 @@ fn compose(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Compose
     let question = "The followers' services; {index} counts from 1";
     let default = found.as_ref().and_then(follower_pattern).unwrap_or_else(|| "follower{index}".to_owned());
     let followers =
-        questions.text("--follower-services", args.follower_services.as_deref(), question, &default, non_empty)?;
+        questions.text("--follower-services", args.follower_services.as_deref(), question, &default, str::parse)?;
     let given = args.container_port.map(|port| port.to_string());
     let port = |text: &str| text.parse().map_err(|_| "it must be a port from 1 to 65535".to_owned());
     let port = questions.text(
@@ -154,7 +154,7 @@ fn compose(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Compose
         &found.map_or(8080, |found| found.port).to_string(),
         port,
     )?;
-    Ok(Compose { file, leader, followers: FollowerServices::Pattern(followers), port, follower_ports: Vec::new() })
+    Ok(Compose { file, leader, followers, port, follower_ports: Vec::new() })
 }
 
 /// The template for services that are numbered from 1.

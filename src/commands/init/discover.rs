@@ -103,9 +103,10 @@ fn hints(args: &Init) -> anyhow::Result<Hints> {
         }
     };
     let delay_variables = args.delay_variables.as_deref().map(delay_variables).transpose();
+    let followers = args.follower_services.as_deref().map(str::parse).transpose();
     Ok(Hints {
         leader: args.leader_service.clone(),
-        followers: args.follower_services.clone(),
+        followers: followers.map_err(|why| anyhow!("--follower-services: {why}"))?,
         port: args.container_port,
         quorum_variable: args.quorum_variable.clone(),
         set_quorum: request("--set-quorum", args.set_quorum.as_deref())?,

@@ -1,6 +1,6 @@
 //! Diagnoses a service that does not start, or a running node that does not respond.
 
-use std::io::{ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use labctl_core::model::NodeId;
 
 /// The time within which the engine closes a connection to a port that has no listener, even on a busy machine.
 const CLOSED_WITHIN: Duration = Duration::from_secs(5);
+const HTTP_REQUEST: &[u8] = b"GET / HTTP/1.0\r\n\r\n";
 /// The engine's DNS server listens on this address in every container.
 const ENGINE_DNS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
 
@@ -96,6 +97,16 @@ impl ComposeCluster {
         self.addresses.get(&node.to_string()).and_then(|address| address.parse().ok()).is_some_and(has_listener)
     }
 
+    /// The other ports get no request while the node's own port responds, because they may expect another protocol.
+    pub(super) fn responds_only_on_other_port(&self, node: NodeId, cancel: &CancellationToken) -> bool {
+        let Some(container) = self.running(cancel).ok().and_then(|mut all| all.remove(&node.to_string())) else {
+            return false;
+        };
+        let mut others = self.spec.other_ports.get(&node).into_iter().flatten();
+        !serves_http(&container, self.deployment.containers.port_of(node))
+            && others.any(|port| serves_http(&container, *port))
+    }
+
     /// Explains why the port of a running container is unreachable.
     pub(super) fn closed_port(&self, node: NodeId) -> (Option<NodeFailure>, String) {
         diagnose_port(self.deployment.containers.port_of(node), self.listeners(node).as_deref())
@@ -137,18 +148,28 @@ pub(super) fn is_listening(container: &Container) -> bool {
 
 /// An HTTP server responds at once. Another kind of server may reject the request, but keeps an idle connection.
 fn has_listener(address: SocketAddr) -> bool {
-    is_open(address, b"GET / HTTP/1.0\r\n\r\n") || is_open(address, b"")
+    is_open(address, HTTP_REQUEST) || is_open(address, b"")
+}
+
+fn serves_http(container: &Container, port: u16) -> bool {
+    let response = container.addresses.get(&port).and_then(|address| first_bytes(*address, HTTP_REQUEST).ok());
+    response.is_some_and(|response| response.starts_with(b"HTTP/"))
 }
 
 /// Whether a connection receives a response to `request`, or stays open. If a published port has no listener behind it, the
 /// engine accepts the connection and closes it immediately.
 fn is_open(address: SocketAddr, request: &[u8]) -> bool {
-    let probe = TcpStream::connect_timeout(&address, CLOSED_WITHIN).and_then(|mut stream| {
-        stream.set_read_timeout(Some(CLOSED_WITHIN))?;
-        stream.write_all(request)?;
-        stream.read(&mut [0; 4_096])
-    });
-    probe.map_or_else(|error| error.kind() == ErrorKind::WouldBlock, |read| read > 0)
+    first_bytes(address, request).map_or_else(|error| error.kind() == ErrorKind::WouldBlock, |bytes| !bytes.is_empty())
+}
+
+fn first_bytes(address: SocketAddr, request: &[u8]) -> io::Result<Vec<u8>> {
+    let mut stream = TcpStream::connect_timeout(&address, CLOSED_WITHIN)?;
+    stream.set_read_timeout(Some(CLOSED_WITHIN))?;
+    stream.write_all(request)?;
+    let mut bytes = vec![0; 4_096];
+    let length = stream.read(&mut bytes)?;
+    bytes.truncate(length);
+    Ok(bytes)
 }
 
 #[cfg(test)]

@@ -291,6 +291,10 @@ impl Cluster for ComposeCluster {
         self.apply(nodes, act, cancel)
     }
 
+    fn node_on_other_port(&mut self, cancel: &CancellationToken) -> Option<NodeId> {
+        self.spec.other_ports.keys().copied().find(|node| self.responds_only_on_other_port(*node, cancel))
+    }
+
     fn start_epoch(&mut self) -> Result<(), ClusterError> {
         self.proxies.order_all(ProxyOrder::Epoch).map_err(|error| self.proxy_error(error))
     }

@@ -117,9 +117,14 @@ pub(super) const LIST_PATHS: &[&str] = &[
     "/log/list",
     "/",
 ];
+/// Words of a path in the project's code that is never requested, because it may disable a node.
+pub(super) const CONTROLS: &[&str] = &[
+    "clear", "crash", "delay", "delete", "exit", "fail", "flush", "freeze", "kill", "pause", "remove", "reset",
+    "shutdown", "sleep", "stop", "suspend",
+];
 /// The JSON fields and query parameters that carry a log's message, and its W.
-pub(super) const TEXT_FIELDS: &[&str] = &["message", "msg", "text", "content", "value", "data", "body"];
-pub(super) const CONCERN_FIELDS: &[&str] = &["w", "write_concern", "writeConcern", "concern", "W", "wc"];
+pub(super) const TEXT_FIELDS: &[&str] = &["message", "msg", "text", "content", "value", "data", "body", "log"];
+pub(super) const CONCERN_FIELDS: &[&str] = &["w", "write_concern", "writeConcern", "concern", "W", "wc", "w_c"];
 /// A variable with which a log's follower simulates trouble has one of `SLEEP`, or one each of `ERROR` and `RATE`.
 pub(super) const SLEEP: &[&str] = &["delay", "lag", "latency", "sleep"];
 /// Words of a variable that sets the pace of a background task, and must not be 0.

@@ -1,5 +1,6 @@
 //! Describes the nodes as far as their Compose file does, before they are started.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context;
@@ -11,17 +12,20 @@ use super::compose_values::ComposeValues;
 use super::conventions::NAME;
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
+use super::http::Served;
 use super::log_delays::{DelayOption, delay_options, without_trouble};
+use super::ports;
 use super::requests::LAB_WRITE;
-use super::services::Nodes;
+use super::services::{Nodes, names_followers, select};
 use super::variables::Variables;
+use crate::control::Control;
 use crate::mapping::{
     Api, Compose, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, Timeouts, render,
 };
 use crate::start::formation::Formation;
 use labctl_clusters::{ProjectReader, Service};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Workload};
-use labctl_core::model::{Followers, Millis};
+use labctl_core::model::{Followers, Millis, NodeId};
 use labctl_systems::KINDS;
 
 /// The longest delay in the assignment.
@@ -34,6 +38,8 @@ pub(super) struct Discovery<'a> {
     pub(super) cancel: &'a CancellationToken,
     /// Whether the mapping is for the conformance checks.
     pub(super) is_grading: bool,
+    pub(super) control: &'a Control,
+    pub(super) served: &'a Served,
 }
 
 /// A description whose requests and delay unit are guesses.
@@ -44,6 +50,11 @@ pub(super) struct Draft {
     pub(super) variables: Variables,
     /// The line of the summary that names the nodes.
     pub(super) nodes: String,
+    pub(super) other_ports: BTreeMap<NodeId, Vec<u16>>,
+    /// The followers' services, as long as they are only a guess.
+    pub(super) unconfirmed_followers: Vec<String>,
+    /// Whether the delays are only a trial, and another draft remains if they do not work.
+    pub(super) is_alternative: bool,
     pub(super) formation: Formation,
     /// The ways to delay a log's replication that are worth trying, the likeliest first.
     pub(super) log_delays: Vec<DelayOption>,
@@ -54,49 +65,70 @@ impl Discovery<'_> {
         self.file.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// Asks Compose for the services.
-    pub(super) async fn services(&self) -> anyhow::Result<Vec<Service>> {
+    /// Asks Compose for the services. It builds the nodes' images if that `needs_images`, or if a node has no port without them.
+    pub(super) async fn services(&self, needs_images: bool) -> anyhow::Result<Vec<Service>> {
         let file = self.file.to_owned();
         let hints = self.hints.clone();
         let notify = self.notify;
         let cancel = self.cancel.clone();
         let services = spawn_blocking(move || {
             let reader = ProjectReader::for_running(&file, &notify, &cancel)?;
-            let mut services = reader.services(&file, |services| Nodes::are_among(services, &hints))?;
-            if let Some(nodes) = Nodes::lacking_ports(&services, &hints) {
-                reader.add_images(&file, &nodes, &mut services, &notify)?;
+            let mut services =
+                reader.services(&file, |all| names_followers(all, &hints) && select(all, &hints).is_ok())?;
+            if !names_followers(&services, &hints) {
+                // The services of inactive profiles, such as tests, are no candidates.
+                services = reader.services(&file, |all| select(all, &hints).is_ok())?;
+            }
+            if let Ok(nodes) = select(&services, &hints)
+                && (needs_images || !ports::are_named(&nodes, hints.port))
+            {
+                let names = Vec::from_iter(nodes.iter().map(|node| node.name.clone()));
+                let added = reader.add_images(&file, &names, &mut services, &notify);
+                // The start reports a guessed follower that does not build, and withholds the grade.
+                if names_followers(&services, &hints) {
+                    added?;
+                }
             }
             anyhow::Ok(services)
         });
         services.await.context("reading the services")?
     }
 
-    pub(super) fn draft(&self, services: &[Service]) -> Result<Draft, Incomplete> {
-        let nodes = Nodes::find(services, self.hints)?;
-        let found = [format!("nodes     {}", nodes.describe())];
-        let followers = Followers::try_from(nodes.followers.len() as i64)
+    /// Describes a log if the Compose file and the flags suggest one, or if the nodes are known to be `no_store`.
+    pub(super) fn draft(&self, nodes: &Nodes<'_>, no_store: bool) -> Result<Draft, Incomplete> {
+        let followers = Followers::try_from(nodes.services.len() as i64 - 1)
             .map_err(|why| Incomplete::new(format!("too many followers: {why}"), "remove some of the services"))?;
-        let all = [&[nodes.leader], &nodes.followers[..]].concat();
-        let variables = Variables::new(&all, self.file);
+        let variables = Variables::new(&nodes.services, self.file);
         let quorum = match variables.quorum(self.hints) {
-            _ if self.hints.write.as_ref().is_some_and(RequestText::carries_quorum) => QuorumSetting::PerWrite,
+            _ if no_store || self.hints.write.as_ref().is_some_and(RequestText::carries_quorum) => {
+                QuorumSetting::PerWrite
+            }
             // The nodes may be a log.
             Err(_) if !variables.has_quorum() && !self.hints.has_keys() => QuorumSetting::PerWrite,
-            quorum => quorum.map_err(|error| error.after(&found))?,
+            quorum => quorum.map_err(|error| error.and(variables.delays(self.hints).err()))?,
         };
         let mut description = self.description(nodes.compose(&self.file_name()), followers, quorum, Delays::Fixed)?;
         let (mut other_unit, mut log_delays) = (None, Vec::new());
         if description.is_log() {
-            log_delays = delay_options(&variables, &nodes, self.hints);
+            log_delays = delay_options(&variables, nodes, self.hints);
             if !self.hints.declares_delays {
                 description.variables = without_trouble(&variables, &log_delays);
             }
         } else {
-            (description.delays, other_unit) = variables.delays(self.hints).map_err(|error| error.after(&found))?;
+            (description.delays, other_unit) = variables.delays(self.hints)?;
             description.timeouts = variables.timeouts();
         }
-        let [nodes] = found;
-        Ok(Draft { description, other_unit, log_delays, variables, nodes, formation: Formation::default() })
+        Ok(Draft {
+            description,
+            other_unit,
+            log_delays,
+            variables,
+            nodes: nodes.describe(),
+            other_ports: nodes.other_ports(),
+            unconfirmed_followers: if nodes.has_guessed_followers { nodes.follower_names() } else { Vec::new() },
+            is_alternative: false,
+            formation: Formation::default(),
+        })
     }
 
     /// A description with a provisional write request, which is sufficient to start the nodes.

@@ -28,16 +28,24 @@ pub struct Incomplete {
     pub missing: String,
     /// How to supply the missing fact.
     pub remedy: String,
+    /// The flags of `labctl init` in the remedy, if they are all that it asks for.
+    pub(super) flags: Option<String>,
 }
 
 impl Incomplete {
     pub(super) fn new(missing: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { found: Vec::new(), missing: missing.into(), remedy: remedy.into() }
+        Self { found: Vec::new(), missing: missing.into(), remedy: remedy.into(), flags: None }
     }
 
     /// A fact that these flags of `labctl init` supply.
     pub(super) fn needs(missing: impl Into<String>, flags: &str) -> Self {
-        Self::new(missing, format!("supply it with `labctl init {flags}`"))
+        Self { flags: Some(flags.to_owned()), ..Self::new(missing, format!("supply it with `labctl init {flags}`")) }
+    }
+
+    /// Asks for a second missing fact in the same command.
+    pub(super) fn and(self, other: Option<Self>) -> Self {
+        let (Some(flags), Some(Self { missing, flags: Some(more), .. })) = (&self.flags, other) else { return self };
+        Self::needs(format!("{}; {missing}", self.missing), &format!("{flags} {more}")).after(&self.found)
     }
 
     /// Prepends the facts from earlier steps.

@@ -1,6 +1,6 @@
 //! Facts that the user supplies, which discovery uses instead of its conventions.
 
-use crate::mapping::{DelayUnit, Dump, RequestText};
+use crate::mapping::{DelayUnit, Dump, FollowerServices, RequestText};
 
 /// The filter for a dump whose `--entries` are not given.
 pub const STORE_ENTRIES: &str = "to_entries[]";
@@ -9,8 +9,7 @@ pub const STORE_ENTRIES: &str = "to_entries[]";
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Hints {
     pub leader: Option<String>,
-    /// A template such as `follower{index}`.
-    pub followers: Option<String>,
+    pub followers: Option<FollowerServices>,
     pub port: Option<u16>,
     pub quorum_variable: Option<String>,
     /// A request that sets W, for nodes without a quorum variable.
@@ -31,6 +30,11 @@ pub struct Hints {
 }
 
 impl Hints {
+    /// Whether a flag shows that the nodes are a key-value store.
+    pub(super) fn describes_store(&self) -> bool {
+        self.has_keys() || self.quorum_variable.is_some() || self.set_quorum.is_some()
+    }
+
     /// Whether a request shows that the nodes are a key-value store.
     pub(super) fn has_keys(&self) -> bool {
         self.write.iter().chain(self.read.iter().flatten()).any(|request| request.to_string().contains("{key}"))

@@ -1,13 +1,17 @@
 //! Tries candidate requests with the client and the placeholders of a mapping, and parses the responses.
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use serde_json::Value;
+use tokio_util::sync::CancellationToken;
 
 use crate::mapping::RequestText;
 use crate::probe::Trial;
-use labctl_core::model::{Followers, NodeId};
+use crate::visibility::Sought;
+use labctl_core::model::{Followers, NodeId, ignore_poison};
 use labctl_systems::http::{Exchange, HttpClient, Limits, NoResponse, RequestValues, SMALL, shortened};
 use labctl_systems::{PlannedWrite, system_of};
 
@@ -25,6 +29,11 @@ impl Response {
     pub(super) fn is_success(&self) -> bool {
         (200..300).contains(&self.status)
     }
+
+    /// Whether the node has no such path or method.
+    pub(super) const fn is_unserved(&self) -> bool {
+        matches!(self.status, 404 | 405 | 501)
+    }
 }
 
 impl fmt::Display for Response {
@@ -33,21 +42,36 @@ impl fmt::Display for Response {
     }
 }
 
+/// The nodes that have returned a written value at their present ports. Clones share that record.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Served(Arc<Mutex<BTreeSet<NodeId>>>);
+
+impl Served {
+    pub(super) fn nodes(&self) -> BTreeSet<NodeId> {
+        ignore_poison(self.0.lock()).clone()
+    }
+}
+
 /// The nodes that discovery has started.
 pub(super) struct Http {
     pub(super) client: HttpClient,
     pub(super) followers: Followers,
     quorum: u32,
+    served: Served,
+    /// Cancelled when a write times out.
+    pub(super) timeout: CancellationToken,
 }
 
 impl Http {
-    pub(super) async fn new(trial: &Trial) -> anyhow::Result<Self> {
+    pub(super) async fn new(trial: &Trial, served: &Served) -> anyhow::Result<Self> {
         let counts_leader = system_of(&trial.experiment)?.capabilities().counts_leader;
         let quorum = trial.experiment.quorums.first().map_or(1, |quorum| quorum.as_counted(counts_leader));
         Ok(Self {
             client: HttpClient::new(&trial.endpoints().await?, trial.clock)?,
             followers: trial.followers,
             quorum,
+            served: served.clone(),
+            timeout: CancellationToken::new(),
         })
     }
 
@@ -62,7 +86,26 @@ impl Http {
         write: &PlannedWrite,
         quorum: u32,
     ) -> Result<Response, NoResponse> {
-        self.try_request(NodeId::Leader, request, RequestValues::of(write, quorum), WRITE).await
+        let response = self.try_request(NodeId::Leader, request, RequestValues::of(write, quorum), WRITE).await;
+        if matches!(response, Err(NoResponse::Timeout(_))) {
+            self.timeout.cancel();
+        }
+        response
+    }
+
+    /// The node's response, if it contains the value.
+    pub(super) async fn find(
+        &self,
+        node: NodeId,
+        request: &RequestText,
+        sought: Sought<'_>,
+    ) -> Result<Option<Response>, NoResponse> {
+        let response = self.read(node, request, sought.write).await?;
+        if !response.body.to_string().contains(sought.text()) {
+            return Ok(None);
+        }
+        ignore_poison(self.served.0.lock()).insert(node);
+        Ok(Some(response))
     }
 
     pub(super) async fn read(

@@ -7,12 +7,14 @@ use std::path::{Path, PathBuf};
 use super::conventions::{DATABASES, FOLLOWERS, IGNORED_FOLDERS, LEADERS, has_word};
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
-use super::services::{Nodes, Role, has_nodes, with_role};
+use super::ports::Refuted;
+use super::services::{Nodes, Role, has_nodes, select, with_role};
 use super::variables::Variables;
 use crate::mapping::Compose;
 use labctl_clusters::{ProjectReader, Service, default_compose_file};
 use labctl_core::input::text_of;
 use labctl_core::paths::list;
+use labctl_core::suggestion::Suggestion;
 
 /// The deepest level of subdirectories that is searched, and the most directories per level.
 const MAX_DEPTH: usize = 5;
@@ -30,13 +32,16 @@ pub struct Located {
     pub others: Vec<PathBuf>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The better candidates come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Lab,
     /// Compose is missing or rejects the file, but the text names a leader and followers. Discovery reports the error.
     UnreadableLab,
     /// A leader and followers with other names and no quorum variable. They count only if there is no lab.
     PossibleLog,
+    /// A leader, and other services that the project builds. They count only if there is no other candidate.
+    PossibleFollowers,
     Other,
 }
 
@@ -48,7 +53,8 @@ pub fn nodes_in(file: &Path) -> Option<Compose> {
     };
     // A mapping can be written on a machine without Docker.
     let services = services.or_else(|| Service::parse_all(&text_of(file)))?;
-    Some(Nodes::find(&services, &Hints::default()).ok()?.compose(&file.to_string_lossy()))
+    let nodes = Nodes::find(&services, &Hints::default(), &Refuted::new()).ok()?;
+    if nodes.has_guessed_followers { None } else { Some(nodes.compose(&file.to_string_lossy())) }
 }
 
 /// The Compose file in or below `folder` that runs a leader and its followers. The file that is closest to `folder` wins.
@@ -85,7 +91,19 @@ impl Located {
             return Err(Incomplete::new(missing, "add one, or write a mapping with `labctl init`"));
         }
         let missing = format!("{missing}; not recognized as a lab: {}", list(&self.others));
-        Err(Incomplete::new(missing, "if one of these is the lab, describe it with `labctl init --compose FILE`"))
+        let [file] = &self.others[..] else {
+            let flags = "--compose FILE --leader-service SERVICE --follower-services SERVICE,SERVICE";
+            return Err(Incomplete::new(missing, format!("if one of these is the lab, run `labctl init {flags}`")));
+        };
+        let command = Suggestion::new("init").path("--compose", file);
+        let refusal =
+            Service::parse_all(&text_of(file)).and_then(|services| select(&services, &Hints::default()).err());
+        let remedy = match &refusal {
+            Some(Incomplete { flags: Some(flags), .. }) => format!("if it is the lab, run `{command} {flags}`"),
+            Some(Incomplete { missing, remedy, .. }) => format!("{missing}; {remedy}"),
+            None => format!("if it is the lab, run `{command}`"),
+        };
+        Err(Incomplete::new(missing, remedy).after(&refusal.map(|refusal| refusal.found).unwrap_or_default()))
     }
 }
 
@@ -113,11 +131,10 @@ fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located 
     // Most directories have no Compose file, and then Docker is not needed.
     let reader = LazyCell::new(ProjectReader::offline);
     let mut located = Located::default();
-    let mut logs = Vec::new();
+    let mut possible = Vec::new();
     let mut files_left = MAX_FILES;
     let mut level = vec![folder.to_owned()];
     for remaining in (0..=depth).rev() {
-        let has_closer_logs = !logs.is_empty();
         for folder in &level {
             let (default, named) = compose_files(folder);
             let mut found = Vec::new();
@@ -135,11 +152,10 @@ fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located 
                 let file = file.strip_prefix(".").unwrap_or(file).to_owned();
                 if kind == best {
                     located.labs.push(file);
-                } else if kind == Kind::PossibleLog
-                    && !has_closer_logs
+                } else if matches!(kind, Kind::PossibleLog | Kind::PossibleFollowers)
                     && default.as_ref().is_none_or(|own| own.ends_with(&file))
                 {
-                    logs.push(file);
+                    possible.push(((kind, depth - remaining), file));
                 } else if kind != Kind::UnreadableLab {
                     located.others.push(file);
                 }
@@ -151,8 +167,9 @@ fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located 
         let below = level.iter().flat_map(|folder| subfolders(folder));
         level = below.filter(|folder| may_enter(folder)).take(MAX_FOLDERS).collect();
     }
-    if located.labs.is_empty() {
-        located.labs = logs;
+    let best = if located.labs.is_empty() { possible.iter().map(|(rank, _)| *rank).min() } else { None };
+    for (rank, file) in possible {
+        if Some(rank) == best { located.labs.push(file) } else { located.others.push(file) }
     }
     located
 }
@@ -190,6 +207,9 @@ fn classify(reader: Option<&ProjectReader>, file: &Path) -> Kind {
     match reader.and_then(|reader| reader.services(file, has_nodes).ok()) {
         Some(services) if is_lab(&services, file) => Kind::Lab,
         Some(services) if has_own_nodes(&services) => Kind::PossibleLog,
+        Some(services) if has_own_leader(&services) && select(&services, &Hints::default()).is_ok() => {
+            Kind::PossibleFollowers
+        }
         None if uses_lab_terms(&text_of(file)) => Kind::UnreadableLab,
         _ => Kind::Other,
     }
@@ -217,11 +237,15 @@ fn is_lab(services: &[Service], file: &Path) -> bool {
     has_terms && has_own_nodes(services) || (has_terms || is_built) && Variables::new(&leaders, file).has_quorum()
 }
 
-/// Whether there are followers, and a leader that is built from source and is no database server.
 fn has_own_nodes(services: &[Service]) -> bool {
+    has_nodes(services) && has_own_leader(services)
+}
+
+/// Whether there is a leader that is built from source and is no database server.
+fn has_own_leader(services: &[Service]) -> bool {
     let leaders = with_role(services, Role::Leader);
     let is_database = leaders.iter().all(|leader| has_word(&leader.name, DATABASES));
-    has_nodes(services) && leaders.iter().any(|leader| leader.is_built) && !is_database
+    leaders.iter().any(|leader| leader.is_built) && !is_database
 }
 
 #[cfg(test)]
@@ -271,6 +295,8 @@ mod tests {
         let error = find_lab(root).unwrap_err().to_string();
         assert!(error.starts_with("cannot find a Compose file") && error.contains("lab1/compose.yaml"), "{error}");
         if ProjectReader::offline().is_some() {
+            add("compose.yml", "master: {build: .}, sub1: {build: .}");
+            assert_eq!(find_lab(root).unwrap(), root.join("compose.yml"));
             add("log/compose.yml", "master: {build: .}, secondary1: {build: .}");
             assert_eq!(find_lab(root).unwrap(), root.join("log/compose.yml"));
         }

@@ -1,10 +1,14 @@
 //! Finds the HTTP mapping of a student's nodes, given only their Compose file.
 //!
-//! [`locate()`] recognizes the file. [`discover`] reads the services and variables from it (`draft.rs`), starts the nodes,
-//! tries the conventional requests, and tests that the variables have an effect (`search.rs`). Nodes without a quorum
-//! variable may be a replicated log, for which `log/` first finds the missing facts. `conventions.rs` lists every name that
-//! is tried.
+//! [`locate()`] recognizes the file. [`discover`] reads the services and variables from it (`draft.rs`), starts the nodes
+//! and finds their requests (`forming.rs`), and tests that the variables have an effect (`search.rs`). Nodes that store no
+//! value by key may be a replicated log, for which `log/` first finds the missing facts.
+//!
+//! Names only propose candidates: those in `conventions.rs`, the paths in the project's code (`literals.rs`), and the ports
+//! in its Compose file (`ports.rs`). A returned value confirms a request or a port (`attempts.rs`), and a paused leader
+//! confirms the followers (`roles.rs`).
 
+mod attempts;
 mod compose_values;
 mod conventions;
 mod draft;
@@ -14,12 +18,14 @@ mod forming;
 mod found;
 mod hints;
 mod http;
+mod literals;
 mod locate;
 mod log;
 mod log_delays;
 mod outcome;
 mod ports;
 mod requests;
+mod roles;
 mod search;
 mod services;
 #[cfg(test)]
@@ -36,9 +42,11 @@ use self::draft::Discovery;
 pub use self::error::{DiscoveryError, Incomplete};
 pub use self::found::{Discovered, Leftover, Purpose, Scope};
 pub use self::hints::{Hints, STORE_ENTRIES};
+use self::http::Served;
 pub use self::locate::{Located, find_lab, locate, nodes_in, packed_submission};
+pub use self::log::ChangedVariables;
 pub use self::ports::GuessedPort;
-use self::services::Nodes;
+use crate::control::Control;
 
 /// The advice that follows a discovery whose result is not saved.
 pub const SAVE_ADVICE: &str = "`labctl init` saves this result, so that later commands skip the discovery";
@@ -58,18 +66,9 @@ pub async fn discover(
         Purpose::Experiment => (Scope::Everything, false),
         Purpose::Grading(scope) => (scope, true),
     };
-    let discovery = Discovery { file: compose_file, hints, notify, cancel, is_grading };
-    let services = discovery.services().await.map_err(|error| discovery.unresolved(error))?;
-    let draft = discovery.draft(&services)?;
-    let experiment = discovery.experiment(&draft)?;
-    notify(&format!("starting the services of {} to discover their API", compose_file.display()));
-    discovery.complete(scope, draft).await.map_err(|error| match error.downcast::<Incomplete>() {
-        Ok(incomplete) => incomplete.into(),
-        Err(mut source) => {
-            if let Some(guess) = Nodes::find(&services, hints).ok().and_then(|nodes| nodes.guessed_port()) {
-                source = guess.add_to(source);
-            }
-            DiscoveryError::Start { source, experiment: Box::new(experiment) }
-        }
-    })
+    let control = &Control::default();
+    let discovery =
+        Discovery { file: compose_file, hints, notify, cancel, is_grading, control, served: &Served::default() };
+    let services = discovery.services(false).await.map_err(|error| discovery.unresolved(error))?;
+    discovery.try_ports(scope, &services).await
 }

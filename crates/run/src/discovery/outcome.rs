@@ -87,8 +87,8 @@ impl TestClient for Learner<'_> {
 
     async fn shows(&self, node: NodeId, sought: Sought<'_>) -> Shown {
         let Some(request) = self.requests.retrieval(node) else { return Shown::NoRequest };
-        match self.http.read(node, request, sought.write).await {
-            Ok(response) => response.body.to_string().contains(sought.text()).into(),
+        match self.http.find(node, request, sought).await {
+            Ok(response) => response.is_some().into(),
             Err(error) => Shown::Failed(SessionError::new(node, &request.line, error.to_string())),
         }
     }

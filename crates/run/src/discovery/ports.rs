@@ -1,4 +1,4 @@
-//! Finds the port on which each node listens in its container.
+//! Lists the ports on which each node may listen in its container.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +6,7 @@ use super::conventions::PORT_VARIABLES;
 use crate::start::StartTimeout;
 use labctl_clusters::{NodeFailure, Service};
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::model::NodeId;
 
 const LEADER_PORT: &str = "LEADER_PORT";
 const FOLLOWER_PORT: &str = "FOLLOWER_PORT";
@@ -29,75 +30,82 @@ impl GuessedPort {
     }
 }
 
-#[derive(Debug)]
-pub(super) struct Ports {
-    pub(super) leader: u16,
-    pub(super) followers: Vec<u16>,
-    /// `SERVICE:PORT` for each node for which the Compose file names no port, or several.
-    pub(super) guessed: Vec<String>,
+/// The ports on which a node has not served its requests.
+pub(super) type Refuted = BTreeSet<(NodeId, u16)>;
+
+/// The port at which labctl tries a node.
+#[derive(Debug, Clone)]
+pub(super) struct Port {
+    pub(super) number: u16,
+    /// The node's other candidates.
+    pub(super) others: Vec<u16>,
+    /// The candidates that only the other role names.
+    pub(super) borrowed: Vec<u16>,
+    /// Whether the Compose file names no port for the node, or several.
+    pub(super) is_guess: bool,
 }
 
-impl Ports {
-    /// Whether [`Self::find`] does not need the services' images.
-    pub(super) fn are_given(leader: &Service, followers: &[&Service], hint: Option<u16>) -> bool {
-        let all_followers = followers.iter().all(|follower| stated_follower_port(leader, follower).is_some());
-        hint.is_some() || all_followers && own_port(leader, LEADER_PORT).is_some()
-    }
+/// The leader, and then the followers.
+pub(super) fn node_ids(count: usize) -> impl Iterator<Item = NodeId> {
+    [NodeId::Leader].into_iter().chain((0..).map(NodeId::Follower)).take(count)
+}
 
-    /// `hint` is the port that the user named. Returns `None` if nothing suggests a port for the leader.
-    pub(super) fn find(leader: &Service, followers: &[&Service], hint: Option<u16>) -> Option<Self> {
-        let stated: Vec<Option<u16>> = followers.iter().map(|one| stated_follower_port(leader, one)).collect();
-        let own = own_port(leader, LEADER_PORT);
-        // If only the followers lack a port, the hint is theirs.
-        let is_for_followers = stated.contains(&None) && hint.is_some_and(|hint| !leader.ports.contains(&hint));
-        let leader_port = if is_for_followers { own.or(hint) } else { hint.or(own) };
-        let mut ports = Vec::new();
-        for (follower, stated) in followers.iter().zip(&stated) {
-            ports.push(stated.or(hint).or_else(|| port_from_images(leader, follower)));
-        }
+/// Whether every node has a candidate without the services' images. `nodes` starts with the leader.
+pub(super) fn are_named(nodes: &[&Service], hint: Option<u16>) -> bool {
+    nodes.iter().all(|node| !own_candidates(nodes[0], node, hint).is_empty())
+}
+
+/// The first candidate of each node that is not refuted, or `None` if a node has none. `nodes` starts with the leader.
+pub(super) fn choose(nodes: &[&Service], hint: Option<u16>, refuted: &Refuted) -> Option<Vec<Port>> {
+    let own = Vec::from_iter(nodes.iter().map(|node| own_candidates(nodes[0], node, hint)));
+    let mut ports = Vec::new();
+    let mut skipped = 0;
+    for (index, node) in node_ids(nodes.len()).enumerate() {
         // The nodes usually run the same program, and therefore have the same default port.
-        let common = if ports.iter().all(|port| *port == ports[0]) { ports[0] } else { None };
-        let in_image = image_port(leader, LEADER_PORT);
-        let shares_default = followers.iter().any(|follower| image_port(follower, FOLLOWER_PORT) == in_image);
-        let leader_port = leader_port.or(if shares_default { common.or(in_image) } else { in_image.or(common) })?;
-        let ports: Vec<u16> = ports.into_iter().map(|port| port.unwrap_or(leader_port)).collect();
-
-        let mut guessed = Vec::new();
-        for (service, port) in [&leader].into_iter().chain(followers).zip([&leader_port].into_iter().chain(&ports)) {
-            let mut named = dialed_ports(leader, service);
-            named.extend(&service.ports);
-            named.extend(configured_port(
-                service,
-                if service.name == leader.name { LEADER_PORT } else { FOLLOWER_PORT },
-            ));
-            if hint != Some(*port) && named != BTreeSet::from([*port]) {
-                guessed.push(format!("{}:{port}", service.name));
-            }
-        }
-        Some(Self { leader: leader_port, followers: ports, guessed })
+        let mut borrowed = if node.is_leader() { own[1].clone() } else { own[0].clone() };
+        borrowed.retain(|port| !own[index].contains(port));
+        let mut others = [&own[index][..], &borrowed].concat();
+        // Followers are usually alike, so each begins at the position that the previous one has reached.
+        let mut positions = (skipped..others.len()).chain(0..others.len());
+        let position = positions.find(|position| !refuted.contains(&(node, others[*position])))?;
+        skipped = if node.is_leader() { 0 } else { position };
+        let number = others.remove(position);
+        let is_guess = hint != Some(number) && named_ports(nodes[0], nodes[index]) != [number];
+        ports.push(Port { number, others, borrowed, is_guess });
     }
+    Some(ports)
 }
 
-fn stated_follower_port(leader: &Service, follower: &Service) -> Option<u16> {
-    let dialed = dialed_ports(leader, follower).first().copied();
-    dialed.or(own_port(follower, FOLLOWER_PORT)).or(variable_port(leader, FOLLOWER_PORT))
+/// The ports that the user, the Compose file and the images name for a node.
+fn own_candidates(leader: &Service, node: &Service, hint: Option<u16>) -> Vec<u16> {
+    let mut ports = Vec::from_iter(hint);
+    for (leader, node) in [(leader, node), (&image_of(leader), &image_of(node))] {
+        ports.extend(named_ports(leader, node));
+        if node.name != leader.name {
+            ports.extend(variable_port(leader, FOLLOWER_PORT));
+        }
+    }
+    distinct(ports)
 }
 
-/// The port of a follower for which the Compose file names none.
-fn port_from_images(leader: &Service, follower: &Service) -> Option<u16> {
-    let image = leader.image_settings.as_deref()?;
-    let dialed = dialed_ports(image, follower).first().copied().or(variable_port(image, FOLLOWER_PORT));
-    let default = image_port(follower, FOLLOWER_PORT);
-    // A leader that has the same default, and publishes another port without being configured for it, disproves the default.
-    let is_disproved = default == image_port(leader, LEADER_PORT) && configured_port(leader, LEADER_PORT).is_none();
-    if is_disproved { dialed } else { dialed.or(default) }
+/// The settings of a service's image, which are empty until the image has been read.
+fn image_of(service: &Service) -> Service {
+    Service { name: service.name.clone(), ..service.image_settings.as_deref().cloned().unwrap_or_default() }
 }
 
-/// The port that a service's image configures, or else the only one that it exposes.
-fn image_port(service: &Service, variable: &str) -> Option<u16> {
-    let image = service.image_settings.as_deref()?;
-    let exposed = if let [only] = image.ports[..] { Some(only) } else { None };
-    configured_port(image, variable).or(exposed)
+/// A published port comes first, because its author has tested it, whereas the program may ignore a variable.
+fn named_ports(leader: &Service, node: &Service) -> Vec<u16> {
+    let configured = configured_port(node, if node.name == leader.name { LEADER_PORT } else { FOLLOWER_PORT });
+    let mut ports = node.ports.clone();
+    ports.sort_by_key(|port| Some(*port) != configured);
+    ports.extend(dialed_ports(leader, node).into_iter().chain(configured));
+    distinct(ports)
+}
+
+fn distinct(mut ports: Vec<u16>) -> Vec<u16> {
+    let mut seen = BTreeSet::new();
+    ports.retain(|port| seen.insert(*port));
+    ports
 }
 
 /// The ports with which the leader's variables and command refer to a follower.
@@ -110,13 +118,6 @@ pub(super) fn dialed_ports(leader: &Service, follower: &Service) -> BTreeSet<u16
 
 fn is_separator(c: char) -> bool {
     !(c.is_alphanumeric() || "-_.:".contains(c))
-}
-
-/// The port that a service's own settings name. `variable` is the port variable that is specific to its role.
-fn own_port(service: &Service, variable: &str) -> Option<u16> {
-    let configured = configured_port(service, variable);
-    // A published port has been tested by the author, whereas the program may ignore a variable.
-    configured.filter(|port| service.ports.contains(port)).or(service.ports.first().copied()).or(configured)
 }
 
 /// The port in a service's command or variables.
@@ -140,29 +141,43 @@ mod tests {
         Service { image_settings: Some(Box::new(parse(image))), ..parse(settings) }
     }
 
+    /// Each node's port with `?` for a guess, and then its other candidates.
+    fn chosen(nodes: &[Service], hint: Option<u16>, refuted: &[(NodeId, u16)]) -> Option<String> {
+        let ports = choose(&Vec::from_iter(nodes), hint, &refuted.iter().copied().collect_btree())?;
+        let guess = |port: &Port| if port.is_guess { "?" } else { "" };
+        Some(
+            Vec::from_iter(ports.iter().map(|port| format!("{}{} {:?}", port.number, guess(port), port.others)))
+                .join(", "),
+        )
+    }
+
     #[test]
-    fn a_follower_gets_the_leaders_port_only_if_nothing_names_another() {
+    fn the_candidates_are_the_flags_port_and_every_port_that_is_named() {
         let (published, exposed) = ("ports: ['80:5000']", "expose: [5001]");
-        for (leader, leader_image, follower_image, hint, expected) in [
-            (published, "", "", None, "5000 5000, guessed f1:5000"),
-            (published, "", "", Some(5001), "5000 5001, guessed "),
-            (published, "", exposed, None, "5000 5001, guessed f1:5001"),
-            (published, "", "expose: [1, 2]", None, "5000 5000, guessed f1:5000"),
-            (published, "environment: [PEERS=f1:5002]", exposed, None, "5000 5002, guessed f1:5002"),
-            (published, exposed, exposed, None, "5000 5000, guessed f1:5000"),
-            ("environment: [PORT=5000]", exposed, exposed, None, "5000 5001, guessed f1:5001"),
-            ("environment: [PORT=5000, FOLLOWER_PORT=5002]", "", exposed, None, "5000 5002, guessed f1:5002"),
-            ("environment: [PORT=5000, PEERS=f1:5002]", "", exposed, None, "5000 5002, guessed "),
-            ("environment: [PEERS=f1:5001]", "expose: [5000]", exposed, None, "5000 5001, guessed leader:5000"),
-            ("environment: [PEERS=f1:5002]", exposed, exposed, None, "5002 5002, guessed leader:5002"),
-            ("", exposed, exposed, None, "5001 5001, guessed leader:5001 f1:5001"),
-            ("ports: [9, 5000]", "", "", Some(5000), "5000 5000, guessed "),
+        for (leader, leader_image, follower, follower_image, hint, expected) in [
+            (published, "", "", "", None, "5000 [], 5000? []"),
+            (published, "", exposed, "", Some(7), "7 [5000, 5001], 7 [5001, 5000]"),
+            (published, "", "", "expose: [1, 2]", None, "5000 [1, 2], 1? [2, 5000]"),
+            (published, "environment: [PEERS=f1:5002]", "", "", None, "5000 [5002], 5002? [5000]"),
+            ("environment: [PORT=5000, FOLLOWER_PORT=2]", "", "", "", None, "5000 [2], 2? [5000]"),
+            ("environment: [PORT=5000, PEERS=f1:2]", "", "", exposed, None, "5000 [2, 5001], 2 [5001, 5000]"),
+            ("environment: [PEERS=f1:9000]", "", published, "", None, "5000? [9000], 5000? [9000]"),
+            ("ports: [9, 5000], environment: [PORT=5000]", "", "", "", None, "5000? [9], 5000? [9]"),
+            ("", exposed, "", exposed, None, "5001? [], 5001? []"),
         ] {
-            let follower = service("f1", "", follower_image);
-            let ports = Ports::find(&service("leader", leader, leader_image), &[&follower], hint).unwrap();
-            let found = format!("{} {}, guessed {}", ports.leader, ports.followers[0], ports.guessed.join(" "));
-            assert_eq!(found, expected, "{leader}; {leader_image}; {follower_image}");
+            let nodes = [service("leader", leader, leader_image), service("f1", follower, follower_image)];
+            assert_eq!(chosen(&nodes, hint, &[]).unwrap(), expected, "{leader}; {follower}; {follower_image}");
         }
+    }
+
+    #[test]
+    fn later_followers_move_on_with_a_refuted_one_and_can_return() {
+        let nodes = ["leader", "f1", "f2"].map(|name| service(name, "expose: [1, 2]", ""));
+        let (f1, f2) = (NodeId::Follower(0), NodeId::Follower(1));
+        assert_eq!(chosen(&nodes, None, &[(NodeId::Leader, 1)]).unwrap(), "2? [1], 1? [2], 1? [2]");
+        assert_eq!(chosen(&nodes, None, &[(f1, 1)]).unwrap(), "1? [2], 2? [1], 2? [1]");
+        assert_eq!(chosen(&nodes, None, &[(f1, 1), (f2, 2)]).unwrap(), "1? [2], 2? [1], 1? [2]");
+        assert_eq!(chosen(&nodes, None, &[(f1, 1), (f1, 2)]), None);
     }
 
     #[test]

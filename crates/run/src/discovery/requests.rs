@@ -13,6 +13,7 @@ use super::hints::Hints;
 use super::http::{Http, Response};
 use crate::mapping::{Dump, Read, RequestText};
 use crate::probe::writes::Writes;
+use crate::visibility::Sought;
 use labctl_core::model::NodeId;
 use labctl_systems::PlannedWrite;
 use labctl_systems::http::NoResponse;
@@ -23,7 +24,7 @@ const SEARCH_LIMIT: Duration = Duration::from_secs(90);
 const REPLICATION_WAIT: Duration = Duration::from_secs(2);
 pub(super) const LAB_WRITE: &str = "PUT /kv/{key}";
 const LAB_READ: &str = "GET /kv/{key}";
-const FLAGS: &str = "--write 'METHOD /PATH JSON' --read 'GET /PATH/{key}' --value FILTER";
+pub(super) const FLAGS: &str = "--write 'METHOD /PATH JSON' --read 'GET /PATH/{key}' --value FILTER";
 
 /// The requests of an API.
 #[derive(Debug, Clone)]
@@ -33,6 +34,8 @@ pub(super) struct Requests {
     pub(super) dump: Dump,
     /// The responses to writes while all nodes were running.
     pub(super) responses: Vec<Response>,
+    /// The earliest write that the leader returned.
+    pub(super) sample: PlannedWrite,
     /// Whether both writes succeeded, and a follower returned the first.
     pub(super) are_confirmed: bool,
 }
@@ -40,10 +43,16 @@ pub(super) struct Requests {
 impl Requests {
     /// The request that shows which values a node has stored.
     pub(super) fn retrieval(&self, node: NodeId) -> Option<&RequestText> {
-        match (&self.dump, &self.read) {
-            (Dump::Request(request, _), _) => Some(request),
-            (Dump::OfFollowers(request, _), _) if !node.is_leader() => Some(request),
-            (_, read) => Some(&read.as_ref()?.request),
+        self.dump.of(node).map(|(request, _)| request).or(self.read.as_ref().map(|read| &read.request))
+    }
+
+    /// The hints with which a search tries only these requests.
+    pub(super) fn into_hints(self, hints: Hints) -> Hints {
+        Hints {
+            write: Some(self.write),
+            read: Some(self.read.map(|read| read.request)),
+            dump: Some(self.dump),
+            ..hints
         }
     }
 }
@@ -59,17 +68,28 @@ pub(super) fn prefixed(paths: &[&str]) -> Vec<String> {
     PREFIXES.iter().flat_map(|prefix| paths.iter().map(move |path| format!("{prefix}{path}"))).collect()
 }
 
-fn write_candidates() -> Vec<RequestText> {
-    let mut candidates = Vec::new();
+/// The path of a form with a literal in place of `/NAME`.
+fn at_literal(form: &str, literal: &str) -> Option<String> {
+    Some(format!("{literal}{}", form.strip_prefix("/NAME")?).replace("//", "/"))
+}
+
+/// The conventional writes, and then those at the `literals`.
+pub(super) fn write_candidates(literals: &[String]) -> Vec<RequestText> {
+    let mut forms = Vec::new();
     for prefix in PREFIXES {
         for (form, fields) in WRITE_FORMS {
-            let json: Value = fields.iter().map(|field| (*field, format!("{{{field}}}"))).collect();
-            let json = if fields.is_empty() { None } else { Some(json) };
-            for path in paths(form, WRITE_NAMES, prefix) {
-                let lines = WRITE_METHODS.iter().map(|method| format!("{method} {path}"));
-                candidates.extend(lines.map(|line| RequestText { line, json: json.clone() }));
-            }
+            forms.extend(paths(form, WRITE_NAMES, prefix).into_iter().map(|path| (path, fields)));
         }
+    }
+    for literal in literals {
+        forms.extend(WRITE_FORMS.iter().filter_map(|(form, fields)| Some((at_literal(form, literal)?, fields))));
+    }
+    let mut candidates = Vec::new();
+    for (path, fields) in forms {
+        let json: Value = fields.iter().map(|field| (*field, format!("{{{field}}}"))).collect();
+        let json = if fields.is_empty() { None } else { Some(json) };
+        let lines = WRITE_METHODS.iter().map(|method| format!("{method} {path}"));
+        candidates.extend(lines.map(|line| RequestText { line, json: json.clone() }));
     }
     candidates
 }
@@ -98,11 +118,23 @@ impl Retrieved {
     }
 }
 
+/// A write that the leader has stored.
+struct Stored {
+    request: RequestText,
+    write: PlannedWrite,
+    response: Option<Response>,
+    leader: Retrieved,
+}
+
 /// The search for one cluster's API.
+#[derive(Clone, Copy)]
 pub(super) struct Search<'a> {
     pub(super) http: &'a Http,
     pub(super) hints: &'a Hints,
     pub(super) writes: &'a Writes,
+    /// The paths from the project's code, which follow the conventional ones. Any of them may do harm, so a search with
+    /// such paths stops at the first request of each kind that works.
+    pub(super) literals: &'a [String],
     pub(super) is_log: bool,
     pub(super) is_grading: bool,
 }
@@ -117,19 +149,19 @@ impl Search<'_> {
                 .unwrap_or_else(|_| Err(Incomplete::new("the leader does not respond in time", "fix the leader")));
         }
         let mut notes = Notes::default();
-        let candidates = given.map_or_else(write_candidates, |given| vec![given.clone()]);
+        let candidates = given.map_or_else(|| write_candidates(self.literals), |given| vec![given.clone()]);
         let found =
             tokio::time::timeout_at(Instant::now() + SEARCH_LIMIT, self.find_write(candidates, &mut notes)).await;
-        let Ok(Some((request, write, first, leader))) = found else {
+        let Ok(Some(Stored { request, write, response: first, leader })) = found else {
             if let Some((request, _)) = &notes.failed {
                 // Another write puts the cause of the failure at the end of the leader's log.
                 let _ = self.http.write(request, &self.writes.next()).await;
             }
             return Err(notes.into_error());
         };
-        let follower = self.retrieve_from_follower(&write).await;
+        let follower = self.retrieve_from_follower(&write, &leader).await;
         // Some APIs return 201 for a new key and 200 for an update.
-        let update = self.http.write(&request, &PlannedWrite { key: write.key, ..self.writes.next() }).await;
+        let update = self.http.write(&request, &PlannedWrite { key: write.key.clone(), ..self.writes.next() }).await;
         let responses: Vec<Response> = first.into_iter().chain(update).filter(Response::is_success).collect();
         let are_confirmed = responses.len() == 2 && !follower.is_empty();
         // A leader with the assignment's write must have its read too, so the checks test that read even if it is broken.
@@ -139,36 +171,36 @@ impl Search<'_> {
             let request = RequestText { line: LAB_READ.to_owned(), json: None };
             read = Some(Read { request, value: ".value".to_owned(), absent: None });
         }
-        Ok(Requests { write: request, read, dump: self.hints.dump.clone().unwrap_or(dump), responses, are_confirmed })
+        let dump = self.hints.dump.clone().unwrap_or(dump);
+        Ok(Requests { write: request, read, dump, responses, sample: write, are_confirmed })
     }
 
-    async fn find_write(
-        &self,
-        candidates: Vec<RequestText>,
-        notes: &mut Notes,
-    ) -> Option<(RequestText, PlannedWrite, Option<Response>, Retrieved)> {
+    async fn find_write(&self, candidates: Vec<RequestText>, notes: &mut Notes) -> Option<Stored> {
         for request in candidates {
             let write = self.writes.next();
             let response = self.http.write(&request, &write).await;
             if !notes.add_write(&request, &response, self.http.client.failing_node().is_some()) {
                 continue;
             }
-            let retrieved = self.retrieve(NodeId::Leader, &write).await;
-            if !retrieved.is_empty() {
-                return Some((request, write, response.ok(), retrieved));
+            let leader = self.retrieve(NodeId::Leader, &write, &Retrieved::default()).await;
+            // A path from the code may be the one at which a node receives copies, and stores them without replication.
+            if !leader.is_empty()
+                && (self.literals.is_empty() || !self.retrieve_from_follower(&write, &leader).await.is_empty())
+            {
+                return Some(Stored { request, write, response: response.ok(), leader });
             }
-            if let (Some(read), None) = (retrieved.unparsed, &notes.unparsed) {
+            if let (Some(read), None) = (leader.unparsed, &notes.unparsed) {
                 notes.unparsed = Some((request.line, read));
             }
         }
         None
     }
 
-    async fn retrieve_from_follower(&self, write: &PlannedWrite) -> Retrieved {
+    async fn retrieve_from_follower(&self, write: &PlannedWrite, leader: &Retrieved) -> Retrieved {
         for wait in [Duration::ZERO, REPLICATION_WAIT] {
             sleep(wait).await;
             for node in NodeId::followers(self.http.followers) {
-                let retrieved = self.retrieve(node, write).await;
+                let retrieved = self.retrieve(node, write, leader).await;
                 if !retrieved.is_empty() {
                     return retrieved;
                 }
@@ -177,15 +209,23 @@ impl Search<'_> {
         Retrieved::default()
     }
 
-    async fn retrieve(&self, node: NodeId, write: &PlannedWrite) -> Retrieved {
+    async fn retrieve(&self, node: NodeId, write: &PlannedWrite, leader: &Retrieved) -> Retrieved {
         let mut found = Retrieved::default();
         let (mut dumps, given) = match &self.hints.dump {
-            Some(Dump::Request(request, entries)) => (vec![request.clone()], Some(entries)),
-            Some(_) => (Vec::new(), None),
-            None => (get(DUMP_PATHS, &[""]), None),
+            Some(dump) => dump.of(node).map_or_default(|(request, entries)| (vec![request.clone()], Some(entries))),
+            None => ([get(DUMP_PATHS, &[""]), self.get_literals(&["/NAME"])].concat(), None),
         };
-        let reads = self.hints.read.clone().map_or_else(|| get(READ_FORMS, READ_NAMES), Vec::from_iter);
+        let all_reads = || [get(READ_FORMS, READ_NAMES), self.get_literals(READ_FORMS)].concat();
+        let mut reads = self.hints.read.clone().map_or_else(all_reads, Vec::from_iter);
+        let is_cautious = !self.literals.is_empty();
+        if is_cautious {
+            reads.sort_by_key(|request| !leader.has_read(request));
+            dumps.sort_by_key(|request| !leader.dumps.iter().any(|(own, _)| own == request));
+        }
         for request in reads {
+            if is_cautious && !found.reads.is_empty() {
+                break;
+            }
             let Some(response) = self.response_with_value(node, &request, write).await else { continue };
             let missing = self.http.read(node, &request, &self.writes.next()).await.ok();
             if missing.as_ref().is_some_and(|missing| contains(&missing.body, &write.value)) {
@@ -202,6 +242,9 @@ impl Search<'_> {
             }
         }
         for request in dumps {
+            if is_cautious && !found.dumps.is_empty() {
+                break;
+            }
             let Some(response) = self.response_with_value(node, &request, write).await else { continue };
             match given.cloned().or_else(|| dump_entries(&response.body, write.key.as_str(), &write.value)) {
                 Some(entries) => found.dumps.push((request, entries)),
@@ -211,9 +254,18 @@ impl Search<'_> {
         found
     }
 
-    async fn response_with_value(&self, node: NodeId, request: &RequestText, write: &PlannedWrite) -> Option<Response> {
-        let response = self.http.read(node, request, write).await.ok()?;
-        if response.status == 200 && response.body.to_string().contains(&write.value) { Some(response) } else { None }
+    pub(super) fn get_literals(&self, forms: &[&str]) -> Vec<RequestText> {
+        let paths = self.literals.iter().flat_map(|literal| forms.iter().filter_map(|form| at_literal(form, literal)));
+        paths.map(|path| RequestText { line: format!("GET {path}"), json: None }).collect()
+    }
+
+    pub(super) async fn response_with_value(
+        &self,
+        node: NodeId,
+        request: &RequestText,
+        write: &PlannedWrite,
+    ) -> Option<Response> {
+        self.http.find(node, request, Sought::value_of(write)).await.ok()?.filter(|response| response.status == 200)
     }
 
     /// Derives the rules of a read from its responses for a present and a missing key.
@@ -271,7 +323,7 @@ impl Notes {
     ) -> bool {
         self.tried += 1;
         let text = match response {
-            Ok(Response { status: 404 | 405 | 501, .. }) => return false,
+            Ok(response) if response.is_unserved() => return false,
             Ok(response) => format!("{} -> {response}", request.line),
             Err(error) => format!("{} -> {error}", request.line),
         };
@@ -304,7 +356,7 @@ impl Notes {
         }
         let no_write = format!("cannot find the write request; the leader accepted none of {}", self.tried);
         let error = match (&self.accepted, &self.failed) {
-            (Some(_), _) => Incomplete::needs("cannot find a request that returns a written value", FLAGS),
+            (Some(_), _) => Incomplete::needs("cannot find a write whose value the nodes return", FLAGS),
             (None, Some(_)) => {
                 let remedy = format!("fix the leader's error, or name the requests with `labctl init {FLAGS}`");
                 Incomplete::new(no_write, remedy)

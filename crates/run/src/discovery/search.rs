@@ -1,27 +1,28 @@
 //! Completes a draft by experiment: starts the nodes, finds their requests, and tests their variables.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use futures_util::FutureExt as _;
 
 use super::draft::{Discovery, Draft};
 use super::error::Incomplete;
-use super::forming::{find_requests, form};
+use super::forming::{Started, WriteTimeout, form};
 use super::found::{Discovered, Leftover, Scope};
 use super::http::Http;
-use super::log::{Log, with_changed_variables};
+use super::log::{Log, WRITE_FLAG, with_changed_variables};
 use super::outcome::{Learner, Outcomes};
-use super::requests::{Requests, Search};
-use crate::control::Control;
+use super::requests::{FLAGS, Search, write_candidates};
+use super::services::Nodes;
 use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting, Timeouts};
 use crate::nodes::{are_independent, choose_backend};
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
 use crate::probe::writes::Writes;
 use crate::probe::{Effects, PriorStarts, Subject, Trial, Verdict};
-use crate::start::StartTimeout;
 use crate::start::formation::Formation;
+use crate::start::{OnOtherPort, StartTimeout};
 use labctl_clusters::{Backend, ClusterError};
-use labctl_core::model::{Quorum, ignore_poison};
+use labctl_core::model::{NodeId, Quorum, ignore_poison};
 use labctl_systems::system_of;
 
 /// A delay that costs little, but exceeds the timeout of a write if the nodes read it as seconds.
@@ -34,7 +35,39 @@ const UNREADABLE_FOLLOWERS: &str = "followers: they acknowledge writes, but none
 type Found = (Discovered, Trial);
 
 impl Discovery<'_> {
-    pub(super) async fn complete(&self, scope: Scope, draft: Draft) -> anyhow::Result<(Discovered, Leftover)> {
+    /// Looks for the kind of system that the Compose file suggests, and for a log if the leader stores no value by key.
+    pub(super) async fn store_or_log(&self, scope: Scope, nodes: &Nodes<'_>) -> anyhow::Result<(Discovered, Leftover)> {
+        let draft = self.draft(nodes, false);
+        let is_log = draft.as_ref().is_ok_and(|draft| draft.description.is_log());
+        let first = match draft {
+            Ok(draft) => self.complete(scope, draft).await,
+            Err(incomplete) => Err(incomplete.into()),
+        };
+        let is_known = self.hints.describes_store() || self.hints.write.is_some();
+        let mut refusal = match first {
+            Err(error) if !is_known && self.found_no_write(&error) => error.downcast::<Incomplete>()?,
+            first => return first,
+        };
+        if is_log {
+            refusal.remedy += "\nif the nodes are a key-value store instead, name the variable that sets W with `labctl init \
+                               --quorum-variable VARIABLE`";
+            return Err(refusal.into());
+        }
+        match self.complete(scope, self.draft(nodes, true)?).await {
+            Err(error) if self.found_no_write(&error) => {
+                refusal.remedy +=
+                    &format!("\nif the nodes are a replicated log instead, run `labctl init {WRITE_FLAG}`");
+                Err(refusal.into())
+            }
+            found => found,
+        }
+    }
+
+    fn found_no_write(&self, error: &anyhow::Error) -> bool {
+        error.is::<Incomplete>() && !self.served.nodes().contains(&NodeId::Leader)
+    }
+
+    async fn complete(&self, scope: Scope, draft: Draft) -> anyhow::Result<(Discovered, Leftover)> {
         let experiment = &self.experiment(&draft)?;
         let system = system_of(experiment)?;
         let nodes = system.nodes(experiment, Quorum::constant(1));
@@ -46,7 +79,7 @@ impl Discovery<'_> {
         };
         match found {
             Ok(((found, trial), is_intact)) => Ok((found, Leftover { backend, cluster: trial.cluster, is_intact })),
-            Err(error) => Control::default().check(experiment, &backend, self.cancel).await.and(Err(error)),
+            Err(error) => self.control.check(experiment, &backend, self.cancel).await.and(Err(error)),
         }
     }
 
@@ -71,7 +104,7 @@ impl Discovery<'_> {
         if scope == Scope::Requests {
             match self.search_requests(backend, &draft).await {
                 Ok(Some(found)) => return Ok((found, true)),
-                Err(error) if error.is::<StartTimeout>() => return Err(error),
+                Err(error) if error.is::<StartTimeout>() || error.is::<OnOtherPort>() => return Err(error),
                 // The full search explains any other failure better.
                 _ => {}
             }
@@ -83,11 +116,8 @@ impl Discovery<'_> {
     async fn search_requests(&self, backend: &dyn Backend, draft: &Draft) -> anyhow::Result<Option<Found>> {
         let delay_ms = if draft.description.delays == Delays::Fixed { None } else { Some(SHORT_DELAY_MS) };
         let experiment = variant(&self.experiment(draft)?, 1, delay_ms)?;
-        let trial =
-            Trial::launch(&PriorStarts::new(false), backend, &draft.description.name, &experiment, self.cancel).await?;
-        let http = Http::new(&trial).await?;
-        let requests =
-            trial.run(self.requests(&trial, &self.searcher(&http, &Writes::default(), draft), draft)).await?;
+        let Started { trial, requests, .. } =
+            self.start(backend, draft, &experiment, &Writes::default(), false, false).await?;
         if !requests.are_confirmed {
             trial.cluster.stop().await?;
             return Ok(None);
@@ -114,14 +144,23 @@ impl Discovery<'_> {
         }
         // The wrong unit may have kept the writes from arriving in time.
         let formation = Formation::default();
-        let draft = Draft { description: Description { delays, ..draft.description }, formation, ..draft };
+        let draft = Draft {
+            description: Description { delays, ..draft.description },
+            formation,
+            is_alternative: true,
+            ..draft
+        };
         match self.search(backend, &draft, first.is_ok()).await {
             Ok(second) if fits_milliseconds(&second.0, first.is_err()) => Ok(second),
             Ok((_, trial)) => match first {
                 Ok((found, _)) => Ok((found, trial)),
                 Err(error) => trial.cluster.stop().await.map_err(anyhow::Error::from).and(Err(error)),
             },
-            Err(error) if is_crash(&error) || first.is_ok() && error.is::<Incomplete>() => first,
+            Err(error)
+                if is_crash(&error) || error.is::<WriteTimeout>() || first.is_ok() && error.is::<Incomplete>() =>
+            {
+                first
+            }
             // An attempt that the machine prevented is no evidence for the first unit.
             Err(error) => Err(error),
         }
@@ -134,22 +173,28 @@ impl Discovery<'_> {
         let [first, second] = experiments(&self.experiment(draft)?, sets_delay)?;
         let writes = &Writes::default();
 
-        let trial = Trial::launch(&PriorStarts::new(has_started), backend, name, &first, self.cancel).await?;
-        let http = Http::new(&trial).await?;
-        let requests = trial.run(self.requests(&trial, &self.searcher(&http, writes, draft), draft)).await?;
+        let Started { trial, http, requests, .. } =
+            self.start(backend, draft, &first, writes, has_started, true).await?;
         let outcomes = Mutex::new(Outcomes::new(&requests.responses));
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
         let small = trial.run(at_small_quorum(&trial, &learner, writes)).await?;
 
         let prior = PriorStarts::new(true);
-        let start = Trial::launch(&prior, backend, name, &second, self.cancel);
+        let start = Trial::launch(&prior, backend, name, &second, BTreeMap::new(), self.cancel);
         let trial = trial.cluster.stop_before(start, are_independent(&second, backend)).await??;
-        let http = Http::new(&trial).await?;
+        let http = Http::new(&trial, self.served).await?;
         trial.run(form(&trial, &http, &requests, &draft.formation).map(anyhow::Ok)).await?;
         let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
         let full = trial.run(at_full_quorum(&trial, &learner, writes)).await?;
 
         let effects = Effects::judge(*followers, &small, &full, sets_delay);
+        // The code may have several writes, of which only one is meant to wait for the quorum.
+        let is_from_code = self.hints.write.is_none() && !write_candidates(&[]).contains(&requests.write);
+        if is_from_code && effects.verdict(Subject::Quorum) == Some(Verdict::Refuted) {
+            trial.cluster.stop().await?;
+            let error = Incomplete::needs("cannot confirm the write request, because W has no effect on it", FLAGS);
+            return Err(error.after(&[format!("write     {}", requests.write)]).into());
+        }
         let api = ignore_poison(outcomes.lock()).api(requests, self.hints);
         let warnings = warnings(&effects, sets_delay);
         let found = self.discovered(draft, api, effects, warnings)?;
@@ -157,24 +202,14 @@ impl Discovery<'_> {
     }
 
     pub(super) fn searcher<'a>(&'a self, http: &'a Http, writes: &'a Writes, draft: &Draft) -> Search<'a> {
-        Search { http, hints: self.hints, writes, is_log: draft.description.is_log(), is_grading: self.is_grading }
-    }
-
-    pub(super) async fn requests(
-        &self,
-        trial: &Trial,
-        search: &Search<'_>,
-        draft: &Draft,
-    ) -> Result<Requests, Incomplete> {
-        let mut error = match find_requests(search, trial, &draft.formation).await {
-            Ok(requests) => return Ok(requests),
-            Err(error) => error,
-        };
-        if let Some(node) = search.http.client.failing_node() {
-            error.found.extend(trial.cluster.end_of_log(node).await);
+        Search {
+            http,
+            hints: self.hints,
+            writes,
+            literals: &[],
+            is_log: draft.description.is_log(),
+            is_grading: self.is_grading,
         }
-        // The settings of a log are still a guess.
-        Err(error.after(&describe_draft(draft)[..if search.is_log { 1 } else { 2 }]))
     }
 
     fn discovered(
@@ -202,7 +237,7 @@ impl Discovery<'_> {
     }
 }
 
-fn is_crash(error: &anyhow::Error) -> bool {
+pub(super) fn is_crash(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(ClusterError::Node { .. })) && !error.is::<StartTimeout>()
 }
 
@@ -258,6 +293,9 @@ fn describe_api(api: &Api) -> [String; 3] {
     let dump = match &api.dump {
         Dump::Request(request, entries) => format!("{} -> {entries}", request.line),
         Dump::OfFollowers(request, entries) => format!("{} on the followers -> {entries}", request.line),
+        Dump::PerRole { leader, followers, entries } => {
+            format!("{} on the leader, {} on the followers -> {entries}", leader.line, followers.line)
+        }
         Dump::Reads => "one read per key".to_owned(),
         Dump::Nothing => "none".to_owned(),
     };

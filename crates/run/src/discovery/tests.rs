@@ -5,7 +5,10 @@ use serde_json::Value;
 use super::filters::{dump_entries, log_entries, read_value};
 use super::http::Response;
 use super::outcome::Outcomes;
+use super::ports::Refuted;
+use super::roles::unconfirmed;
 use super::search::describe_draft;
+use super::services::Nodes;
 use super::*;
 use crate::mapping::RequestText;
 use labctl_clusters::Service;
@@ -17,9 +20,17 @@ fn found_with(compose: &str, env_file: &str, hints: &Hints) -> String {
     let file = folder.path().join("compose.yml");
     fs::write(&file, compose).unwrap();
     fs::write(folder.path().join(".env"), env_file).unwrap();
-    let discovery =
-        Discovery { file: &file, hints, notify: |_| (), cancel: &CancellationToken::new(), is_grading: false };
-    match discovery.draft(&Service::parse_all(compose).unwrap()) {
+    let discovery = Discovery {
+        file: &file,
+        hints,
+        notify: |_| (),
+        cancel: &CancellationToken::new(),
+        is_grading: false,
+        control: &Control::default(),
+        served: &Served::default(),
+    };
+    let services = Service::parse_all(compose).unwrap();
+    match Nodes::find(&services, hints, &Refuted::new()).and_then(|nodes| discovery.draft(&nodes, false)) {
         Ok(draft) => {
             discovery.configure(&draft.description).unwrap();
             describe_draft(&draft).join("\n")
@@ -78,7 +89,6 @@ fn an_error_names_the_findings_the_missing_fact_and_its_flag() {
     let store = "services: {leader: {ports: [80], environment: [TOKEN=secret]}, follower1: {}}";
     insta::assert_snapshot!(found_with(store, "", &Hints { write, ..Hints::default() }), @"
     cannot find a variable that sets the write quorum
-      nodes     leader:80; follower1:80
       leader    has TOKEN
     supply it with `labctl init --quorum-variable VARIABLE`
     ");
@@ -89,9 +99,38 @@ fn an_error_names_the_findings_the_missing_fact_and_its_flag() {
         ("leader: {ports: [80], environment: ['F=followers:1,followers:2']}, followers: {}", "its own service"),
         ("leader: {ports: [80]}, follower: {deploy: {replicas: 5}}", "its own service"),
         ("leader: {}, node1: {}", "--follower-services"),
+        ("server: {}, client: {}", "`labctl init --leader-service SERVICE --follower-services SERVICE,SERVICE`"),
+        ("leader: {}", "its own service"),
+        (
+            "leader: {ports: [80], environment: [A_QUORUM=1, B_QUORUM=1, MAX_DELAY=9]}, follower1: {}",
+            "`labctl init --quorum-variable VARIABLE --delay-variables MIN,MAX`",
+        ),
     ] {
         let error = found(&format!("services: {{{services}}}"));
         assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn followers_without_a_marking_name_are_the_built_services_or_those_of_the_flag() {
+    let services =
+        "services: {master: {build: ., image: a, ports: [80]}, sub: {image: a}, other: {build: .}, db: {image: b}}";
+    assert!(found(services).starts_with("nodes     master:80; sub:80, other:80\n"));
+    let with =
+        |list: &str| found_with(services, "", &Hints { followers: Some(list.parse().unwrap()), ..Hints::default() });
+    assert!(with("db, sub").starts_with("nodes     master:80; db:80, sub:80\n"));
+    assert!(with("sub,absent").starts_with("cannot find the followers' services"));
+    for invalid in ["", "a,", "a,a", "a{index},b"] {
+        assert!(invalid.parse::<crate::mapping::FollowerServices>().is_err(), "{invalid}");
+    }
+}
+
+#[test]
+fn a_refusal_of_guessed_followers_names_a_command_only_if_it_would_try_other_services() {
+    let services = ["a", "b", "tests", "web-ui"].map(str::to_owned);
+    assert!(unconfirmed("", &services, &services[2..3]).remedy.ends_with("--follower-services a,b`"));
+    for refuted in [&services[..], &[]] {
+        assert!(!unconfirmed("", &services, refuted).remedy.contains("init"));
     }
 }
 

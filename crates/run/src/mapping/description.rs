@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value;
 
 use labctl_core::config::{Concurrency, ExperimentName, Network, Timeout, Workload};
-use labctl_core::model::{Followers, Millis};
+use labctl_core::model::{Followers, Millis, NodeId};
 
 /// A system with an HTTP API, and the experiment that measures it.
 #[derive(Debug, Clone, PartialEq)]
@@ -101,6 +101,25 @@ pub enum FollowerServices {
     Names(Vec<String>),
 }
 
+impl std::str::FromStr for FollowerServices {
+    type Err = String;
+
+    /// Accepts a template, or names that are separated by commas.
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text.contains('{') && !text.contains(',') {
+            return Ok(Self::Pattern(text.to_owned()));
+        }
+        let mut names = Vec::new();
+        for name in text.split(',').map(|name| name.trim().to_owned()) {
+            if name.is_empty() || name.contains('{') || names.contains(&name) {
+                return Err("it must be a name with {index}, or distinct names separated by commas".to_owned());
+            }
+            names.push(name);
+        }
+        Ok(Self::Names(names))
+    }
+}
+
 /// A request with placeholders.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RequestText {
@@ -149,9 +168,29 @@ pub enum Dump {
     Request(RequestText, String),
     /// Only followers support the request. The leader is read key by key.
     OfFollowers(RequestText, String),
+    /// The leader and the followers have different requests.
+    PerRole {
+        leader: RequestText,
+        followers: RequestText,
+        entries: String,
+    },
     /// Read each key separately.
     Reads,
     Nothing,
+}
+
+impl Dump {
+    /// The request that `node` serves, and the filter for its entries.
+    pub(crate) fn of(&self, node: NodeId) -> Option<(&RequestText, &String)> {
+        match self {
+            Self::PerRole { leader, entries, .. } if node.is_leader() => Some((leader, entries)),
+            Self::Request(request, entries) | Self::PerRole { followers: request, entries, .. } => {
+                Some((request, entries))
+            }
+            Self::OfFollowers(request, entries) if !node.is_leader() => Some((request, entries)),
+            Self::OfFollowers(..) | Self::Reads | Self::Nothing => None,
+        }
+    }
 }
 
 /// How W is configured: by a variable, by a request to the leader, or with each write.

@@ -269,6 +269,10 @@ fn mapping(text: &mut String, name: &str, paths: &Api) {
             let _ = writeln!(text, "{}entries = {}", request_keys(request), quoted(entries));
             push(text, "of = \"followers\"", "the leader is read key by key");
         }
+        Dump::PerRole { leader, followers, entries } => {
+            let _ = writeln!(text, "{}leader_request = {}", request_keys(followers), quoted(&leader.line));
+            let _ = writeln!(text, "entries = {}", quoted(entries));
+        }
         Dump::Reads => push(text, "by = \"reads\"", "read each key separately"),
         Dump::Nothing => {}
     }

@@ -1,5 +1,6 @@
 //! A cluster that is started for a few test requests.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::Context;
@@ -69,7 +70,7 @@ impl Trial {
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
         let formation = &prior.formation;
-        let mut trial = Self::launch(prior, backend, name, experiment, cancel).await?;
+        let mut trial = Self::launch(prior, backend, name, experiment, BTreeMap::new(), cancel).await?;
         trial.has_earlier_data = trial.starting().form(formation).await;
         if trial.sends_impossible_quorum() {
             // An error would look like a refusal to start, which passes the test of an impossible W.
@@ -101,15 +102,17 @@ impl Trial {
         Ok(())
     }
 
-    /// Starts nodes that may not have formed a cluster yet, because the experiment's requests are only a guess.
+    /// Starts nodes that may not have formed a cluster yet, because the experiment's requests are only a guess. The start ends
+    /// early if a node responds only on one of its `other_ports`.
     pub(crate) async fn launch(
         prior: &PriorStarts,
         backend: &dyn Backend,
         name: &ExperimentName,
         experiment: &Experiment,
+        other_ports: BTreeMap<NodeId, Vec<u16>>,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        let spec = cluster_spec(name, experiment)?;
+        let spec = ClusterSpec { other_ports, ..cluster_spec(name, experiment)? };
         let mut attempts = StartAttempts::new(prior.has_started);
         loop {
             let cluster = SharedCluster::of_version(backend.cluster(spec.clone())?, prior.sources.clone());
@@ -201,6 +204,10 @@ impl Trial {
         };
         let _ = self.cluster.stop().await;
         Err(error)
+    }
+
+    pub(crate) async fn inject_leader(&self, action: NodeAction) -> Result<(), ClusterError> {
+        self.cluster.inject_all(vec![NodeId::Leader], action, &self.cancel).await
     }
 
     /// Applies `action` to the followers with these zero-based indices.

@@ -7,7 +7,7 @@
 pub mod formation;
 
 use std::fmt;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -19,8 +19,16 @@ use crate::machine;
 use crate::nodes::{SharedCluster, end_of_a_node, explain};
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::Experiment;
-use labctl_core::model::{Endpoints, Hosting};
+use labctl_core::model::{Endpoints, Hosting, NodeId};
 use labctl_systems::{Clock, Session, SessionError, System};
+
+/// A node counts as being on another port if two successive polls show that, because it may open its ports in turn.
+const OTHER_PORT_POLL: Duration = Duration::from_secs(5);
+
+/// A node whose port was a guess responds only on another of its candidates.
+#[derive(Debug, thiserror::Error)]
+#[error("{0} does not respond to HTTP on the port that labctl tried")]
+pub(crate) struct OnOtherPort(pub(crate) NodeId);
 
 /// The context of an error about nodes that kept running, but did not become ready.
 #[derive(Debug, Clone, Copy, Default)]
@@ -113,6 +121,7 @@ impl Starting<'_> {
                     Err(error) => break error,
                 },
                 _ = end_of_a_node(cluster, cancel) => {}
+                node = node_on_other_port(cluster, cancel) => return Err(OnOtherPort(node).into()),
             }
             if let Err(error) = self.restart().await {
                 return Err(classify_exit(error.into(), cluster).await);
@@ -172,6 +181,19 @@ impl Starting<'_> {
             Ok(true) if self.ready().await.is_ok() => NodeStates::Restarted,
             Ok(true) | Err(ClusterError::Node { .. }) => NodeStates::Crashed,
             Ok(false) | Err(_) => NodeStates::Running,
+        }
+    }
+}
+
+/// Never resolves unless the cluster has other ports to try.
+async fn node_on_other_port(cluster: &SharedCluster, cancel: &CancellationToken) -> NodeId {
+    let mut previous = None;
+    loop {
+        sleep(OTHER_PORT_POLL).await;
+        let cancel = cancel.clone();
+        match cluster.with(move |cluster| cluster.node_on_other_port(&cancel)).await {
+            Some(node) if previous == Some(node) => return node,
+            latest => previous = latest,
         }
     }
 }

@@ -127,7 +127,10 @@ impl RunChanges<'_> {
                 environment.insert(name.clone(), json!(escaped(&value)));
             }
         });
-        service.insert("ports".into(), json!([self.run.published(spec.node, self.project.port(spec.node))]));
+        let mut ports = vec![self.run.published(spec.node, self.project.port(spec.node))];
+        let others = self.run.cluster.other_ports.get(&spec.node).into_iter().flatten();
+        ports.extend(others.map(|port| format!("127.0.0.1::{port}")));
+        service.insert("ports".into(), json!(ports));
     }
 }
 

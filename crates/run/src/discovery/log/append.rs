@@ -5,12 +5,14 @@ use serde_json::{Map, Value};
 
 use crate::discovery::conventions::{APPEND_PATHS, CONCERN_FIELDS, LIST_PATHS, TEXT_FIELDS};
 use crate::discovery::error::Incomplete;
+use crate::discovery::hints::STORE_ENTRIES;
 use crate::discovery::http::Response;
 use crate::discovery::requests::{Notes, Requests, Search, get, prefixed};
 use crate::mapping::{Dump, RequestText};
 use labctl_core::model::NodeId;
+use labctl_systems::PlannedWrite;
 
-pub(super) const WRITE_FLAG: &str =
+pub(in crate::discovery) const WRITE_FLAG: &str =
     r#"--write 'POST /PATH {"message": "{value}", "w": "{quorum_number}"}' --dump 'GET /PATH'"#;
 
 /// A place for a value in a request.
@@ -74,16 +76,16 @@ impl Search<'_> {
             let remedy = format!("fix the leader, or name another request with `labctl init {WRITE_FLAG}`");
             return Err(Incomplete::new("the leader does not acknowledge a message", remedy).after(&tried));
         };
-        let Some((list, _)) = self.lists_with(NodeId::Leader, &write.value).await.into_iter().next() else {
+        let Some((list, _)) = self.lists_with(NodeId::Leader, &write).await.into_iter().next() else {
             return Err(Incomplete::needs("cannot find the request that lists the messages", WRITE_FLAG).after(&tried));
         };
-        let dump = self.hints.dump.clone().unwrap_or(Dump::Request(list, String::new()));
-        Ok(Requests { write: append, read: None, dump, responses: vec![response], are_confirmed: true })
+        let dump = self.hints.dump.clone().unwrap_or(Dump::Request(list, STORE_ENTRIES.to_owned()));
+        Ok(Requests { write: append, read: None, dump, responses: vec![response], sample: write, are_confirmed: true })
     }
 
     async fn find_append(&self) -> Result<RequestText, Incomplete> {
         let mut notes = Notes::default();
-        for path in prefixed(APPEND_PATHS) {
+        for path in prefixed(APPEND_PATHS).iter().chain(self.literals) {
             let mut append = RequestText { line: format!("POST {path}"), json: None };
             let mut request = append.clone();
             for (number, field) in Field::all(TEXT_FIELDS).enumerate() {
@@ -94,7 +96,7 @@ impl Search<'_> {
             if !notes.add_write(&append, &response, self.http.client.failing_node().is_some()) {
                 continue;
             }
-            let lists = self.lists_with(NodeId::Leader, &write.value).await;
+            let lists = self.lists_with(NodeId::Leader, &write).await;
             for (number, field) in Field::all(TEXT_FIELDS).enumerate() {
                 if lists.iter().any(|(_, list)| list.to_string().contains(&format!("{}-{number}-", write.value))) {
                     field.add_to(&mut append, "{value}".into());
@@ -106,18 +108,19 @@ impl Search<'_> {
         Err(Incomplete::needs(missing, WRITE_FLAG).after(&notes.closest_write()))
     }
 
-    /// The requests whose response from `node` contains `text`, with the bodies.
-    pub(super) async fn lists_with(&self, node: NodeId, text: &str) -> Vec<(RequestText, Value)> {
-        let candidates = match &self.hints.dump {
-            Some(Dump::Request(request, _)) => vec![request.clone()],
-            _ => get(LIST_PATHS, &[""]),
-        };
+    pub(super) fn list_candidates(&self) -> Vec<RequestText> {
+        [get(LIST_PATHS, &[""]), self.get_literals(&["/NAME"])].concat()
+    }
+
+    /// The requests whose response from `node` contains the message, with the bodies.
+    pub(super) async fn lists_with(&self, node: NodeId, write: &PlannedWrite) -> Vec<(RequestText, Value)> {
+        let given = self.hints.dump.as_ref().and_then(|dump| dump.of(node));
         let mut lists = Vec::new();
-        for request in candidates {
-            if let Ok(Response { status: 200, body }) = self.http.read(node, &request, &self.writes.next()).await
-                && body.to_string().contains(text)
-            {
-                lists.push((request, body));
+        for request in given.map_or_else(|| self.list_candidates(), |(request, _)| vec![request.clone()]) {
+            let Some(response) = self.response_with_value(node, &request, write).await else { continue };
+            lists.push((request, response.body));
+            if !self.literals.is_empty() {
+                break;
             }
         }
         lists

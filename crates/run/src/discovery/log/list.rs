@@ -20,7 +20,8 @@ use labctl_core::model::{NodeId, ignore_poison};
 use labctl_systems::http::shortened;
 
 /// The assignment asks for followers that sleep, which they do for up to 15 s, sometimes one message after another.
-const ARRIVAL: Patience = Patience { goal: Goal::All, limit: Duration::from_secs(35), poll: Duration::from_millis(25) };
+pub(in crate::discovery) const ARRIVAL: Patience =
+    Patience { goal: Goal::All, limit: Duration::from_secs(35), poll: Duration::from_millis(25) };
 
 pub(super) struct List {
     pub(super) dump: Dump,
@@ -30,6 +31,30 @@ pub(super) struct List {
 }
 
 impl Search<'_> {
+    /// Whether the followers have no list at the leader's path. Many servers respond to `/` with a greeting.
+    pub(in crate::discovery) async fn may_list_elsewhere(&self, found: &Requests) -> bool {
+        self.lacks_list(NodeId::Follower(0), found).await
+            || found.retrieval(NodeId::Leader).is_some_and(|request| request.line == "GET /")
+    }
+
+    async fn lacks_list(&self, node: NodeId, found: &Requests) -> bool {
+        let Some(request) = found.retrieval(node) else { return true };
+        self.http.read(node, request, &found.sample).await.is_ok_and(|response| response.is_unserved())
+    }
+
+    /// Adds the first request with which a follower lists the earliest message.
+    pub(in crate::discovery) async fn with_list_of_followers(&self, found: Requests) -> Result<Requests, Incomplete> {
+        let Dump::Request(leader, entries) = found.dump.clone() else { return Ok(found) };
+        for followers in [vec![leader.clone()], self.list_candidates()].concat() {
+            for node in NodeId::followers(self.http.followers) {
+                if self.response_with_value(node, &followers, &found.sample).await.is_some() {
+                    return Ok(Requests { dump: dump(leader, followers, entries), ..found });
+                }
+            }
+        }
+        if self.lacks_list(NodeId::Follower(0), &found).await { Err(unlisted(&leader)) } else { Ok(found) }
+    }
+
     /// Appends two messages. A follower that lists neither is left to the checks, provided that another one does.
     pub(super) async fn list_on_all_nodes(&self, trial: &Trial, found: &Requests) -> Result<List, Incomplete> {
         let requests = Requests { write: sendable(&found.write), ..found.clone() };
@@ -50,9 +75,15 @@ impl Search<'_> {
             let (_, answers) = tokio::join!(client.send(write, ClusterState::Healthy), arrivals);
             followers.retain(|node| answers[node].is_yes());
         }
+        for node in NodeId::followers(self.http.followers) {
+            if !followers.is_empty() && !followers.contains(&node) && self.lacks_list(node, found).await {
+                let missing = format!("{node} does not list the messages at the same path as the other followers");
+                return Err(Incomplete::new(missing, "labctl cannot read followers that have different paths"));
+            }
+        }
         let messages = [writes[0].value.as_str(), &writes[1].value];
-        let of_leader = self.lists_with(NodeId::Leader, messages[1]).await;
-        let of_follower = self.lists_with(*followers.first().unwrap_or(&NodeId::Follower(0)), messages[1]).await;
+        let of_leader = self.lists_with(NodeId::Leader, &writes[1]).await;
+        let of_follower = self.lists_with(*followers.first().unwrap_or(&NodeId::Follower(0)), &writes[1]).await;
         let dump = self.common_list(&of_leader, &of_follower, messages)?;
         let times = ignore_poison(times.lock()).clone();
         let [fastest, slowest] = [times.iter().min(), times.iter().max()].map(|time| time.copied().unwrap_or_default());
@@ -66,15 +97,15 @@ impl Search<'_> {
         messages: [&str; 2],
     ) -> Result<Dump, Incomplete> {
         let mut unparsed = None;
-        for (request, leader) in of_leader {
-            let Some((_, follower)) = of_follower.iter().find(|(other, _)| other == request) else { continue };
-            if let Some(given @ Dump::Request(_, entries)) = &self.hints.dump
-                && entries != STORE_ENTRIES
-            {
-                return Ok(given.clone());
-            }
-            if let Some(entries) = log_entries([leader, follower], messages) {
-                return Ok(Dump::Request(request.clone(), entries));
+        let mut lists = Vec::from_iter(of_leader);
+        lists.sort_by_key(|(request, _)| !of_follower.iter().any(|(other, _)| other == request));
+        for (request, leader) in lists {
+            let same = of_follower.iter().find(|(other, _)| other == request);
+            let Some((other, follower)) = same.or(of_follower.first()) else { continue };
+            let given = self.hints.dump.as_ref().and_then(|dump| dump.of(NodeId::Leader));
+            let given = given.map(|(_, entries)| entries.clone()).filter(|entries| entries != STORE_ENTRIES);
+            if let Some(entries) = given.or_else(|| log_entries([leader, follower], messages)) {
+                return Ok(dump(request.clone(), other.clone(), entries));
             }
             unparsed.get_or_insert_with(|| {
                 let flags =
@@ -84,12 +115,19 @@ impl Search<'_> {
                     .after(&[format!("leader    {leader}"), format!("follower  {follower}")])
             });
         }
-        Err(unparsed.unwrap_or_else(|| {
-            let lists = [("leader  ", of_leader), ("follower", of_follower)];
-            let found = lists.iter().filter_map(|(node, lists)| Some(format!("{node}  {}", lists.first()?.0.line)));
-            let missing = "no follower lists the messages at the leader's path";
-            Incomplete::new(missing, "replicate each message, and serve the list on every node at the same path")
-                .after(&Vec::from_iter(found))
-        }))
+        Err(match (unparsed, of_leader.first()) {
+            (Some(unparsed), _) => unparsed,
+            (None, Some((leader, _))) => unlisted(leader),
+            (None, None) => Incomplete::new("the leader has stopped listing new messages", "fix the leader"),
+        })
     }
+}
+
+fn dump(leader: RequestText, followers: RequestText, entries: String) -> Dump {
+    if leader == followers { Dump::Request(leader, entries) } else { Dump::PerRole { leader, followers, entries } }
+}
+
+fn unlisted(leader: &RequestText) -> Incomplete {
+    let remedy = "labctl cannot use a log unless its messages reach the followers, and they list them over HTTP";
+    Incomplete::new("no follower lists the messages", remedy).after(&[format!("leader    {}", leader.line)])
 }
