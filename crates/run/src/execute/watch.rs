@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::Notify;
@@ -28,6 +28,8 @@ pub(super) struct RunWatch<'a> {
     write_failed: Notify,
     begun: Mutex<Option<CpuTime>>,
     cost: Mutex<Option<LoadCost>>,
+    /// `None` before and after the load.
+    recent_cpu: Mutex<Option<RecentCpu>>,
     writes: AtomicU64,
     quorum: Quorum,
     warn: fn(&str),
@@ -43,8 +45,8 @@ pub(super) trait Scheduled: Sync {
 
 impl<'a> RunWatch<'a> {
     pub(super) fn new(watched: &'a dyn Progress, quorum: Quorum, warn: fn(&str)) -> Self {
-        let (write_failed, begun, cost, writes) = Default::default();
-        Self { watched, write_failed, begun, cost, writes, quorum, warn, schedule: None }
+        let (write_failed, begun, cost, recent_cpu, writes) = Default::default();
+        Self { watched, write_failed, begun, cost, recent_cpu, writes, quorum, warn, schedule: None }
     }
 
     /// The CPU cost of the workload, or `None` until the workload has finished.
@@ -67,7 +69,9 @@ impl<'a> RunWatch<'a> {
 impl Progress for RunWatch<'_> {
     fn load_begins(&self) {
         self.watched.load_begins();
-        *ignore_poison(self.begun.lock()) = Some(CpuTime::now());
+        let begun = CpuTime::now();
+        *ignore_poison(self.begun.lock()) = Some(begun);
+        *ignore_poison(self.recent_cpu.lock()) = begun.machine.map(|ticks| RecentCpu::new(ticks, 0.0));
     }
 
     fn write_done(&self, row: &WriteRow) {
@@ -92,6 +96,7 @@ impl Progress for RunWatch<'_> {
         let begun = *ignore_poison(self.begun.lock());
         let writes = self.writes.load(Ordering::Relaxed);
         *ignore_poison(self.cost.lock()) = begun.map(|begun| begun.until(CpuTime::now(), writes));
+        *ignore_poison(self.recent_cpu.lock()) = None;
         self.watched.load_ended();
     }
 
@@ -112,6 +117,37 @@ impl Progress for RunWatch<'_> {
 
     fn must_yield(&self) -> bool {
         self.schedule.is_some_and(Scheduled::must_yield)
+    }
+
+    fn lacks_cpu(&self) -> bool {
+        ignore_poison(self.recent_cpu.lock()).as_mut().is_some_and(|recent| recent.utilization() > MAX_UTILIZATION)
+    }
+}
+
+/// Above this utilization, writes often wait for a CPU, and that wait grows much faster than any further load.
+const MAX_UTILIZATION: f64 = 2.0 / 3.0;
+const UTILIZATION_WINDOW: Duration = Duration::from_millis(250);
+
+/// The CPU utilization in the latest complete window, and the start of the next window.
+struct RecentCpu {
+    utilization: f64,
+    since: Instant,
+    ticks: CpuTicks,
+}
+
+impl RecentCpu {
+    fn new(ticks: CpuTicks, utilization: f64) -> Self {
+        Self { utilization, since: Instant::now(), ticks }
+    }
+
+    fn utilization(&mut self) -> f64 {
+        if self.since.elapsed() >= UTILIZATION_WINDOW
+            && let Some(ticks) = CpuTicks::read()
+            && let Some(utilization) = self.ticks.busy_until(ticks)
+        {
+            *self = Self::new(ticks, utilization);
+        }
+        self.utilization
     }
 }
 

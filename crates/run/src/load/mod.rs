@@ -59,6 +59,10 @@ pub trait Progress: Send + Sync {
     fn must_yield(&self) -> bool {
         false
     }
+    /// Whether writes are being measured while the CPUs have little idle time, so that polling would delay them.
+    fn lacks_cpu(&self) -> bool {
+        false
+    }
 }
 
 /// Ignores progress events.

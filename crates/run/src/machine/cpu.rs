@@ -1,4 +1,5 @@
-//! Measures the CPU utilization of the whole machine, or of the container's quota.
+//! Measures the CPU utilization of the whole machine, of the CPUs to which labctl is confined, or of the container's quota,
+//! whichever is highest.
 
 use std::fs;
 use std::process::Command;
@@ -7,12 +8,20 @@ use std::thread::available_parallelism;
 use labctl_core::platform;
 use rustix::process::getpriority_process;
 
-/// Ticks of all CPUs since boot, from `/proc/stat`.
+/// The use of the CPUs since boot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CpuTicks {
+    machine: Ticks,
+    /// Of the CPUs on which labctl may run, which `taskset` or a container can restrict.
+    allowed: Ticks,
+    quota: Option<QuotaPeriods>,
+}
+
+/// Ticks of 10 ms, from `/proc/stat`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Ticks {
     idle: u64,
     all: u64,
-    quota: Option<QuotaPeriods>,
 }
 
 /// The scheduling periods of a container with a CPU quota, and those in which it used up the quota.
@@ -27,32 +36,62 @@ const QUOTA_FILES: [&str; 2] = ["/sys/fs/cgroup/cpu.stat", "/sys/fs/cgroup/cpu/c
 /// A period usually lasts 100 ms.
 const MIN_PERIODS: u64 = 5;
 
-/// The minimum number of 10 ms ticks needed to estimate utilization.
+/// The minimum number of ticks needed to estimate utilization.
 const MIN_TICKS: u64 = 50;
+/// One allowed CPU of two has half of the machine's ticks.
+const MIN_ALLOWED_TICKS: u64 = 20;
 
 impl CpuTicks {
     pub fn read() -> Option<Self> {
         // Niced processes yield the CPU to labctl, unless labctl is niced too.
         let has_priority = getpriority_process(None).is_ok_and(|nice| nice <= 0);
         let quota = QUOTA_FILES.iter().find_map(|file| QuotaPeriods::parse(&fs::read_to_string(file).ok()?));
-        Some(Self { quota, ..Self::parse(&platform::read_proc("stat").ok()?, has_priority)? })
+        let status = platform::read_proc("self/status").ok()?;
+        Some(Self { quota, ..Self::parse(&platform::read_proc("stat").ok()?, &status, has_priority)? })
     }
 
-    /// Parses the first line: user, nice, system, idle, iowait, irq, softirq, steal. Later fields are already included
-    /// in user. Nice time counts as idle if `is_nice_free`.
-    fn parse(stat: &str, is_nice_free: bool) -> Option<Self> {
-        let totals = stat.lines().next()?.strip_prefix("cpu ")?;
-        let ticks: Vec<u64> = totals.split_whitespace().take(8).map(str::parse).collect::<Result<_, _>>().ok()?;
-        let nice = if is_nice_free { *ticks.get(1)? } else { 0 };
-        Some(Self { idle: nice + ticks.get(3)? + ticks.get(4)?, all: ticks.iter().sum(), quota: None })
+    fn parse(stat: &str, status: &str, is_nice_free: bool) -> Option<Self> {
+        let mut lines = stat.lines().map_while(|line| line.strip_prefix("cpu")?.split_once(' '));
+        let machine = Ticks::parse(lines.next()?.1, is_nice_free)?;
+        let mask = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed:")).unwrap_or_default();
+        let mut allowed = Ticks::default();
+        for (cpu, fields) in lines {
+            if mask_contains(mask, cpu.parse().ok()?) {
+                let ticks = Ticks::parse(fields, is_nice_free)?;
+                allowed = Ticks { idle: allowed.idle + ticks.idle, all: allowed.all + ticks.all };
+            }
+        }
+        Some(Self { machine, allowed, quota: None })
     }
 
     /// The CPU utilization until `later`, from 0 to 1, or `None` if the interval is too short.
     pub fn busy_until(self, later: Self) -> Option<f64> {
-        let all = later.all.checked_sub(self.all).filter(|all| *all >= MIN_TICKS)?;
-        let idle = later.idle.saturating_sub(self.idle).min(all);
+        let machine = self.machine.busy_until(later.machine, MIN_TICKS)?;
+        let allowed = self.allowed.busy_until(later.allowed, MIN_ALLOWED_TICKS);
         let throttled = self.quota.zip(later.quota).and_then(|(before, after)| before.throttled_until(after));
-        Some(f64::max(1.0 - idle as f64 / all as f64, throttled.unwrap_or_default()))
+        Some(allowed.into_iter().chain(throttled).fold(machine, f64::max))
+    }
+}
+
+/// The mask is hexadecimal, with commas between its groups.
+fn mask_contains(mask: &str, cpu: usize) -> bool {
+    let digit = mask.chars().rev().filter_map(|digit| digit.to_digit(16)).nth(cpu / 4);
+    digit.is_some_and(|digit| digit & (1 << (cpu % 4)) != 0)
+}
+
+impl Ticks {
+    /// Parses user, nice, system, idle, iowait, irq, softirq and steal. Later fields are already included in user. Nice time
+    /// counts as idle if `is_nice_free`.
+    fn parse(fields: &str, is_nice_free: bool) -> Option<Self> {
+        let ticks: Vec<u64> = fields.split_whitespace().take(8).map(str::parse).collect::<Result<_, _>>().ok()?;
+        let nice = if is_nice_free { *ticks.get(1)? } else { 0 };
+        Some(Self { idle: nice + ticks.get(3)? + ticks.get(4)?, all: ticks.iter().sum() })
+    }
+
+    fn busy_until(self, later: Self, min_ticks: u64) -> Option<f64> {
+        let all = later.all.checked_sub(self.all).filter(|all| *all >= min_ticks)?;
+        let idle = later.idle.saturating_sub(self.idle).min(all);
+        Some(1.0 - idle as f64 / all as f64)
     }
 }
 
@@ -97,7 +136,11 @@ mod tests {
     fn a_container_that_uses_up_its_quota_is_busy_on_an_idle_machine() {
         let ticks = |idle, periods: u64, throttled: u64| {
             let stat = format!("usage_usec 9\nnr_periods {periods}\nnr_throttled {throttled}\nthrottled_usec 7\n");
-            CpuTicks { idle, all: idle, quota: QuotaPeriods::parse(&stat) }
+            CpuTicks {
+                machine: Ticks { idle, all: idle },
+                allowed: Ticks::default(),
+                quota: QuotaPeriods::parse(&stat),
+            }
         };
         for (periods, throttled, busy) in [(20, 20, 1.0), (20, 5, 0.25), (2, 2, 0.0), (0, 0, 0.0)] {
             assert_eq!(ticks(0, 3, 1).busy_until(ticks(400, 3 + periods, 1 + throttled)), Some(busy));
@@ -106,14 +149,25 @@ mod tests {
 
     #[test]
     fn cpu_utilization_excludes_idle_and_iowait_time() {
-        let ticks = |stat: &str| CpuTicks::parse(stat, true).unwrap();
+        let ticks = |stat: &str| CpuTicks::parse(stat, "", true).unwrap();
         let before = ticks("cpu  100 0 50 800 50 0 0 0 40 0\ncpu0 1 2 3 4\n");
-        assert_eq!(before, CpuTicks { idle: 850, all: 1_000, quota: None });
+        assert_eq!(before.machine, Ticks { idle: 850, all: 1_000 });
         let after = ticks("cpu  200 0 90 850 60 0 0 0 90 0\n");
         assert!((before.busy_until(after).unwrap() - 0.7).abs() < 1e-9);
         assert_eq!(before.busy_until(before), None);
-        assert_eq!(CpuTicks::parse("intr 5\n", true), None);
+        assert_eq!(CpuTicks::parse("intr 5\n", "", true), None);
         let beside_a_build = "cpu  10 80 0 10 0 0 0 0 0 0\n";
-        assert_eq!([true, false].map(|free| CpuTicks::parse(beside_a_build, free).unwrap().idle), [90, 10]);
+        assert_eq!([true, false].map(|free| CpuTicks::parse(beside_a_build, "", free).unwrap().machine.idle), [90, 10]);
+    }
+
+    #[test]
+    fn a_process_that_is_confined_to_a_busy_cpu_has_no_room() {
+        let before = "cpu  0 0 0 0 0\ncpu1 0 0 0 0 0\ncpu33 0 0 0 0 0\nintr 5\n";
+        let after = "cpu  50 0 0 50 0\ncpu1 0 0 0 50 0\ncpu33 50 0 0 0 0\nintr 9\n";
+        for (mask, busy) in [("2,00000000", 1.0), ("2,00000002", 0.5), ("0,00000002", 0.5)] {
+            let status = format!("Name:\tlabctl\nCpus_allowed:\t{mask}\nCpus_allowed_list:\t1\n");
+            let ticks = |stat| CpuTicks::parse(stat, &status, true).unwrap();
+            assert_eq!(ticks(before).busy_until(ticks(after)), Some(busy), "{mask}");
+        }
     }
 }

@@ -38,6 +38,8 @@ const COSTLY: Duration = Duration::from_micros(500);
 /// When reads are costly, the pollers together are active for a fifth of the time. Each poller then reads one key at a
 /// time, because writes would queue behind a burst of reads.
 const COSTLY_DUTY_CYCLE_DIVISOR: u32 = 5;
+/// The time between rounds while the CPUs have little idle time. Even a fifth of the time would then delay the writes.
+const YIELDING_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum interval between polls of a key is 1% of the age of the key's newest unseen write, so polling backs off
 /// for late or lost writes. With the default interval, the backoff begins at twice the maximum delay.
 const BACKOFF_DIVISOR: i64 = 100;
@@ -220,17 +222,20 @@ impl<'a> Reader<'a> {
             let now = self.now();
             let has_given_up = !self.was_answered && self.rows.len() >= MAX_INITIAL_FAILURES;
             let mut polled = if has_given_up { Vec::new() } else { self.due_keys(now) };
-            let is_costly = self.is_costly();
-            if is_costly && self.request_kind == RequestKind::EachKey {
+            // A single read shows the cost, whereas a burst would delay the first writes.
+            if (self.is_costly() || self.cost.requests == 0) && self.request_kind == RequestKind::EachKey {
                 polled.sort_by_key(|key| self.unseen.get(key).and_then(|unseen| unseen.polled));
                 polled.truncate(1);
             }
             let spaced: Duration = repeat_n(self.spacing, self.request_kind.requests(polled.len())).sum();
-            let pause = self.interval.max(spaced);
+            let mut pause = self.interval.max(spaced);
+            if self.shared.progress.lacks_cpu() {
+                pause = pause.max(YIELDING_INTERVAL);
+            }
             self.poll(&polled).await;
             let took = self.now().since(now).to_duration();
             let followers = self.shared.experiment.followers.get();
-            let divisor = if is_costly { COSTLY_DUTY_CYCLE_DIVISOR * followers } else { DUTY_CYCLE_DIVISOR };
+            let divisor = if self.is_costly() { COSTLY_DUTY_CYCLE_DIVISOR * followers } else { DUTY_CYCLE_DIVISOR };
             next = now + TimeSpan::from(pause.max(took * divisor));
         }
         self.note_sent();

@@ -5,6 +5,7 @@ use async_trait::async_trait;
 use tokio::join;
 
 use super::*;
+use crate::load::Unwatched;
 use labctl_core::config::Workload;
 use labctl_core::model::{Endpoints, Role, StoreDump};
 use labctl_systems::{PendingCopies, PlannedWrite, SettleLimits, Trace, WriteAnswer};
@@ -122,16 +123,17 @@ impl Session for Followers {
 
 /// Polls while writes are sent `every_ms` apart, and for another `then_ms` afterwards.
 async fn probe(followers: &Followers, workload: Workload, every_ms: u64, then_ms: u64) -> Vec<ReadRow> {
-    probe_state(followers, workload, every_ms, then_ms, false).await
+    probe_state(followers, workload, every_ms, then_ms, false, &Unwatched).await
 }
 
-/// Like [`probe`], optionally treating the followers as logs.
+/// Like [`probe`], optionally treating the followers as logs, or the CPUs as busy.
 async fn probe_state(
     followers: &Followers,
     workload: Workload,
     every_ms: u64,
     then_ms: u64,
     is_log: bool,
+    progress: &dyn Progress,
 ) -> Vec<ReadRow> {
     let followers_count = i64::try_from(followers.delays_ms.len()).unwrap();
     let mut experiment =
@@ -148,7 +150,7 @@ async fn probe_state(
         sent: &sent,
         is_log,
         leftovers: &leftovers,
-        progress: &crate::load::Unwatched,
+        progress,
     };
     let (over, is_over) = watch::channel(false);
     let load = async {
@@ -237,7 +239,7 @@ async fn multi_key_reads_maintain_the_interval() {
 async fn log_messages_are_recorded_once_in_order() {
     let followers = Followers::new(Clock::at_zero(), &[Some(35)], 1);
     // Three messages for one key arrive between two polls.
-    let rows = probe_state(&followers, workload(6, 2), 1, 200, true).await;
+    let rows = probe_state(&followers, workload(6, 2), 1, 200, true, &Unwatched).await;
     let shown: Vec<u64> =
         rows.iter().filter(|row| row.key == "k0").filter_map(|row| row.write).map(WriteId::get).collect();
     assert_eq!(shown, [0, 2, 4], "each message is recorded once");
@@ -280,8 +282,8 @@ async fn costly_reads_are_throttled() {
     let followers = Followers::new(Clock::at_zero(), &[Some(100_000); 5], 4);
     let rows = probe(&followers, workload(20, 20), 0, 10_000).await;
     let last_round = 5 * 20;
-    // Polling may use 20% of the 10 s: 500 requests of 4 ms. The first round is not throttled.
-    assert!((450..=600 + last_round).contains(&rows.len()), "{}", rows.len());
+    // Polling may use 20% of the 10 s: 500 requests of 4 ms.
+    assert!((450..=505 + last_round).contains(&rows.len()), "{}", rows.len());
     let late = rows.iter().filter(|row| (1_000_000..9_900_000).contains(&row.start_us.get())).collect::<Vec<_>>();
     for follower in 0..5 {
         let polls: Vec<_> = late.iter().filter(|row| row.node == NodeId::Follower(follower)).collect();
@@ -289,6 +291,26 @@ async fn costly_reads_are_throttled() {
         let keys: BTreeSet<&str> = polls.iter().map(|row| row.key.as_str()).collect();
         assert_eq!(keys.len(), 20, "every key is polled");
     }
+}
+
+/// CPUs that have no idle time for the first three seconds.
+struct BusyAtFirst(Clock);
+
+impl Progress for BusyAtFirst {
+    fn write_done(&self, _: &labctl_core::data::WriteRow) {}
+    fn settling(&self, _: u64) {}
+    fn lacks_cpu(&self) -> bool {
+        self.0.now_us() < 3_000_000
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn polling_yields_only_while_the_cpus_are_busy() {
+    let followers = Followers::new(Clock::at_zero(), &[Some(100_000)], 0);
+    let rows = probe_state(&followers, workload(1, 1), 0, 4_000, false, &BusyAtFirst(followers.clock)).await;
+    let while_busy = rows.iter().filter(|row| row.start_us < Micros::new(3_000_000)).count();
+    assert!((2..=3).contains(&while_busy), "{while_busy}");
+    assert!(rows.len() - while_busy >= 20, "{}", rows.len());
 }
 
 #[test]
