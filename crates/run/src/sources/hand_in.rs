@@ -14,7 +14,7 @@ use labctl_systems::system_of;
 use super::Sources;
 use super::ignore_rules::IgnoreRules;
 use super::kinds::{is_compose_file, is_source, name_of};
-use super::search::{MAX_FILES, Selection};
+use super::search::{MAX_DIRECTORIES, MAX_FILES, Selection};
 
 /// How a project differs from the versions that were measured.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -37,6 +37,8 @@ pub enum Doubt {
     NoProgram,
     #[error("the fingerprint reached its limit of {} files", labctl_text::grouped(MAX_FILES as u64))]
     Limit,
+    #[error("the search for sources reached its limit of {} directories", labctl_text::grouped(MAX_DIRECTORIES as u64))]
+    DirectoryLimit,
 }
 
 impl Doubt {
@@ -104,6 +106,8 @@ impl Sources {
         comparison.new_files = present.new_files(&comparison.changed, measured);
         if !missing.is_empty() {
             comparison.doubt = Some(Doubt::Missing(missing));
+        } else if files.first.is_partial {
+            comparison.doubt = Some(Doubt::DirectoryLimit);
         } else if comparison.doubt.is_none() {
             comparison.doubt = Doubt::about(measured, &comparison.skipped);
         }

@@ -18,7 +18,7 @@ use super::kinds::{is_labctls, is_setting, is_skipped, is_source, name_of, named
 
 pub(super) const MAX_FILES: usize = 1_000;
 /// Ends the search early if the project's directory is something as large as a home directory.
-const MAX_DIRECTORIES: usize = 20_000;
+pub(super) const MAX_DIRECTORIES: usize = 20_000;
 
 /// All paths are absolute.
 #[derive(Debug, Default)]
@@ -48,6 +48,8 @@ pub(super) struct Selection {
     /// See [`Revisions::named_by`].
     named_by: BTreeMap<String, BTreeSet<String>>,
     folders: BTreeSet<String>,
+    /// Whether the search ended at [`MAX_DIRECTORIES`].
+    pub(super) is_partial: bool,
 }
 
 impl Selection {
@@ -77,7 +79,7 @@ pub fn find_source(folder: &Path) -> Option<PathBuf> {
     let base = resolve(folder)?;
     for root in [&base, project_directory(&base)] {
         let search = Search { roots: [root.to_owned()].into(), follows_links: true, ..Search::default() };
-        if let Some(file) = search.candidates().into_iter().find(|path| is_source(name_of(path))) {
+        if let Some(file) = search.candidates().0.into_iter().find(|path| is_source(name_of(path))) {
             return Some(relative_path(&base, &file));
         }
     }
@@ -126,7 +128,7 @@ impl Search {
     }
 
     fn with_named_files(self) -> Self {
-        let candidates = self.candidates();
+        let (candidates, _) = self.candidates();
         let sources = candidates.iter().filter(|path| is_source(name_of(path))).take(MAX_FILES);
         let mut mentions: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for source in sources.chain(&self.recipes).chain(&self.variables).chain(&self.mounts) {
@@ -140,15 +142,15 @@ impl Search {
 
     /// The files of a version. Their number is limited, because they are read again for each cluster.
     pub(super) fn select(&self) -> Selection {
-        let (sources, others): (Vec<_>, Vec<_>) =
-            self.candidates().into_iter().partition(|path| is_source(name_of(path)));
+        let (candidates, is_partial) = self.candidates();
+        let (sources, others): (Vec<_>, Vec<_>) = candidates.into_iter().partition(|path| is_source(name_of(path)));
         let settings = others.iter().filter(|path| {
             self.mounts.contains(*path)
                 || is_setting(&relative_path(&self.base, path), self.mentions.contains_key(name_of(path)))
                     && !is_labctls(path)
         });
         let folders = self.roots.iter().map(|root| self.name(root)).collect_btree();
-        let mut selection = Selection { folders, ..Selection::default() };
+        let mut selection = Selection { folders, is_partial, ..Selection::default() };
         let explicit = self.recipes.iter().chain(&self.variables);
         for path in explicit.chain(sources.iter().take(MAX_FILES)).chain(settings.take(MAX_FILES)) {
             let Some(sum) = sha256_of_text(path) else { continue };
@@ -183,16 +185,16 @@ impl Search {
         relative_path(&self.base, path).display().to_string()
     }
 
-    /// The regular files in the roots. The search is breadth-first, so that the limits drop the deepest files. Links to
-    /// directories are not followed.
-    fn candidates(&self) -> Vec<PathBuf> {
+    /// The regular files in the roots, and whether directories remain unread. The search is breadth-first, so that the limits
+    /// drop the deepest files. Links to directories are not followed.
+    fn candidates(&self) -> (Vec<PathBuf>, bool) {
         let mut files: Vec<PathBuf> = self.roots.iter().filter(|root| root.is_file()).cloned().collect();
         let mut folders: VecDeque<PathBuf> = self.roots.iter().cloned().collect();
         let mut visited = BTreeSet::new();
         // labctl copies mounted directories to the temporary directory, which may be inside the project.
         let temporary = env::temp_dir().canonicalize().ok().filter(|folder| !self.roots.contains(folder));
-        while let Some(folder) = folders.pop_front()
-            && visited.len() < MAX_DIRECTORIES
+        while visited.len() < MAX_DIRECTORIES
+            && let Some(folder) = folders.pop_front()
         {
             if temporary.as_ref() == Some(&folder) || !visited.insert(folder.clone()) {
                 continue;
@@ -211,6 +213,6 @@ impl Search {
                 }
             }
         }
-        files
+        (files, !folders.is_empty())
     }
 }

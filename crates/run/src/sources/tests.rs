@@ -242,3 +242,20 @@ fn a_copy_may_lack_only_settings_and_the_sources_that_git_ignores() {
     write(&root, ".gitignore", "deploy/\n");
     assert_eq!(compare(), ["`../app/node.py`", "`scratch.py`", "`.env`"]);
 }
+
+#[test]
+fn a_search_that_reached_its_limit_confirms_nothing() {
+    let project = tempfile::tempdir().unwrap();
+    write(project.path(), "node.py", "");
+    let measured = local(project.path()).version();
+    let doubt = || {
+        let mut comparison = SourceComparison::default();
+        local(project.path()).compare(&measured, &mut comparison);
+        comparison.doubt
+    };
+    assert_eq!(doubt(), None);
+    for number in 0..search::MAX_DIRECTORIES {
+        fs::create_dir(project.path().join(number.to_string())).unwrap();
+    }
+    assert_eq!(doubt(), Some(Doubt::DirectoryLimit));
+}
