@@ -1,5 +1,7 @@
 //! `labctl run all --grade`.
 
+use std::net::TcpListener;
+
 use labctl_test_support::lab::{Lab, copy, files};
 
 use crate::conformance::{CONFIG, json, submit};
@@ -51,7 +53,7 @@ fn the_grade_stays_with_the_runs_of_its_code() {
 
 #[test]
 #[ignore = "needs python"]
-fn an_edit_stops_the_grade() {
+fn an_edit_stops_the_grade_and_the_tests_beside_it() {
     let lab = lab("sound");
     // The leader stands in for a user who saves the file. It connects to its followers only once all nodes have started.
     let editor = format!(
@@ -60,13 +62,25 @@ def edit(event, _):
     if event == 'socket.connect' and os.path.exists({:?}):
         print('# edited', file=open({:?}, 'a'))
 sys.addaudithook(edit)",
-        lab.path("data/integration-tests.json"),
+        lab.path("data/W1"),
         lab.path("node.py")
     );
     lab.edit("node.py", |text| format!("{editor}\n{text}"));
     let ended = lab.run(&["run", "all", "--grade", "--no-report"]);
     assert!(ended.code == Some(2) && ended.stderr.contains("stopped, because `node.py` changed"), "{ended:?}");
-    assert!(lab.path("data/W1").exists() && !lab.path("data/grade.json").exists());
+    assert!(ended.stderr.contains("grading experiment kv"), "{ended:?}");
+    let saved = ["W1", "integration-tests.json", "grade.json"].map(|name| lab.path("data").join(name).exists());
+    assert_eq!(saved, [true, false, false]);
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_port_that_the_tests_hold_costs_no_points() {
+    let lab = lab("one-port");
+    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    lab.edit("experiments.toml", |text| format!("{text}\nenvironment.METRICS_PORT = '{port}'\n"));
+    let printed = lab.ok(&["run", "all", "--grade", "--no-report"]);
+    assert!(printed.contains("6 of 6 passed") && printed.contains("100 of 100 points"), "{printed}");
 }
 
 #[test]

@@ -59,7 +59,7 @@ pub use feedback::Issue;
 pub use formats::{GradeFiles, OUTPUTS, OutputFile, OutputFormat};
 pub use grade::Grade;
 pub use grader::Grader;
-pub use grader::integration::{AssignmentTests, has_integration_tests};
+pub use grader::integration::{AssignmentTests, has_integration_tests, run_tests};
 pub use setup::Setup;
 pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};

@@ -1,16 +1,25 @@
 //! `labctl run all --grade`: runs the conformance checks after the measurements, and saves the grade with the runs.
+//!
+//! The checks run beside the integration tests, so that both wait for lost writes at the same time. An experiment that got
+//! no grade there is graded after the last round.
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 
 use anyhow::ensure;
 use clap::ValueEnum as _;
-use labctl_clusters::ClusterError;
-use labctl_core::config::{BackendChoice, Config};
-use labctl_core::data::{DataFolder, Manifest};
-use labctl_grading::Grader;
-use labctl_run::execute::{Plan, Round, Schedule};
+use futures_util::future::LocalBoxFuture;
+use labctl_clusters::{Backend, ClusterError};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
+use labctl_core::data::{DataFolder, IntegrationTests, Manifest};
+use labctl_core::model::ignore_poison;
+use labctl_grading::{AssignmentTests, Candidate, Grade, Grader, has_integration_tests, run_tests};
+use labctl_run::execute::{AfterRuns, Plan, Round, Schedule, TestSuite};
 use tokio_util::sync::CancellationToken;
 
+use super::Chosen;
 use super::terminal::RoundResult;
 use crate::cli::{Exit, Format, Run};
 use crate::commands::conformance::{assignment, assignment_config, exit_code, print_node, seed_from_clock};
@@ -18,7 +27,7 @@ use crate::lab::Lab;
 use crate::terminal::output::{note, note_once, say};
 
 /// Refuses a command whose runs could not be graded, before they start.
-pub(super) fn check_plans(plans: &[Plan]) -> anyhow::Result<()> {
+fn check_plans(plans: &[Plan]) -> anyhow::Result<()> {
     for plan in plans {
         ensure!(plan.tests.is_some(), "--grade needs a complete lab; pass `all` instead of a list of W");
         ensure!(
@@ -31,51 +40,117 @@ pub(super) fn check_plans(plans: &[Plan]) -> anyhow::Result<()> {
 }
 
 /// Grades the experiments of one command.
-pub(super) struct Grading<'a> {
-    pub(super) lab: &'a Lab,
-    pub(super) args: &'a Run,
-    pub(super) config: &'a Config,
-    /// The Compose file from which `config` was discovered.
-    pub(super) compose_file: Option<&'a Path>,
-    pub(super) cancel: &'a CancellationToken,
+pub(super) struct Grading {
+    lab: Arc<Lab>,
+    /// The configuration of the assignment, which never has a discovered mapping.
+    config: Config,
+    /// The Compose file from which the measured configuration was discovered.
+    compose_file: Option<PathBuf>,
+    jobs: Option<NonZeroU32>,
+    format: Format,
+    /// The grades that were made beside the integration tests.
+    early: Mutex<BTreeMap<ExperimentName, Grade>>,
 }
 
-impl Grading<'_> {
+impl Grading {
+    /// Makes the grading the tests of `plans`, which requires it to last as long as the process.
+    pub(super) fn attach(
+        plans: &mut [Plan],
+        lab: &Arc<Lab>,
+        args: &Run,
+        chosen: &Chosen,
+    ) -> anyhow::Result<&'static Self> {
+        check_plans(plans)?;
+        let config = match chosen.compose_file {
+            Some(_) => assignment_config(&lab.paths, &[])?,
+            None => chosen.config.clone(),
+        };
+        let grading: &Self = Box::leak(Box::new(Self {
+            lab: Arc::clone(lab),
+            config,
+            compose_file: chosen.compose_file.clone(),
+            jobs: args.jobs.0,
+            format: args.format,
+            early: Mutex::default(),
+        }));
+        for plan in plans {
+            plan.tests = Some(grading);
+        }
+        Ok(grading)
+    }
+
     /// Adds each experiment's grade and its exit code to the result of its first round.
-    pub(super) async fn grade_all(&self, schedule: &Schedule, results: &mut [RoundResult]) -> anyhow::Result<()> {
+    pub(super) async fn grade_all(
+        &self,
+        schedule: &Schedule,
+        results: &mut [RoundResult],
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<()> {
         for (round, result) in schedule.rounds().zip(results).filter(|(round, _)| round.number == 1) {
-            self.grade(round, result).await?;
+            let early = ignore_poison(self.early.lock()).remove(&round.plan.name);
+            let grade = match early {
+                Some(grade) => grade,
+                None => self.grade(round, result.backend, &grader(cancel)).await?,
+            };
+            if cancel.is_cancelled() {
+                return Err(ClusterError::Interrupted.into());
+            }
+            self.record(round, &grade, result)?;
         }
         Ok(())
     }
 
-    /// Checks the nodes as `labctl conformance NAME` does.
-    async fn grade(&self, round: &Round, result: &mut RoundResult) -> anyhow::Result<()> {
-        let Round { plan, sources, .. } = round;
-        let Self { lab, args, config, compose_file, cancel } = *self;
-        note!("grading experiment {} with the checks of `labctl conformance`", plan.name);
-        let backend = BackendChoice::from_str(result.backend, false).ok();
-        let unmapped = compose_file.map(|_| assignment_config(&lab.paths, &[])).transpose()?;
-        let config = unmapped.as_ref().unwrap_or(config);
-        let assignment = assignment(config, &lab.paths, plan.name.as_str(), backend)?;
-        let grader =
-            Grader { only: &[], seed: seed_from_clock(), deadline: None, notify: |text| note!("{text}"), cancel };
-        let candidate = match compose_file {
+    async fn grade(&self, round: &Round, backend: &str, grader: &Grader<'_>) -> anyhow::Result<Grade> {
+        let candidate = self.candidate(&round.plan.name, backend, round.formation.has_lost_writes(), grader).await?;
+        grader.grade(&candidate, &round.sources, self.jobs).await
+    }
+
+    /// The nodes as `labctl conformance NAME` checks them.
+    async fn candidate(
+        &self,
+        name: &ExperimentName,
+        backend: &str,
+        has_lost_writes: bool,
+        grader: &Grader<'_>,
+    ) -> anyhow::Result<Candidate> {
+        note!("grading experiment {name} with the checks of `labctl conformance`");
+        let backend = BackendChoice::from_str(backend, false).ok();
+        let assignment = assignment(&self.config, &self.lab.paths, name.as_str(), backend)?;
+        let candidate = match &self.compose_file {
             Some(file) => grader.lab(&assignment, file).await?,
             None => assignment.candidate(None, None)?,
         };
-        if round.formation.has_lost_writes() {
+        if has_lost_writes {
             candidate.record_loss();
         }
-        let grade = grader.grade(&candidate, sources, args.jobs.0).await?;
-        if cancel.is_cancelled() {
-            return Err(ClusterError::Interrupted.into());
-        }
-        if args.format == Format::Text {
+        Ok(candidate)
+    }
+
+    async fn test_and_grade(
+        &self,
+        name: &ExperimentName,
+        experiment: &Experiment,
+        after: AfterRuns,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<IntegrationTests> {
+        let grader = grader(cancel);
+        let candidate = self.candidate(name, after.backend.name(), after.prior.formation.has_lost_writes(), &grader);
+        // The tests do not depend on the grade, whose own attempt reports the error.
+        let Ok(candidate) = candidate.await else { return run_tests(name, experiment, after, cancel).await };
+        let (tests, grade) = grader.test_and_grade(name, experiment, after, &candidate, self.jobs).await?;
+        ignore_poison(self.early.lock()).extend(grade.map(|grade| (name.clone(), grade)));
+        Ok(tests)
+    }
+
+    /// Prints and saves a grade.
+    fn record(&self, round: &Round, grade: &Grade, result: &mut RoundResult) -> anyhow::Result<()> {
+        let Round { plan, sources, .. } = round;
+        let config = &self.config;
+        if self.format == Format::Text {
             say!("");
-            print_node(&grade, &config.marking, candidate.is_built_in());
+            print_node(grade, &config.marking, plan.experiment.system.is_built_in());
         }
-        let exit = exit_code(std::slice::from_ref(&grade), &config.marking);
+        let exit = exit_code(std::slice::from_ref(grade), &config.marking);
         if exit != Exit::Success {
             result.exits.push(exit);
         }
@@ -87,6 +162,32 @@ impl Grading<'_> {
         result.grade = Some(grade);
         Ok(())
     }
+}
+
+impl TestSuite for Grading {
+    fn reuses_nodes(&self, experiment: &Experiment, backend: &dyn Backend) -> bool {
+        AssignmentTests.reuses_nodes(experiment, backend)
+    }
+
+    fn start<'a>(
+        &'a self,
+        name: &'a ExperimentName,
+        experiment: &'a Experiment,
+        after: AfterRuns,
+        cancel: &'a CancellationToken,
+    ) -> Option<LocalBoxFuture<'a, anyhow::Result<IntegrationTests>>> {
+        let allows_two_clusters =
+            after.prior.are_isolated(experiment, after.backend.as_ref()) && self.jobs.is_none_or(|jobs| jobs.get() > 1);
+        if allows_two_clusters && has_integration_tests(experiment) {
+            Some(Box::pin(self.test_and_grade(name, experiment, after, cancel)))
+        } else {
+            AssignmentTests.start(name, experiment, after, cancel)
+        }
+    }
+}
+
+fn grader(cancel: &CancellationToken) -> Grader<'_> {
+    Grader { only: &[], seed: seed_from_clock(), deadline: None, notify: |text| note!("{text}"), cancel }
 }
 
 fn all_manifests(data: &DataFolder) -> anyhow::Result<Vec<Manifest>> {

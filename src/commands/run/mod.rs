@@ -61,8 +61,12 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let cancel = command.interrupts.token()?;
     let earlier = command.earlier_results();
     let (mut outcome, mut result) = command.measure(&cancel).await;
-    if args.grade && result.is_ok() && !cancel.is_cancelled() {
-        result = command.grade(&mut outcome, &cancel).await;
+    if let Some(grading) = command.grading
+        && result.is_ok()
+        && !cancel.is_cancelled()
+    {
+        command.interrupts.activity.set("stopping the nodes");
+        result = grading.grade_all(&command.schedule, &mut outcome.rounds, &cancel).await;
     }
     let reported = command.report(&mut outcome).await;
     let exit = result.and(reported).and_then(|()| conclude(&outcome.rounds, &command.plans, args, &cancel));
@@ -101,6 +105,7 @@ struct RunCommand<'a> {
     chosen: Chosen,
     plans: Vec<Plan>,
     schedule: Schedule,
+    grading: Option<&'static Grading>,
     presentation: Presentation,
     interrupts: Interrupts,
 }
@@ -108,19 +113,17 @@ struct RunCommand<'a> {
 impl<'a> RunCommand<'a> {
     /// Refuses what could not be measured, graded or reported. It changes no file.
     fn check(lab: &'a Arc<Lab>, args: &'a Run, chosen: Chosen, interrupts: Interrupts) -> anyhow::Result<Self> {
-        let plans = plan::from_arguments(&chosen.config, &lab.paths, args)?;
+        let mut plans = plan::from_arguments(&chosen.config, &lab.paths, args)?;
         for plan in &plans {
             plan.check_memory(!args.no_report)?;
         }
-        if args.grade {
-            grade::check_plans(&plans)?;
-        }
+        let grading = if args.grade { Some(Grading::attach(&mut plans, lab, args, &chosen)?) } else { None };
         let schedule = Schedule::new(&plans)?;
         for plan in &plans {
             output::hide_credentials(&plan.experiment);
         }
         let presentation = report::presentation(lab, &args.presentation)?;
-        let command = Self { lab, args, chosen, plans, schedule, presentation, interrupts };
+        let command = Self { lab, args, chosen, plans, schedule, grading, presentation, interrupts };
         notices::about_plans(lab, &command.plans, command.default_plan());
         if !args.no_report && command.default_plan().is_some() {
             // This refuses oversized notes early. The report reads them again, because they may be edited during the run.
@@ -187,13 +190,6 @@ impl<'a> RunCommand<'a> {
         let measured = self.schedule.run(&mut terminal, cancel).await;
         let remembered = self.plans.iter().try_for_each(|plan| drawn_seed::remember(plan, self.args));
         (terminal.into_outcome(), measured.and(remembered))
-    }
-
-    async fn grade(&self, outcome: &mut Outcome, cancel: &CancellationToken) -> anyhow::Result<()> {
-        self.interrupts.activity.set("stopping the nodes");
-        let Self { lab, args, chosen: Chosen { config, compose_file }, .. } = self;
-        let grading = Grading { lab, args, config, compose_file: compose_file.as_deref(), cancel };
-        grading.grade_all(&self.schedule, &mut outcome.rounds).await
     }
 
     /// Each report compares its experiment with the others, so the reports follow all runs.

@@ -4,6 +4,7 @@
 //! make of the verdicts: nodes that do not start fail only the first test, and make the others inconclusive.
 
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
@@ -13,12 +14,13 @@ use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
 use labctl_run::execute::{AfterRuns, TestSuite};
 use labctl_run::nodes::{SharedCluster, are_independent};
+use labctl_run::probe::PriorStarts;
 use labctl_run::sim::{SimSpec, SimulatedNodes};
 use labctl_run::systems::system_of;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::lane::Lane;
+use super::lanes::{Work, run_steps, stop_clusters};
 use super::state::GradingRun;
 use super::step::Step;
 use crate::candidate::Candidate;
@@ -49,7 +51,7 @@ impl TestSuite for AssignmentTests {
     }
 
     fn start<'a>(
-        &self,
+        &'a self,
         name: &'a ExperimentName,
         experiment: &'a Experiment,
         after: AfterRuns,
@@ -73,33 +75,31 @@ pub fn has_integration_tests(experiment: &Experiment) -> bool {
         && !experiment.backend.spans_machines()
 }
 
-/// No node is running when this returns. A failed test is a result, not an error.
-async fn run_tests(
+/// Tests an experiment that [has integration tests](has_integration_tests). No node is running when this returns.
+///
+/// # Errors
+/// If the backend fails, the sources are edited, or labctl is interrupted. A failed test is a result, not an error.
+pub async fn run_tests(
     name: &ExperimentName,
     experiment: &Experiment,
     AfterRuns { backend, prior, nodes }: AfterRuns,
     cancel: &CancellationToken,
 ) -> anyhow::Result<IntegrationTests> {
-    // The nodes of the experiment that has just been measured.
-    let candidate = Candidate {
-        name: name.clone(),
-        experiment: settings(experiment),
-        long_delay: Some(network(experiment, IntegrationTest::Healthy).delay),
-        formation: prior.formation,
-        ..Candidate::default()
-    };
-    let run = GradingRun::new(&candidate, &prior.sources, experiment.seed, |_| {}, cancel.child_token());
-    run.known().has_started = prior.has_started;
-    let steps = run.plan_tests();
-    if run.backend.get_or_init(|| backend).is_virtual_time() {
-        for step in &steps {
+    let candidate = measured_candidate(name, experiment, &prior);
+    let is_simulated = backend.is_virtual_time();
+    let run = GradingRun::for_tests(&candidate, &prior, backend, cancel);
+    if is_simulated {
+        for step in &run.plan_tests() {
             let report = step.check.report(run.simulate(step).await?);
             run.known().sheet.record(step.check, step.quorum, report);
         }
     } else {
-        let mut lane = Lane::new(&run);
-        let tested = run.test_in(&mut lane, steps, nodes).await;
-        tested.and(lane.stop_cluster().await)?;
+        let mut works = [Work::new(&run)];
+        let mut tested = run.prepare_tests(&mut works[0], nodes).await;
+        if tested.is_ok() {
+            tested = run_steps(&mut works, if candidate.is_built_in() { LABNODE_JOBS } else { None }).await;
+        }
+        tested.and(stop_clusters(&mut works).await)?;
     }
     if cancel.is_cancelled() {
         return Err(ClusterError::Interrupted.into());
@@ -107,7 +107,30 @@ async fn run_tests(
     Ok(run.test_results(experiment))
 }
 
-impl GradingRun<'_> {
+/// The nodes of the experiment that has just been measured.
+pub(super) fn measured_candidate(name: &ExperimentName, experiment: &Experiment, prior: &PriorStarts) -> Candidate {
+    Candidate {
+        name: name.clone(),
+        experiment: settings(experiment),
+        long_delay: Some(network(experiment, IntegrationTest::Healthy).delay),
+        formation: prior.formation.clone(),
+        ..Candidate::default()
+    }
+}
+
+impl<'a> GradingRun<'a> {
+    pub(super) fn for_tests(
+        candidate: &'a Candidate,
+        prior: &'a PriorStarts,
+        backend: Arc<dyn Backend>,
+        cancel: &CancellationToken,
+    ) -> Self {
+        let run = Self::new(candidate, &prior.sources, candidate.experiment.seed, |_| {}, cancel.child_token());
+        run.known().has_started = prior.has_started;
+        run.backend.get_or_init(|| backend);
+        run
+    }
+
     /// Each test that applies to the system, with its W.
     fn tests(&self) -> impl Iterator<Item = (&'static Check, IntegrationTest, Quorum)> {
         let experiment = &self.candidate.experiment;
@@ -131,30 +154,27 @@ impl GradingRun<'_> {
         steps
     }
 
-    async fn test_in(
-        &self,
-        lane: &mut Lane<'_>,
-        mut steps: Vec<Step>,
-        nodes: Option<SharedCluster>,
-    ) -> anyhow::Result<()> {
+    /// Runs the tests that all others depend on. If they pass, `work` gets the other tests.
+    pub(super) async fn prepare_tests(&self, work: &mut Work<'_>, nodes: Option<SharedCluster>) -> anyhow::Result<()> {
         if let Some(nodes) = nodes {
             // Only new nodes can confirm a loss.
-            lane.adopt(nodes, Delays::Long, !self.is_loss_known()).await;
+            work.main.adopt(nodes, Delays::Long, !self.is_loss_known()).await;
         }
+        let mut steps = self.plan_tests();
         let mut later = steps.split_off(PRECONDITIONS.min(steps.len()));
         for step in steps {
             let check = step.check;
-            lane.run(vec![step]).await?;
+            work.main.run(vec![step]).await?;
             if !self.known().sheet.report(check).passes() {
-                return Ok(());
+                return work.main.stop_cluster().await;
             }
         }
-        let jobs = if self.candidate.is_built_in() { LABNODE_JOBS } else { None };
         if self.tests_one_key() {
             let position = later.partition_point(|step| step.check.at == CheckedQuorum::One);
             later.insert(position, Step::new(&ONE_KEY, Quorum::constant(1), ONE_KEY.delays));
         }
-        self.run_steps(later, lane, jobs).await
+        work.steps = later;
+        Ok(())
     }
 
     /// Runs a test on new nodes in virtual time, which needs a thread without a runtime.
@@ -169,7 +189,7 @@ impl GradingRun<'_> {
         Ok(simulation.await??)
     }
 
-    fn test_results(&self, experiment: &Experiment) -> IntegrationTests {
+    pub(super) fn test_results(&self, experiment: &Experiment) -> IntegrationTests {
         let secrets = experiment.system.settings.secrets();
         let mut results = Vec::new();
         let mut can_write = true;

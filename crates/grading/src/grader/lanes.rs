@@ -2,10 +2,14 @@
 //!
 //! Most steps share the machine, with one [`Lane`] for each W and delay range. A step that such a lane cannot decide is
 //! repeated alone afterwards. A step about lost writes may have to run alone from the start, but only until its writes are
-//! overdue. It then spends up to 45 s just watching, and the next steps use that time.
+//! overdue. It then spends up to 45 s just watching, and the next steps use that time. They may belong to another
+//! [`Work`], because a lane records its results in its own run.
 
 use std::cmp::Reverse;
+use std::mem;
 use std::num::NonZeroU32;
+
+use futures_util::TryFutureExt as _;
 
 use super::lane::Lane;
 use super::state::GradingRun;
@@ -39,81 +43,123 @@ impl Task {
     }
 }
 
-impl GradingRun<'_> {
-    /// Records a result for each step. The steps that measure the leader's timing must come last.
-    pub(super) async fn run_steps(
-        &self,
-        mut steps: Vec<Step>,
-        main: &mut Lane<'_>,
-        jobs: Option<NonZeroU32>,
-    ) -> anyhow::Result<()> {
-        let measured = steps.split_off(steps.partition_point(|step| step.delays != Delays::Measured));
-        if self.allows_overlap(jobs) {
-            let (alone, pooled) = steps.into_iter().partition(|step| self.must_run_alone(step));
-            let undecided = self.run_lanes(alone, pooled, measured.first(), main, jobs).await?;
-            if !undecided.is_empty() && !self.stop.is_cancelled() {
-                self.notify("repeating, one cluster at a time, the checks that load may have affected");
-            }
-            let (alone, others): (_, Vec<_>) = undecided.into_iter().partition(|step| self.must_run_alone(step));
-            steps = self.run_lanes(alone, Vec::new(), None, main, jobs).await?;
-            steps.extend(others);
-        }
-        steps.extend(measured);
-        main.run(steps).await.map(drop)
+/// The remaining steps of a grade, or of the integration tests.
+pub(super) struct Work<'a> {
+    run: &'a GradingRun<'a>,
+    /// Runs the steps that no other lane has decided.
+    pub(super) main: Lane<'a>,
+    /// The steps that measure the leader's timing must come last.
+    pub(super) steps: Vec<Step>,
+}
+
+impl<'a> Work<'a> {
+    pub(super) fn new(run: &'a GradingRun<'a>) -> Self {
+        Self { run, main: Lane::new(run), steps: Vec::new() }
     }
 
     fn allows_overlap(&self, jobs: Option<NonZeroU32>) -> bool {
-        let Some(backend) = self.backend.get() else { return false };
+        let Some(backend) = self.run.backend.get() else { return false };
         match jobs {
             Some(jobs) => jobs.get() > 1 && backend.only_one_at_a_time().is_none(),
-            None => self.prior_starts().are_isolated(&self.candidate.experiment, backend.as_ref()),
+            None => self.run.prior_starts().are_isolated(&self.run.candidate.experiment, backend.as_ref()),
         }
     }
 
-    /// The first lane takes over the nodes of `main`, which gets new ones for the step `next`. Returns the steps that must
-    /// be repeated alone.
-    async fn run_lanes(
-        &self,
-        alone: Vec<Step>,
-        pooled: Vec<Step>,
-        next: Option<&Step>,
-        main: &mut Lane<'_>,
-        jobs: Option<NonZeroU32>,
-    ) -> anyhow::Result<Vec<Step>> {
-        let checks = alone.chunk_by(|a, b| a.check.title == b.check.title);
-        let mut tasks: Vec<Task> = checks.map(|steps| Task::Alone(steps.to_vec())).collect();
-        let leading = tasks.len();
+    fn has_untimed_steps(&self) -> bool {
+        self.steps.iter().any(|step| step.delays != Delays::Measured)
+    }
+
+    fn take_alone_tasks(&mut self) -> Vec<Task> {
+        let alone = self.steps.extract_if(.., |step| step.delays != Delays::Measured && self.run.must_run_alone(step));
+        let alone: Vec<Step> = alone.collect();
+        alone.chunk_by(|a, b| a.check.title == b.check.title).map(|steps| Task::Alone(steps.to_vec())).collect()
+    }
+
+    /// The last task gives `main` new nodes for the first timed step.
+    fn take_pooled_tasks(&mut self) -> Vec<Task> {
+        let pooled: Vec<Step> = self.steps.extract_if(.., |step| step.delays != Delays::Measured).collect();
         let mut lanes: Vec<&[Step]> = pooled.chunk_by(|a, b| (a.quorum, a.delays) == (b.quorum, b.delays)).collect();
         // The nodes of `main` have long delays if any step needs them. A lane with many steps that started last would run
         // on alone.
         lanes.sort_by_key(|steps| (steps[0].delays, Reverse(steps.len())));
-        tasks.extend(lanes.into_iter().map(|steps| Task::Pooled(steps.to_vec())));
-        tasks.extend(next.cloned().map(Task::Prepare));
-        let mut scheduler = Scheduler::new(tasks, jobs, Demand::CLUSTER).with_leading_tasks_alone(leading);
-        let mut undecided = Vec::new();
-        loop {
-            scheduler.start_due(|task, overlap| {
-                let lane = main.branch(overlap, !matches!(task, Task::Alone(_)));
-                task.run(lane)
-            });
-            if scheduler.is_idle() {
-                undecided.sort_by_key(|step: &Step| step.quorum);
-                return Ok(undecided);
+        let lanes = lanes.into_iter().map(|steps| Task::Pooled(steps.to_vec()));
+        lanes.chain(self.steps.first().cloned().map(Task::Prepare)).collect()
+    }
+
+    /// Takes back steps that must be repeated alone.
+    fn postpone(&mut self, mut undecided: Vec<Step>) {
+        undecided.sort_by_key(|step| step.quorum);
+        self.steps.splice(..0, undecided);
+    }
+}
+
+/// Records a result for each step.
+pub(super) async fn run_steps(works: &mut [Work<'_>], jobs: Option<NonZeroU32>) -> anyhow::Result<()> {
+    if works.iter().all(|work| work.allows_overlap(jobs)) {
+        let mut tasks = take_tasks(works, Work::take_alone_tasks);
+        tasks.extend(take_tasks(works, Work::take_pooled_tasks));
+        run_lanes(works, tasks, jobs).await?;
+        for work in works.iter().filter(|work| work.has_untimed_steps() && !work.run.stop.is_cancelled()) {
+            work.run.notify("repeating, one cluster at a time, the checks that load may have affected");
+        }
+        let tasks = take_tasks(works, Work::take_alone_tasks);
+        run_lanes(works, tasks, jobs).await?;
+    }
+    for work in works {
+        work.main.run(mem::take(&mut work.steps)).await?;
+        work.main.stop_cluster().await?;
+    }
+    Ok(())
+}
+
+/// Removes the nodes that an error has left running.
+pub(super) async fn stop_clusters(works: &mut [Work<'_>]) -> anyhow::Result<()> {
+    let mut result = Ok(());
+    for work in works {
+        result = result.and(work.main.stop_cluster().await);
+    }
+    result
+}
+
+/// Pairs each task with the position of its work.
+fn take_tasks<'a>(works: &mut [Work<'a>], take: fn(&mut Work<'a>) -> Vec<Task>) -> Vec<(usize, Task)> {
+    let mut tasks = Vec::new();
+    for (owner, work) in works.iter_mut().enumerate() {
+        tasks.extend(take(work).into_iter().map(|task| (owner, task)));
+    }
+    tasks
+}
+
+/// The tasks that run alone must come first. The first lane of each work takes over the nodes of its main lane.
+async fn run_lanes(works: &mut [Work<'_>], tasks: Vec<(usize, Task)>, jobs: Option<NonZeroU32>) -> anyhow::Result<()> {
+    let leading = tasks.partition_point(|(_, task)| matches!(task, Task::Alone(_)));
+    let mut scheduler = Scheduler::new(tasks, jobs, Demand::CLUSTER).with_leading_tasks_alone(leading);
+    let mut undecided = vec![Vec::new(); works.len()];
+    loop {
+        scheduler.start_due(|(owner, task), overlap| {
+            let lane = works[owner].main.branch(overlap, !matches!(task, Task::Alone(_)));
+            task.run(lane).map_ok(move |(steps, lane)| (owner, steps, lane))
+        });
+        if scheduler.is_idle() {
+            break;
+        }
+        match scheduler.next().await {
+            None => {}
+            Some(Ok((owner, steps, lane))) => {
+                undecided[owner].extend(steps);
+                if let Some(lane) = lane {
+                    works[owner].main.take_over(lane);
+                }
             }
-            match scheduler.next().await {
-                None => {}
-                Some(Ok((steps, lane))) => {
-                    undecided.extend(steps);
-                    if let Some(lane) = lane {
-                        main.take_over(lane);
-                    }
-                }
-                Some(Err(error)) => {
-                    self.stop.cancel();
-                    scheduler.drain().await;
-                    return Err(error);
-                }
+            Some(Err(error)) => {
+                works.iter().for_each(|work| work.run.stop.cancel());
+                scheduler.drain().await;
+                return Err(error);
             }
         }
     }
+    for (work, steps) in works.iter_mut().zip(undecided) {
+        work.postpone(steps);
+    }
+    Ok(())
 }

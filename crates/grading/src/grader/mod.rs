@@ -1,5 +1,6 @@
 //! Checks one candidate. `run` plans the checks as steps, `lanes` decides which steps run at the same time, `lane` runs them
-//! on one cluster at a time, and `sheet` collects their results. The integration tests use the same steps and lanes.
+//! on one cluster at a time, and `sheet` collects their results. The integration tests use the same steps and lanes, and
+//! `together` runs them beside a grade.
 
 pub(crate) mod integration;
 mod lane;
@@ -8,6 +9,7 @@ mod run;
 mod sheet;
 mod state;
 mod step;
+mod together;
 
 use std::num::NonZeroU32;
 use std::path::Path;
@@ -25,7 +27,7 @@ use crate::checks::{CHECKS, Check};
 use crate::discovered::Lab;
 use crate::finding::OUT_OF_TIME;
 use crate::grade::Grade;
-use crate::verdict::{CheckVerdict, NodeReport};
+use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
 /// Runs checks on real nodes.
 pub struct Grader<'a> {
@@ -93,7 +95,11 @@ impl Grader<'_> {
         if self.cancel.is_cancelled() && checks.is_err() {
             return Err(ClusterError::Interrupted.into());
         }
-        let (mut checks, secrets) = (checks?, candidate.experiment.system.settings.secrets());
+        Ok(self.conclude(candidate, checks?))
+    }
+
+    fn conclude(&self, candidate: &Candidate, mut checks: Vec<CheckReport>) -> Grade {
+        let secrets = candidate.experiment.system.settings.secrets();
         for check in &mut checks {
             check.verdict.redact(&secrets);
             if self.cancel.is_cancelled() && check.verdict == CheckVerdict::not_judged(OUT_OF_TIME) {
@@ -101,7 +107,7 @@ impl Grader<'_> {
             }
         }
         let report = NodeReport { node: candidate.label.clone(), repeat: candidate.command.clone(), checks };
-        Ok(Grade { notes: candidate.notes.clone(), discovered: candidate.discovered.clone(), ..report.into() })
+        Grade { notes: candidate.notes.clone(), discovered: candidate.discovered.clone(), ..report.into() }
     }
 
     /// A token that is cancelled at the deadline, or when labctl is interrupted.

@@ -12,7 +12,7 @@ use labctl_run::copies::StartedInCopy;
 use labctl_run::probe::Trial;
 use labctl_run::systems::system_of;
 
-use super::lane::Lane;
+use super::lanes::{Work, run_steps, stop_clusters};
 use super::state::GradingRun;
 use super::step::Step;
 use crate::checks::{Check, CheckedQuorum, Coverage, Delays, PRECONDITION};
@@ -31,37 +31,54 @@ impl GradingRun<'_> {
         checks: &[&'static Check],
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<CheckReport>> {
-        let mut lane = Lane::new(self);
-        let reports = self.check_in(&mut lane, checks, jobs).await;
-        let stopped = lane.stop_cluster().await;
+        let mut works = [Work::new(self)];
+        let reports = self.check_in(&mut works, checks, jobs).await;
+        let stopped = stop_clusters(&mut works).await;
         reports.and_then(|reports| stopped.map(|()| reports))
     }
 
     async fn check_in(
         &self,
-        lane: &mut Lane<'_>,
+        works: &mut [Work<'_>; 1],
         checks: &[&'static Check],
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<CheckReport>> {
+        if let Some((quorum, mut report)) = self.prepare_checks(&mut works[0], checks).await? {
+            report.verdict = self.excuse_copies(self.excuse(report.verdict), quorum).await?;
+            return Ok(without_precondition(checks, &report));
+        }
+        run_steps(works, jobs).await?;
+        Ok(self.reports(checks))
+    }
+
+    /// Gives `work` its steps, or returns the precondition that has not passed.
+    pub(super) async fn prepare_checks(
+        &self,
+        work: &mut Work<'_>,
+        checks: &[&'static Check],
+    ) -> anyhow::Result<Option<(Quorum, CheckReport)>> {
         let leftover = ignore_poison(self.candidate.leftover.lock()).take();
         if let Some(leftover) = leftover {
-            lane.inherit(leftover).await?;
+            work.main.inherit(leftover).await?;
         }
         let supported = self.supported_quorums();
         let steps = self.plan(checks, &supported);
         for quorum in supported.of(&PRECONDITION) {
             // The checks that need long delays come first, and can then reuse the nodes.
             let delays = steps.first().map_or(Delays::Short, |step| step.delays.min(Delays::Short));
-            let report = lane.decide(&mut Step::new(&PRECONDITION, quorum, delays)).await?;
-            if let Some(mut report) = report.filter(|report| !report.passes()) {
-                report.verdict = self.excuse_copies(self.excuse(report.verdict), quorum).await?;
-                return Ok(without_precondition(checks, &report));
+            let report = work.main.decide(&mut Step::new(&PRECONDITION, quorum, delays)).await?;
+            if let Some(report) = report.filter(|report| !report.passes()) {
+                return Ok(Some((quorum, report)));
             }
         }
-        self.run_steps(steps, lane, jobs).await?;
+        work.steps = steps;
+        Ok(None)
+    }
+
+    pub(super) fn reports(&self, checks: &[&'static Check]) -> Vec<CheckReport> {
         let mut reports: Vec<CheckReport> = checks.iter().map(|check| self.known().sheet.report(check)).collect();
         hints::refine(&mut reports, &self.candidate.experiment.system);
-        Ok(reports)
+        reports
     }
 
     /// Each check at each of its quorums, in the order that needs the fewest restarts.

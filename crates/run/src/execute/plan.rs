@@ -83,7 +83,7 @@ pub trait TestSuite: Sync {
 
     /// Returns `None` if the tests do not apply to the experiment. A failed test is a result, not an error.
     fn start<'a>(
-        &self,
+        &'a self,
         name: &'a ExperimentName,
         experiment: &'a Experiment,
         after: AfterRuns,
