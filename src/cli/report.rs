@@ -6,7 +6,7 @@ use clap::Args;
 use labctl_core::config::CoverLine;
 
 /// The report's title, author and templates.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct ReportOptions {
     /// Title of the report; later reports keep it until you pass another, or '' [default: `title` in `[report]`]
     #[arg(long, value_name = "TEXT", value_parser = line_or_empty)]

@@ -31,7 +31,7 @@ impl FromStr for Jobs {
 }
 
 /// `labctl run`.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct Run {
     /// Write quorums to run: `all` of the experiment's quorums, or a list such as 1,3,5. `all` also runs the
     /// integration tests [default: all]
@@ -46,14 +46,14 @@ pub(crate) struct Run {
     /// Where the nodes run [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// Seed for the delays and the workload; `random` draws one, which --resume and lists of W then reuse [default: the
-    /// experiment's]
+    /// Seed for the delays and the workload; `random` draws one [default: the experiment's]
     #[arg(long, value_name = "SEED|random", value_parser = seed)]
     pub seed: Option<Seed>,
     /// Repeat the experiments in N rounds; each round runs every selected experiment once, with a new seed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=MAX_ROUNDS as i64))]
     pub rounds: u32,
-    /// Keep completed runs, and run only the values of W that have no saved run
+    /// Keep completed runs, and run only the values of W that have no saved run. Like a list of W, this inherits the
+    /// seed, backend and overrides of the saved lab
     #[arg(long)]
     pub resume: bool,
     /// Measure N values of W in parallel; `auto` measures all of them in parallel if the expected CPU load is low
@@ -75,6 +75,13 @@ pub(crate) struct Run {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
+}
+
+impl Run {
+    /// Whether the command is meant to keep the saved runs that it does not repeat.
+    pub(crate) const fn adds_to_runs(&self) -> bool {
+        self.resume || matches!(self.quorums, Some(QuorumSelection::Some(_)))
+    }
 }
 
 /// The value of `--seed`.

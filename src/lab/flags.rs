@@ -7,9 +7,13 @@ use labctl_core::config::{Experiment, ExperimentName, Overrides};
 use labctl_core::model::Quorum;
 use labctl_run::systems::KINDS;
 
+use crate::cli::{Run, Seed};
+
 /// An experiment of the file, with the flags that bring it as close to the settings of a run as flags can.
 pub(crate) struct Planned {
     pub flags: Vec<(&'static str, String)>,
+    /// The values of the `flags`, other than the seed and the backend.
+    overrides: Overrides,
     pub experiment: Experiment,
 }
 
@@ -42,11 +46,40 @@ impl Planned {
         };
         match overrides.apply(name, defined.clone(), &KINDS) {
             Ok((changed, _)) => {
-                Self { flags: flags.0, experiment: Experiment { seed: run.seed, backend: run.backend, ..changed } }
+                let experiment = Experiment { seed: run.seed, backend: run.backend, ..changed };
+                Self { flags: flags.0, overrides, experiment }
             }
-            Err(_) => Self { flags: Vec::new(), experiment: defined.clone() },
+            Err(_) => Self { flags: Vec::new(), overrides: Overrides::default(), experiment: defined.clone() },
         }
     }
+
+    /// Gives `args` the value of one of the flags, unless that flag was typed. Returns whether it did so.
+    pub(super) fn supply(&self, flag: &str, args: &mut Run) -> bool {
+        let (typed, saved) = (&mut args.overrides, &self.overrides);
+        match flag {
+            "--backend" => fill(&mut args.backend, Some(self.experiment.backend)),
+            "--seed" => fill(&mut args.seed, Some(Seed::Given(self.experiment.seed))),
+            "--followers" => fill(&mut typed.followers, saved.followers),
+            "--writes" => fill(&mut typed.writes, saved.writes),
+            "--concurrency" => fill(&mut typed.concurrency, saved.concurrency),
+            "--keys" => fill(&mut typed.keys, saved.keys),
+            "--order" => fill(&mut typed.order, saved.order),
+            "--link" => fill(&mut typed.link, saved.link),
+            "--min-delay-ms" => fill(&mut typed.min_delay, saved.min_delay),
+            "--max-delay-ms" => fill(&mut typed.max_delay, saved.max_delay),
+            "--replication-timeout-s" => fill(&mut typed.replication_timeout_s, saved.replication_timeout),
+            "--request-timeout-s" => fill(&mut typed.request_timeout_s, saved.request_timeout),
+            _ => false,
+        }
+    }
+}
+
+fn fill<T>(typed: &mut Option<T>, saved: Option<T>) -> bool {
+    if typed.is_some() {
+        return false;
+    }
+    *typed = saved;
+    true
 }
 
 struct Flags(Vec<(&'static str, String)>);
@@ -80,7 +113,7 @@ impl Flags {
 
 #[cfg(test)]
 mod tests {
-    use clap::Args as _;
+    use clap::{Args as _, FromArgMatches as _};
 
     use super::*;
     use crate::cli::OverrideArgs;
@@ -100,5 +133,12 @@ mod tests {
             let flag = format!("--{}", argument.get_long().unwrap());
             assert!(planned.flags.iter().any(|(listed, _)| *listed == flag), "{flag}");
         }
+
+        let mut args =
+            Run::from_arg_matches(&Run::augment_args(clap::Command::new("run")).get_matches_from(["run"])).unwrap();
+        assert!(planned.flags.iter().all(|(flag, _)| planned.supply(flag, &mut args)));
+        assert_eq!(Overrides::from(args.overrides), planned.overrides);
+        assert_eq!((args.seed, args.backend), (Some(Seed::Given(1)), Some(run.backend)));
+        assert!(!planned.flags.iter().any(|(flag, _)| planned.supply(flag, &mut args)));
     }
 }

@@ -39,7 +39,9 @@ pub(crate) struct Results {
     /// Whether `--resume` would keep the runs.
     pub can_resume: bool,
     pub changes: NodeChanges,
-    given_flags: Vec<String>,
+    /// Whether a new run would measure the same node as the saved runs, as far as that is known before it starts.
+    is_same_node: bool,
+    given_names: Vec<String>,
 }
 
 /// How the user's node has changed since any of the runs was made.
@@ -73,8 +75,9 @@ impl Results {
         let schedule = rerun.as_ref().and_then(|(_, planned)| resumption(&first, planned, folder, rounds));
         let can_resume = schedule.as_ref().is_some_and(|schedule| can_resume(&runs[0], schedule));
         let changes = schedule.as_ref().map(node_changes).unwrap_or_default();
+        let is_same_node = schedule.as_ref().is_some_and(|schedule| is_same_node(&runs, schedule));
         // Runs of labctl 0.5.1 and earlier have only their command line.
-        let given_flags = match read_file(&folder.path().join(DataFolder::FLAGS_FILE), MIB) {
+        let given_names = match read_file(&folder.path().join(DataFolder::FLAGS_FILE), MIB) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect(),
             Err(_) => first.argv.iter().filter_map(|word| word.split('=').next()).map(str::to_owned).collect(),
         };
@@ -88,7 +91,8 @@ impl Results {
             rerun,
             can_resume,
             changes,
-            given_flags,
+            is_same_node,
+            given_names,
         })
     }
 
@@ -107,8 +111,22 @@ impl Results {
         if has_begun && !self.has_runs(self.rounds, quorums) { Some(self.rounds) } else { None }
     }
 
-    pub(crate) fn was_given(&self, flag: &str) -> bool {
-        self.given_flags.iter().any(|given| given == flag)
+    fn was_given(&self, flag: &str) -> bool {
+        self.given_names.iter().any(|given| given == flag)
+    }
+
+    /// The flags with which the runs were made, unless the file now has the same value.
+    pub(crate) fn given_flags(&self) -> Vec<(&'static str, String)> {
+        let flags = self.planned().into_iter().flat_map(|planned| &planned.flags);
+        flags.filter(|(flag, _)| self.was_given(flag)).cloned().collect()
+    }
+
+    /// Whether a run with the [given flags](Self::given_flags) would keep the saved runs, rather than archive them.
+    pub(crate) fn can_be_continued(&self) -> bool {
+        let Some(planned) = self.planned() else { return false };
+        self.is_same_node
+            && !self.needs_other_flags()
+            && Conditions::setting_difference(&self.first.config, &planned.experiment).is_none()
     }
 
     /// How the settings of the runs differ from `experiment`, apart from the backend.
@@ -122,13 +140,17 @@ impl Results {
         self.difference(&self.planned()?.experiment)
     }
 
-    /// Whether the file has changed in a setting of the runs that no flag had replaced. `auto` continues on a backend
-    /// without its flag.
+    /// Whether the file has changed in a setting of the runs that no flag had replaced.
     pub(crate) fn predates_edit(&self) -> bool {
+        self.needs_other_flags() || self.lost_settings().is_some()
+    }
+
+    /// Whether the settings of the runs now need a flag that was not given. `auto` continues on a backend without its flag.
+    fn needs_other_flags(&self) -> bool {
         let Some((definition, planned)) = &self.rerun else { return false };
         let is_continued = definition.experiment.backend == BackendChoice::Auto && !self.is_simulated();
         let mut edited = planned.flags.iter().filter(|(flag, _)| !self.was_given(flag));
-        edited.any(|(flag, _)| *flag != "--backend" || !is_continued) || self.lost_settings().is_some()
+        edited.any(|(flag, _)| *flag != "--backend" || !is_continued)
     }
 
     pub(crate) fn is_simulated(&self) -> bool {
@@ -149,10 +171,18 @@ fn can_resume(first: &Manifest, schedule: &Schedule) -> bool {
     // Only `run` knows whether the nodes have an image that the project does not build, which 0.6 did not record.
     let may_lack_images =
         first.fingerprint().is_some() && first.backend.image.is_some() && first.node_version().revisions.is_none();
-    // The executable of another release is another node.
-    !may_lack_images
-        && (first.node_sha256.is_none() || first.labctl_version == env!("CARGO_PKG_VERSION"))
-        && schedule.rounds().all(|round| round.check_saved_runs().is_ok())
+    !may_lack_images && !is_of_other_release(first) && schedule.rounds().all(|round| round.check_saved_runs().is_ok())
+}
+
+/// The executable of another release is another built-in node.
+fn is_of_other_release(run: &Manifest) -> bool {
+    run.node_sha256.is_some() && run.labctl_version != env!("CARGO_PKG_VERSION")
+}
+
+fn is_same_node(runs: &[Manifest], schedule: &Schedule) -> bool {
+    let Some(round) = schedule.rounds().next() else { return false };
+    let version = round.sources.version();
+    runs.iter().all(|run| !is_of_other_release(run) && version.conflict_with(run.node_version()).is_none())
 }
 
 fn node_changes(schedule: &Schedule) -> NodeChanges {

@@ -180,9 +180,8 @@ fn difference_from_file(results: &Results, file: &Config) -> Option<String> {
 
 /// The run that makes a replaced lab again. A setting that came from the file has the value that the file has now.
 fn restore(old: &Results) -> Option<Remedy> {
-    let (definition, planned) = old.rerun.as_ref()?;
-    let given = planned.flags.iter().filter(|(flag, _)| old.was_given(flag));
-    Some(Remedy::all(definition, given.cloned().collect(), old.rounds))
+    let (definition, _) = old.rerun.as_ref()?;
+    Some(Remedy::all(definition, old.given_flags(), old.rounds))
 }
 
 /// The run that fills the gaps. It keeps the other runs if it can.
@@ -191,7 +190,7 @@ fn complete(results: &Results, gaps: &Gaps) -> Option<Remedy> {
     let mut remedy = Remedy::all(definition, planned.flags.clone(), results.rounds.max(gaps.round.unwrap_or(1)));
     if !gaps.changes.files.is_empty() {
         // The other flags would undo an edit of the delays or timeouts in a Compose file.
-        remedy.flags.retain(|(flag, _)| results.was_given(flag));
+        remedy.flags = results.given_flags();
     }
     if results.lost_settings().is_none() && gaps.outdated.is_none() && gaps.changes.files.is_empty() {
         remedy.resume = results.can_resume && gaps.damaged.is_none();

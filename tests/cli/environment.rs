@@ -20,8 +20,12 @@ fn non_utf8_paths_work() {
         lab.command(args).arg(option).arg(non_utf8_name()).output().unwrap().into()
     };
     // The second run archives the first inside the non-UTF-8 directory.
-    for args in [&["run", "1", "--backend", "sim", "--format", "json"][..], &["run", "1"], &["run", "3"], &["run", "3"]]
-    {
+    for args in [
+        &["run", "1", "--backend", "sim", "--format", "json"][..],
+        &["run", "1", "--backend", "process"],
+        &["run", "3"],
+        &["run", "3"],
+    ] {
         let ended = run(args, "--data");
         assert_eq!(ended.code, Some(0), "{args:?}: {}", ended.stderr);
     }

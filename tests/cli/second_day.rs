@@ -46,13 +46,46 @@ fn a_drawn_seed_is_reused_by_commands_that_add_to_its_runs() {
     assert!(seed(&lab) == 7 && replaced.ends_with(&notice), "{replaced}");
 }
 
+fn writes(lab: &Lab) -> usize {
+    lab.read("data/W2/writes.csv").lines().count() - 1
+}
+
 #[test]
-fn a_chosen_seed_is_named_but_not_reused() {
+fn a_lab_continues_with_its_own_flags() {
     let lab = lab();
-    messages(&lab, "labctl run all --seed 8");
-    assert!(lab.run(&["run", "--resume"]).stderr.contains("pass `--seed 8` to keep it"));
-    assert_eq!(last_command(&messages(&lab, "labctl run 2")), "labctl run all --seed 8");
-    assert_eq!(seed(&lab), 7);
+    messages(&lab, "labctl run all --seed 8 --writes 6");
+    for (command, inherited) in [
+        ("run 2", "--seed 8 --writes 6"),
+        ("run all --resume", "--seed 8 --writes 6"),
+        ("run 2 -e quorum --seed 8", "--writes 6"),
+    ] {
+        let printed = messages(&lab, &format!("labctl {command}"));
+        assert!(printed.starts_with(&format!("labctl: using the flags of the saved runs: {inherited}\n")), "{printed}");
+        assert_eq!((seed(&lab), writes(&lab), lab.path("data/aside.1").exists()), (8, 6, false), "{command}");
+    }
+    // Neither of these edits archives the runs that stay.
+    lab.edit("experiments.toml", |text| text.replace("# quorums = [1, 2, 3, 4, 5]", "quorums = [2]"));
+    lab.edit("experiments.toml", |text| text + "[experiment.quorum.reads]\nat_ms = [5]\n");
+    messages(&lab, "labctl run 2");
+    assert!(seed(&lab) == 8 && !lab.path("data/aside.1").exists());
+
+    messages(&lab, "labctl run 2 --seed 9");
+    assert_eq!((seed(&lab), writes(&lab), lab.path("data/aside.1").exists()), (9, 6, true));
+}
+
+#[test]
+fn a_command_that_starts_a_new_lab_inherits_nothing() {
+    for script in [
+        "labctl run all",
+        "sed -i.old 's/keys = 10/keys = 3/' experiments.toml; labctl run 2",
+        "printf '[experiment.quorum.network.follower.f1]\\nextra_ms = 5' >>experiments.toml; labctl run 2",
+        "sed -i.old 's/quorum\\([].\"]\\)/other\\1/' experiments.toml; labctl run 2",
+    ] {
+        let lab = lab();
+        messages(&lab, "labctl run all --seed 8 --writes 6");
+        assert!(!messages(&lab, script).contains("using the flags"), "{script}");
+        assert_eq!((seed(&lab), writes(&lab)), (7, 10), "{script}");
+    }
 }
 
 #[test]
@@ -60,10 +93,10 @@ fn resuming_refuses_to_archive_a_run_at_another_quorum() {
     let lab = lab();
     messages(&lab, "labctl run 1 --seed 8");
     for flag in ["--no-report", "--dry-run"] {
-        let refused = lab.run(&["run", "2", "--resume", flag]);
+        let refused = lab.run(&["run", "2", "--resume", "--seed", "7", flag]);
         assert!(refused.code == Some(2) && refused.stderr.contains("pass `--seed 8` to keep it"), "{refused:?}");
     }
-    messages(&lab, "labctl run 2 --resume --seed 8");
+    messages(&lab, "labctl run 2 --resume");
     assert!(!lab.path("data/aside.1").exists());
 }
 

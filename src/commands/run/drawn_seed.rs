@@ -3,7 +3,7 @@
 use labctl_core::input::read_file;
 use labctl_run::execute::Plan;
 
-use crate::cli::{QuorumSelection, Run, Seed};
+use crate::cli::{Run, Seed};
 use crate::terminal::output::{note, write_file};
 
 /// The file next to an experiment's runs that contains the seed.
@@ -13,7 +13,7 @@ const MAX_BYTES: u64 = 100;
 /// Gives the plan the drawn seed of its saved runs, if the command adds to them and names no seed.
 pub(super) fn reuse(plan: &mut Plan, args: &Run) {
     let adds_to_runs = match args.seed {
-        None => args.resume || matches!(args.quorums, Some(QuorumSelection::Some(_))),
+        None => args.adds_to_runs(),
         Some(Seed::Drawn(_)) => args.resume,
         Some(Seed::Given(_)) => false,
     };

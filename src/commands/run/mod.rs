@@ -53,6 +53,7 @@ async fn run_plans(lab: &Arc<Lab>, args: &Run) -> anyhow::Result<Exit> {
     let _heartbeat = heartbeat::start();
     let interrupts = Interrupts::new();
     let Some(chosen) = choose(lab, args, &interrupts).await? else { return Ok(Exit::Success) };
+    let args = &lab::with_inherited_flags(lab, &chosen.config, args);
     let command = RunCommand::check(lab, args, chosen, interrupts)?;
     if args.dry_run {
         return command.print_schedule();

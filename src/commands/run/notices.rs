@@ -40,7 +40,7 @@ pub(super) fn about_other_files(data: &Path) {
 
 /// The user needs to know a seed that `--seed random` has drawn.
 pub(super) fn about_seed(args: &Run, plans: &[Plan]) {
-    if let Some(seed) = args.seed.map(Seed::get)
+    if let Some(Seed::Drawn(seed)) = args.seed
         && plans.iter().any(|plan| plan.experiment.seed == seed)
     {
         note!("seed {seed}");
