@@ -292,3 +292,14 @@ fn a_commit_has_the_lab_without_archives_or_locks() {
         }
     }
 }
+
+#[test]
+fn a_simulation_beside_a_users_node_is_pointed_to_the_built_in_experiment() {
+    let lab = Lab::new("");
+    lab.ok(&["init", "--force", "--command", "./node", "--interface", "lab"]);
+    let refused = lab.run(&["run", "all", "--backend", "sim"]);
+    let command = last_command(&refused.stderr);
+    assert_eq!((refused.code, command), (Some(2), "labctl run all -e quorum --backend sim"));
+    messages(&lab, command);
+    assert!(lab.path("data/quorum/W5").exists() && !lab.path("data/W5").exists());
+}

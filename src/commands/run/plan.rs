@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use labctl_core::config::{Config, Experiment, ExperimentName, Overrides, SystemConfig};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Overrides, SystemConfig};
 use labctl_core::data::DataFolder;
+use labctl_core::suggestion::Suggestion;
 use labctl_grading::AssignmentTests;
 use labctl_run::discovery;
 use labctl_run::execute::{Plan, Round};
@@ -26,6 +27,9 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
     }
     let mut plans = Vec::new();
     for (name, mut experiment) in selected {
+        if args.backend == Some(BackendChoice::Sim) && experiment.system.is_users_own() {
+            return Err(cannot_simulate(&name, config, paths));
+        }
         if overrides != Overrides::default() {
             let warnings;
             (experiment, warnings) = overrides
@@ -55,6 +59,16 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
         plans.push(plan);
     }
     Ok(plans)
+}
+
+/// Offers the built-in experiment, unless the file has given its name to a user's node.
+fn cannot_simulate(name: &ExperimentName, config: &Config, paths: &Paths) -> anyhow::Error {
+    let refusal = format!("experiment {name}: your own node cannot run in virtual time; remove `--backend sim`");
+    if config.experiments.iter().any(|(name, defined)| name.as_str() == "quorum" && defined.system.is_users_own()) {
+        return anyhow!(refusal);
+    }
+    let built_in = paths.suggest(Suggestion::new("run").arg("all").option("-e", "quorum").option("--backend", "sim"));
+    anyhow!("{refusal}, or simulate labctl's built-in node with `{built_in}`")
 }
 
 fn warn_of_unused_timeouts(overrides: &Overrides, experiment: &Experiment) {
