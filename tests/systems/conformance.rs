@@ -106,9 +106,8 @@ fn hidden_reasons_are_on_neither_stream() {
         let lab = Lab::new(&format!("{CONFIG}[conformance]\nhide_reasons = ['{hidden}']\n"));
         submit(&lab, "anna", "unreadable");
         let ended = conformance(&lab, "--in anna --only replication --write csv=teacher.csv");
-        for stream in [&ended.stdout, &ended.stderr] {
-            assert_eq!([stream.contains("rule: "), !stream.contains("has hidden")], [is_shown; 2], "{ended:?}");
-        }
+        assert_eq!([ended.stdout.contains("rule: "), !ended.stdout.contains("has hidden")], [is_shown; 2], "{ended:?}");
+        assert!(!ended.stderr.contains("rule: "), "{ended:?}");
         assert!(lab.read("teacher.csv").contains("rule: "));
     }
 }

@@ -48,7 +48,7 @@ fn a_server_error_or_a_broken_connection_shows_the_nodes_log() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_failure_is_explained_at_once_and_survives_an_interruption_that_saves_nothing() {
+fn a_failure_is_named_at_once_and_explained_once_after_an_interruption_that_saves_nothing() {
     let lab = Lab::new(CONFIG);
     submit(&lab, "", "any-role");
     lab.ok(&["conformance", "--only", "unknown-key", "--write", "json=out"]);
@@ -57,10 +57,11 @@ fn a_failure_is_explained_at_once_and_survives_an_interruption_that_saves_nothin
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let hint = "hint:   the write handler does not check the node's role";
     let mut progress = BufReader::new(child.stderr.take().unwrap()).lines();
-    assert!(progress.any(|line| line.unwrap().contains(hint)));
+    assert!(progress.any(|line| line.unwrap().ends_with("one-leader: fails")));
     kill_process(Pid::from_child(&child), Signal::INT).unwrap();
     let Ended { code, stdout, .. } = child.wait_with_output().unwrap().into();
     assert!(code == Some(130) && stdout.contains(hint) && stdout.contains("grading was interrupted"), "{stdout}");
+    assert!(!progress.any(|line| line.unwrap().contains(hint)));
     assert_eq!(lab.read("out"), saved);
 }
 

@@ -179,10 +179,17 @@ fn replication_runs_first_and_passes_on_no_damaged_nodes() {
     assert!(ended.code == Some(0) && !ended.stderr.contains("attempt 2"), "{ended:?}");
 
     submit(&lab, "", "records-values");
-    let progress = conformance(&lab, "--only one-key,replication").stderr;
-    assert!(progress.find("replication: passes").unwrap() < progress.find("one-key: passes").unwrap(), "{progress}");
+    assert_eq!(conformance(&lab, "--only one-key,replication").code, Some(0));
+    // Only `one-key` writes a key twice, and its writes are the last.
+    let writes = lab.read("values");
+    let keys: Vec<&str> = writes.lines().map(|line| line.split(' ').next().unwrap()).collect();
+    assert!(keys.ends_with(&[keys[keys.len() - 1]; 6]), "{writes}");
     // New nodes may find the data of earlier ones on disk, also in a later grading with the same seed.
     conformance(&lab, "--only unknown-key");
     let values = lab.read("values");
-    assert_eq!(BTreeSet::from_iter(values.lines()).len(), values.lines().count(), "{values}");
+    assert_eq!(
+        BTreeSet::from_iter(values.lines().map(|line| line.rsplit(' ').next())).len(),
+        values.lines().count(),
+        "{values}"
+    );
 }

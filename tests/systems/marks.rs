@@ -62,7 +62,8 @@ fn a_leader_that_outwaits_labctl_fails_not_early_only_if_it_counts_itself() {
                 let ended = conformance(&lab, "--only not-early,no-quorum --write json=out");
                 assert_result(&lab, &ended, failed, expected);
                 assert!(!ended.stdout.contains("its log"), "{ended:?}");
-                assert_eq!(ended.stderr.contains("not-early: passes"), failed.is_empty(), "{ended:?}");
+                assert_eq!(ended.stderr.contains("not-early: fails"), !failed.is_empty(), "{ended:?}");
+                assert!(!ended.stderr.contains("passes") && !ended.stderr.contains("rule: "), "{ended:?}");
             });
         }
     });

@@ -87,7 +87,7 @@ if "records-values" in MODES:
 
     def record_and_replicate(write, replicate=honest.replicate):
         with open("values", "a") as file:
-            file.write(write["value"] + "\n")
+            file.write(f"{write['key']} {write['value']}\n")
         return replicate(write)
 
     replaced["replicate"] = record_and_replicate

@@ -102,15 +102,12 @@ impl<'a> GradingRun<'a> {
         Experiment { quorums: vec![quorum], ..self.candidate.experiment.at(quorum) }
     }
 
-    /// Reports a verdict, and explains a failure at once, because the remaining checks can take minutes.
-    pub(super) fn announce(&self, mut report: CheckReport) {
-        report.verdict.redact(&self.candidate.experiment.system.settings.secrets());
-        let advisory = if report.is_required { "" } else { " (advisory)" };
-        let mut lines = vec![format!("{}: {}{advisory}", report.check, report.verdict.word())];
+    /// Names a failed check at once, because the remaining checks can take minutes. The grade has the details.
+    pub(super) fn announce(&self, report: CheckReport) {
         if report.failure().is_some() {
-            lines.extend(report.lines_for_students(&self.candidate.command, &self.candidate.marking));
+            let advisory = if report.is_required { "" } else { " (advisory)" };
+            self.notify(&format!("{}: {}{advisory}", report.check, report.verdict.word()));
         }
-        self.notify(&lines.join("\n  "));
     }
 
     pub(super) fn notify(&self, text: &str) {
