@@ -11,6 +11,7 @@ use labctl_core::config::{Expect, Successor, Survive};
 use labctl_core::suggestion::Suggestion;
 use labctl_measure::{Assessment, ConnectOptions, Database, Error, Measurement, Sampler, Schedule};
 use labctl_metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
+use labctl_run::waits::Wait;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
@@ -128,11 +129,13 @@ fn sample(sampler: Sampler, schedule: Schedule, args: &Measure) -> (Measurement,
     let style = bar_style("{bar:30} {percent:>3}% {msg}");
     let bar = bars().add(ProgressBar::new(args.duration.as_millis() as u64).with_style(style));
     let _heartbeat = heartbeat::start_if_bar_is_hidden();
+    let wait = Wait::listed("measurement", "sending writes");
     let result = sampler.run(schedule, |elapsed, writes| {
         bar.set_position(elapsed.as_millis() as u64);
         bar.set_message(format!("writes: {writes}"));
     });
     bar.finish_and_clear();
+    drop(wait);
     result
 }
 

@@ -8,6 +8,7 @@ use labctl_run::copies::explain_start;
 use labctl_run::discovery::Hints;
 use labctl_run::probe::{Effect, Effects, PriorStarts, Probed, Trial, Verdict, probe_session, test_effects};
 use labctl_run::systems::{Explained, KINDS, Rule, system_of};
+use labctl_run::waits::Wait;
 use serde::Serialize;
 
 use super::nodes::choose_backend;
@@ -41,6 +42,7 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let system = system_of(experiment).with_context(|| format!("experiment {name}"))?;
     let backend = choose_backend(system.as_ref(), experiment, &system.nodes(experiment, quorum), None, &cancel).await?;
     note!("backend {}", backend.describe());
+    let _wait = Wait::listed(&name, "starting the nodes and testing the mapping");
     let started = Trial::start(&PriorStarts::default(), backend.as_ref(), &name, experiment, &cancel).await;
     let trial = started.map_err(|error| explain_start(error, experiment, backend.as_ref()))?;
     let mut probed = trial.finish(probe_session(trial.session.as_ref(), experiment, &trial.clock)).await?;

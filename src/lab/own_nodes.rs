@@ -10,6 +10,7 @@ use labctl_core::paths::list;
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located, NAME, Purpose};
 use labctl_run::sources::find_source;
+use labctl_run::waits::{DISCOVERING, Wait};
 use labctl_text::list_of_choices;
 use tokio_util::sync::CancellationToken;
 
@@ -127,6 +128,7 @@ fn check_backend(file: &Path, backend: Option<BackendChoice>) -> anyhow::Result<
 /// Discovers the mapping of the nodes in a Compose file, and prints it.
 pub(crate) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
     note_unused_mapping(file);
+    let _wait = Wait::listed(file.display(), DISCOVERING);
     let (found, leftover) = match discovery::discover(Purpose::Experiment, file, hints, note_once, cancel).await {
         Ok(found) => found,
         Err(DiscoveryError::Start { source, .. }) => return Err(source.context(file.display().to_string())),

@@ -1,4 +1,5 @@
 //! Shows that labctl is still working, and what it waits for, because users and CI systems take a silence for a hang.
+//! It is silent unless a [`waits::Wait`] is listed, so every long step needs one.
 
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
@@ -43,7 +44,7 @@ async fn count_seconds(counter: ProgressBar) {
     let start = Instant::now();
     loop {
         sleep(TICK).await;
-        counter.set_message(format!("labctl: {}", status(start).join("\n  ")));
+        counter.set_message(status(start, "\n  ").map_or_default(|status| format!("labctl: {status}")));
     }
 }
 
@@ -51,15 +52,20 @@ async fn break_silences() {
     let start = Instant::now();
     loop {
         let silence = last_printed().unwrap_or(start).elapsed();
-        match MAX_SILENCE.checked_sub(silence) {
-            Some(remaining) => sleep(remaining).await,
-            None => note!("{}", status(start).join("; ")),
+        if let Some(remaining) = MAX_SILENCE.checked_sub(silence) {
+            sleep(remaining).await;
+        } else if let Some(status) = status(start, "; ") {
+            note!("{status}");
+        } else {
+            sleep(TICK).await;
         }
     }
 }
 
-fn status(start: Instant) -> Vec<String> {
-    let mut parts = vec![format!("still working after {} s", start.elapsed().as_secs())];
-    parts.extend(waits::current());
-    parts
+fn status(start: Instant, separator: &str) -> Option<String> {
+    let waits = waits::current();
+    if waits.is_empty() {
+        return None;
+    }
+    Some(format!("still working after {} s{separator}{}", start.elapsed().as_secs(), waits.join(separator)))
 }

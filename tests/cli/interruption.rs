@@ -76,7 +76,9 @@ fn a_log_without_a_terminal_is_not_silent_during_a_long_run() {
     let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 25000\nmax_delay_ms = 25000", 1));
     let (mut child, nodes) = started(&lab);
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().starts_with("labctl: still working after ")));
+    let line =
+        lines.find_map(|line| line.ok().filter(|line| line.starts_with("labctl: still working after "))).unwrap();
+    assert!(line.contains(" s; W = "), "{line}");
     kill_process(Pid::from_child(&child), Signal::INT).unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(130));
     wait_for_exit(&nodes);

@@ -11,6 +11,7 @@ use labctl_run::discovery::{
     ChangedVariables, DiscoveryError, GuessedPort, Hints, Purpose, SAVE_ADVICE, Scope, discover, find_lab,
 };
 use labctl_run::start::StartTimeout;
+use labctl_run::waits::{DISCOVERING, Wait};
 use tokio_util::sync::CancellationToken;
 
 use crate::candidate::{Assignment, Candidate, shorten_delay};
@@ -68,6 +69,7 @@ impl Assignment<'_> {
     ) -> anyhow::Result<Candidate> {
         let mut candidate = self.unprepared(lab.folder, None)?;
         let file = lab.file.display();
+        let _wait = Wait::listed(&file, DISCOVERING);
         let (found, leftover) = match discover(Purpose::Grading(scope), lab.file, &Hints::default(), notify, stop).await
         {
             Ok(found) => found,

@@ -14,6 +14,7 @@ use crate::nodes::choose_backend;
 use crate::probe::observe::variant;
 use crate::probe::{PriorStarts, Trial};
 use crate::start::formation::RETRY_PAUSE;
+use crate::waits::Wait;
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::{Followers, NodeId, WriteOutcome};
@@ -57,6 +58,7 @@ impl Control {
 }
 
 async fn find_fault(experiment: &Experiment, backend: &Arc<dyn Backend>, cancel: &CancellationToken) -> Option<String> {
+    let _wait = Wait::listed("control", "checking that labnode works on Compose");
     let backend = if experiment.system.is_built_in() {
         Arc::clone(backend)
     } else {

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use crate::copies::runs_in_copies;
 use crate::load::{Injector, RecordError};
 use crate::sources::{Edited, Sources};
+use crate::waits::Wait;
 use labctl_clusters::network::proxied_links;
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Isolation, Orphans, choose, end_orphans};
 use labctl_core::config::{BackendChoice, Experiment, FaultAction, SwarmSettings};
@@ -43,6 +44,7 @@ pub async fn choose_backend(
     if let Some(warning) = system.platform_warning() {
         notify(&warning);
     }
+    let _wait = Wait::listed(format!("system {}", experiment.system.name), "preparing the backend");
     let (hosting, nodes) = (system.hosting(experiment), nodes.to_vec());
     let isolation = if system.isolates_project() { Isolation::Full } else { Isolation::Partial };
     let has_proxies = !proxied_links(experiment, system.dialer(), system.capabilities().own_delays).is_empty();

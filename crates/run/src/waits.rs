@@ -4,6 +4,7 @@
 //! reads them all with [`current`].
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -11,10 +12,13 @@ use std::time::Duration;
 use labctl_core::model::{NodeId, ignore_poison};
 use labctl_text::list;
 
+/// The activity of a discovery, whose subject is the Compose file.
+pub const DISCOVERING: &str = "discovering the nodes' API and settings";
+
 static WAITS: Mutex<BTreeMap<u64, String>> = Mutex::new(BTreeMap::new());
 static NEXT_ID: AtomicU64 = AtomicU64::new(0);
 
-/// A run or a check in progress. It is listed from its first description until it is dropped.
+/// A run, a check or another long step in progress. It is listed from its first description until it is dropped.
 #[derive(Debug)]
 pub struct Wait {
     id: u64,
@@ -25,6 +29,13 @@ impl Wait {
     /// `subject` names the run or the check, such as `W = 1`.
     pub fn new(subject: String) -> Self {
         Self { id: NEXT_ID.fetch_add(1, Ordering::Relaxed), subject }
+    }
+
+    /// A wait with a single activity.
+    pub fn listed(subject: impl Display, activity: &str) -> Self {
+        let wait = Self::new(subject.to_string());
+        wait.describe(activity);
+        wait
     }
 
     /// `activity` is a phrase such as `starting the nodes`.

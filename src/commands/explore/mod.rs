@@ -20,6 +20,7 @@ use labctl_explore::{
 use labctl_run::machine::{self, Task};
 use labctl_run::sim::{SimError, can_simulate};
 use labctl_run::systems::system_of;
+use labctl_run::waits::Wait;
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -299,7 +300,11 @@ fn simulate_missing(
     let bar = bars().add(ProgressBar::new(missing.iter().map(Point::replications).sum()).with_style(style));
     let _heartbeat = heartbeat::start_if_bar_is_hidden();
     bar.enable_steady_tick(Duration::from_millis(200));
-    let show_progress = |done: usize| bar.set_message(format!("{done} of {} points", missing.len()));
+    let wait = Wait::new("simulation".to_owned());
+    let show_progress = |done: usize| {
+        bar.set_message(format!("{done} of {} points", missing.len()));
+        wait.describe(&bar.message());
+    };
     show_progress(0);
     let run_done = |point: &Point| bar.inc(point.replications() / point.seeds);
     let work = Work { points: &missing, threads, cancel, run_done: &run_done };

@@ -28,6 +28,7 @@ use labctl_core::suggestion::Suggestion;
 use labctl_report::Presentation;
 use labctl_run::execute::{Plan, Schedule};
 use labctl_run::machine;
+use labctl_run::waits::Wait;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -196,6 +197,7 @@ impl<'a> RunCommand<'a> {
     /// Each report compares its experiment with the others, so the reports follow all runs.
     async fn report(&self, outcome: &mut Outcome) -> anyhow::Result<()> {
         self.interrupts.activity.set("finishing the report");
+        let _wait = Wait::listed("report", "analyzing the runs and drawing the figures");
         write_reports(&self.schedule, &self.chosen.config, self.lab, self.args, &self.presentation, outcome).await
     }
 

@@ -21,6 +21,7 @@ use labctl_core::config::CheckName;
 use labctl_core::model::Hosting;
 use labctl_core::programs::shell_word;
 use labctl_run::systems::system_of;
+use labctl_run::waits::Wait;
 use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
@@ -239,6 +240,7 @@ impl Class<'_> {
         sandbox: &Sandbox,
         cancel: &CancellationToken,
     ) -> Grade {
+        let _wait = Wait::listed(&submission.student, "grading the submission");
         let (folder, clone) = match self.fetch(&submission.source, cancel).await {
             Ok(fetched) => fetched,
             Err(error) => return self.not_judged(submission, checks, &format!("{error:#}")),

@@ -7,6 +7,7 @@ use labctl_core::model::ignore_poison;
 use tokio::task::JoinSet;
 
 use crate::nodes::SharedCluster;
+use crate::waits::Wait;
 
 /// The removals in progress. They use much CPU time, so they must finish before the next measurement.
 #[derive(Default)]
@@ -20,6 +21,7 @@ impl Removals {
     /// Waits for every removal, and returns the first error.
     pub(super) async fn finish(&self) -> Result<(), ClusterError> {
         let removals = std::mem::take(&mut *ignore_poison(self.0.lock()));
+        let _wait = Wait::listed("finished runs", "removing the nodes");
         removals.join_all().await.into_iter().collect()
     }
 }
