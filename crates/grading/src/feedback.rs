@@ -1,13 +1,18 @@
 //! Groups a node's failures by root cause, so that each cause is explained once.
 
-use labctl_core::config::{CheckName, Marking};
+use labctl_core::config::Marking;
 use labctl_core::suggestion::Suggestion;
 
-use crate::checks::CHECKS;
 use crate::finding::START_REQUEST;
-use crate::rules::delay::DELAY_RULE;
-use crate::rules::overlap::CONCURRENT_RULE;
-use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
+use crate::rules::delay::PARALLEL_RULE;
+use crate::rules::quorum::{AVAILABLE, NOT_EARLY, NOT_LATE};
+use crate::rules::refusals::IMPOSSIBLE_RULE;
+use crate::verdict::{CheckReport, CheckVerdict, NO_QUORUM, NodeReport};
+
+/// A leader that breaks the first rule of a pair is expected to break the second. Any other failures are grouped only if they
+/// break the same rule. The pairs must not form a cycle.
+const CONSEQUENCES: [(&str, &str); 4] =
+    [(PARALLEL_RULE, NOT_LATE), (NOT_LATE, AVAILABLE), (NOT_EARLY, NO_QUORUM), (NOT_EARLY, IMPOSSIBLE_RULE)];
 
 /// A check that did not pass, and the other checks that the same cause probably affected.
 pub struct Issue<'a> {
@@ -43,13 +48,9 @@ pub(crate) fn command_for_author(command: &str) -> String {
     own.optional("--mapping", value_of("--mapping")).to_string()
 }
 
-fn prerequisite(name: CheckName) -> Option<CheckName> {
-    CHECKS.iter().find(|check| check.name == name)?.prerequisite
-}
-
-/// Whether a check failed for a reason that can make others fail. A wrong delay or a lock cannot.
-fn affects_other_checks(check: &CheckReport) -> bool {
-    check.failure().is_some_and(|broken| ![DELAY_RULE, CONCURRENT_RULE].contains(&broken.rule.as_str()))
+fn explains(cause: &CheckReport, effect: &CheckReport) -> bool {
+    let rules = cause.failure().zip(effect.failure());
+    rules.is_some_and(|(cause, effect)| CONSEQUENCES.contains(&(cause.rule.as_str(), effect.rule.as_str())))
 }
 
 fn same_reason(a: &CheckReport, b: &CheckReport) -> bool {
@@ -59,21 +60,12 @@ fn same_reason(a: &CheckReport, b: &CheckReport) -> bool {
 impl NodeReport {
     /// The check whose feedback explains `check`. This may be `check` itself.
     pub(crate) fn root_cause<'a>(&'a self, check: &'a CheckReport) -> &'a CheckReport {
-        let first_alike = |check: &'a CheckReport| {
-            let alike = self.checks.iter().filter(|other| same_reason(check, other));
-            alike.min_by_key(|other| !other.is_required).unwrap_or(check)
-        };
-        let mut cause = first_alike(check);
-        // The bound guards against two groups of checks that are each other's prerequisites.
-        for _ in &self.checks {
-            match prerequisite(cause.check).and_then(|name| self.check(name)) {
-                Some(earlier) if cause.failure().is_some() && affects_other_checks(earlier) => {
-                    cause = first_alike(earlier)
-                }
-                _ => break,
-            }
+        let alike = self.checks.iter().filter(|other| same_reason(check, other));
+        let first = alike.min_by_key(|other| !other.is_required).unwrap_or(check);
+        match self.checks.iter().find(|other| explains(other, first)) {
+            Some(cause) => self.root_cause(cause),
+            None => first,
         }
-        cause
     }
 
     /// The checks that did not pass, grouped by root cause. An advisory check that does not apply is no issue.

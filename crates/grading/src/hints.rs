@@ -4,13 +4,14 @@ use labctl_core::config::{CheckName, SystemConfig};
 
 use crate::mapping::setting;
 use crate::rules::quorum::{NOT_EARLY, NOT_LATE};
-use crate::rules::replication::NOTHING_ARRIVED;
+use crate::rules::replication::{self, NEWEST_WRITE_RULE, NOTHING_ARRIVED};
 use crate::verdict::{BrokenRule, CheckReport, CheckVerdict};
 
 /// Replaces the hints that the other results contradict.
 pub(crate) fn refine(checks: &mut [CheckReport], system: &SystemConfig) {
     let breaks = |rule| checks.iter().filter_map(CheckReport::failure).any(|broken| broken.rule == rule);
     let ignores_quorum = breaks(NOT_LATE) && breaks(NOT_EARLY);
+    let loses_writes = breaks(replication::RULE);
     let replicates_at_higher_quorum = checks.iter().any(|check| check.check == CheckName::OwnCopies && check.passes());
     for check in checks {
         let CheckVerdict::Fails(BrokenRule { rule, usually: Some(hint), .. }) = &mut check.verdict else { continue };
@@ -23,6 +24,8 @@ pub(crate) fn refine(checks: &mut [CheckReport], system: &SystemConfig) {
         } else if replicates_at_higher_quorum && hint == NOTHING_ARRIVED {
             "the leader replicates at a higher W but not at W = 1, so it probably counts itself in the quorum"
                 .clone_into(hint);
+        } else if loses_writes && rule == NEWEST_WRITE_RULE {
+            *hint = format!("lost writes alone can cause this; if it remains once they are fixed, {hint}");
         }
     }
 }
@@ -57,6 +60,13 @@ mod tests {
         let late = (CheckName::NotLate, NOT_LATE, "threads");
         assert_eq!(hint(&[late]), "threads");
         assert!(hint(&[late, (CheckName::NotEarly, NOT_EARLY, "")]).contains("ignore W, which labctl passes in ACKS"));
+    }
+
+    #[test]
+    fn versions_are_not_blamed_while_writes_are_lost() {
+        let divergent = (CheckName::OneKey, NEWEST_WRITE_RULE, "versions");
+        assert_eq!(hint(&[divergent]), "versions");
+        assert!(hint(&[divergent, (CheckName::Replication, replication::RULE, "")]).starts_with("lost writes alone"));
     }
 
     #[test]

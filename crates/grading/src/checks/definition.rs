@@ -102,8 +102,6 @@ pub struct Check {
     pub(crate) reports_loss: bool,
     /// The part of a discovered mapping that the verdict depends on.
     pub(crate) needs: Scope,
-    /// The check whose failure usually makes this one fail as well.
-    pub(crate) prerequisite: Option<CheckName>,
     /// Whether it counts against this check that the nodes do not start or accept writes at a W above 1. Any other check
     /// is judged at a lower W, so that the fault is charged once.
     pub(crate) requires_writes: bool,

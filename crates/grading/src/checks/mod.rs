@@ -50,7 +50,6 @@ pub(crate) const PRECONDITION: Check = Check {
     reads_followers: false,
     reports_loss: false,
     needs: Scope::Everything,
-    prerequisite: None,
     requires_writes: false,
     parts: &[Part::Rule(|cluster| Box::pin(client::serves_writes(cluster)))],
     test: None,
@@ -86,7 +85,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::NotLate,
         title: "A write does not wait for more than W followers",
         coverage: Coverage::Every,
-        prerequisite: Some(CheckName::AtOnce),
         impact: Impact::Disturbed,
         requires_writes: true,
         parts: &[
@@ -112,7 +110,6 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::HangUp,
         title: "A client that disconnects mid-write does not affect others",
-        prerequisite: Some(CheckName::ReadAfterWrite),
         parts: &[Part::Rule(|cluster| Box::pin(client::hang_up(cluster)))],
         ..PRECONDITION
     },
@@ -126,7 +123,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::Values,
         title: "Empty, long and non-ASCII values are stored unchanged",
         is_required: false,
-        prerequisite: Some(CheckName::ReadAfterWrite),
         needs: Scope::Requests,
         parts: &[Part::Rule(|cluster| Box::pin(client::values(cluster)))],
         ..PRECONDITION
@@ -135,7 +131,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::Keys,
         title: "Keys can contain special characters",
         is_required: false,
-        prerequisite: Some(CheckName::ReadAfterWrite),
         needs: Scope::Requests,
         parts: &[Part::Rule(|cluster| Box::pin(client::keys(cluster)))],
         ..PRECONDITION
@@ -146,7 +141,6 @@ pub const CHECKS: &[Check] = &[
         is_required: false,
         delays: Delays::Long,
         reads_followers: true,
-        prerequisite: Some(CheckName::Replication),
         parts: &[Part::Rule(|cluster| Box::pin(replication::one_key(cluster)))],
         ..PRECONDITION
     },
@@ -155,7 +149,6 @@ pub const CHECKS: &[Check] = &[
         title: "Writes to different keys do not block each other",
         is_required: false,
         at: CheckedQuorum::All,
-        prerequisite: Some(CheckName::AtOnce),
         coverage: Coverage::Extremes,
         delays: Delays::Measured,
         parts: &[Part::Rule(|cluster| Box::pin(concurrency::side_by_side(cluster)))],
@@ -165,7 +158,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::SlowFollower,
         title: "An unresponsive follower does not delay writes when W < N",
         at: CheckedQuorum::AllButOne,
-        prerequisite: Some(CheckName::NotLate),
         impact: Impact::Disturbed,
         requires_writes: true,
         parts: &[
@@ -179,7 +171,6 @@ pub const CHECKS: &[Check] = &[
         title: "Writes succeed with one follower down when W < N",
         at: CheckedQuorum::AllButOne,
         impact: Impact::Destroyed,
-        prerequisite: Some(CheckName::NotLate),
         requires_writes: true,
         parts: &[
             Part::Rule(|cluster| Box::pin(quorum::spare_follower(cluster, End::First))),
@@ -204,7 +195,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::NoQuorum,
         title: "Writes fail without a quorum and resume when it returns",
         at: CheckedQuorum::All,
-        prerequisite: Some(CheckName::NotEarly),
         impact: Impact::Disturbed,
         parts: &[
             Part::Rule(|cluster| Box::pin(quorum::no_quorum(cluster, End::First))),
@@ -227,7 +217,6 @@ pub const CHECKS: &[Check] = &[
         name: CheckName::ImpossibleQuorum,
         title: "No write succeeds if W exceeds the number of followers",
         at: CheckedQuorum::TooMany,
-        prerequisite: Some(CheckName::NotEarly),
         parts: &[Part::Rule(|cluster| Box::pin(refusals::impossible_quorum(cluster)))],
         ..PRECONDITION
     },

@@ -7,7 +7,10 @@ use super::*;
 use crate::checks::not_judged;
 use crate::finding::Finding;
 use crate::grade::PENDING;
-use crate::rules::delay::DELAY_RULE;
+use crate::rules::delay::{DELAY_RULE, PARALLEL_RULE};
+use crate::rules::quorum::{AVAILABLE, NOT_EARLY, NOT_LATE};
+use crate::rules::replication::NEWEST_WRITE_RULE;
+use crate::verdict::NO_QUORUM;
 use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport};
 
 const STUDENT_FORMATS: [&str; 5] = ["vpl", "junit", "gradescope", "classroom50", "markdown"];
@@ -115,14 +118,37 @@ fn a_check_that_was_not_judged_is_never_an_unmarked_zero() {
     }
 }
 
+fn breaking(rules: &[(CheckName, &str)]) -> NodeReport {
+    let mut node = node("ada", &[]);
+    for (name, rule) in rules {
+        let check = node.checks.iter_mut().find(|check| check.check == *name).unwrap();
+        check.verdict = CheckVerdict::from(Finding::proven("sent", "got", *rule));
+    }
+    node
+}
+
+#[test]
+fn a_failure_explains_another_only_if_the_broken_rules_are_related() {
+    use CheckName::{AtOnce, NoQuorum, NotEarly, NotLate, OneKey, Replication};
+    for (rules, causes) in [
+        ([(NotLate, NOT_LATE), (AtOnce, PARALLEL_RULE)], 1),
+        ([(NotLate, NOT_LATE), (AtOnce, DELAY_RULE)], 2),
+        ([(NotEarly, NOT_EARLY), (NoQuorum, NO_QUORUM)], 1),
+        ([(NotEarly, NOT_EARLY), (NoQuorum, "writes must succeed again")], 2),
+        ([(Replication, "every write must arrive"), (OneKey, NEWEST_WRITE_RULE)], 2),
+    ] {
+        assert_eq!(breaking(&rules).issues().len(), causes, "{rules:?}");
+    }
+}
+
 #[test]
 fn one_root_cause_is_explained_once() {
-    let sequential = node("ada", &[CheckName::NotLate, CheckName::AtOnce, CheckName::SlowFollower]);
+    let sequential = breaking(&[
+        (CheckName::NotLate, NOT_LATE),
+        (CheckName::AtOnce, PARALLEL_RULE),
+        (CheckName::SlowFollower, AVAILABLE),
+    ]);
     assert_eq!(sequential.summary(&Marking::default()), "at-once");
-    let mut undelayed = sequential.clone();
-    undelayed.checks[CheckName::AtOnce as usize].verdict =
-        CheckVerdict::from(Finding::proven("sent", "got", DELAY_RULE));
-    assert_eq!(undelayed.summary(&Marking::default()), "not-late, at-once");
     let mut crashed = node("bob", &[]);
     crashed
         .checks

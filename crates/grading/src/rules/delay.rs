@@ -15,7 +15,7 @@ use crate::test_cluster::{DECISIVE_LEAD, TestCluster};
 
 pub(crate) const DELAY_RULE: &str =
     "before each replication request, the leader must wait for an independent random delay from the configured range";
-pub(super) const PARALLEL_RULE: &str = "the leader must replicate to all followers in parallel";
+pub(crate) const PARALLEL_RULE: &str = "the leader must replicate to all followers in parallel";
 pub(super) const SEQUENTIAL: &str = "the leader waits for one follower before it contacts the next";
 /// No node has this range as its default. Two delays in turn take longer than any single delay.
 const MEASURED_MS: (u32, u32) = (450, 700);

@@ -18,7 +18,7 @@ use crate::verdict::NO_QUORUM;
 pub(crate) const NOT_LATE: &str =
     "the leader must respond as soon as W followers have acknowledged, without waiting for the others";
 pub(crate) const NOT_EARLY: &str = "a write must not succeed until W followers have acknowledged it";
-const AVAILABLE: &str = "writes must succeed while W followers can respond";
+pub(crate) const AVAILABLE: &str = "writes must succeed while W followers can respond";
 /// Writes that wait together show, at any load, whether the leader mixes up their acknowledgements.
 const OVERLAPPING_WRITES: usize = 3;
 /// Enough trials for a leader that fails half of its writes.

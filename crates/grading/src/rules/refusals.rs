@@ -20,7 +20,7 @@ const REJECTED_WRITES: usize = 3;
 const REJECTION_PERIOD: Duration = Duration::from_secs(3);
 /// Words with which a response of status 200 commonly reports a missed quorum.
 const FAILURE_WORDS: [&str; 7] = ["fail", "error", "false", "partial", "insufficient", "not ", "not_"];
-const IMPOSSIBLE_RULE: &str = "a write must fail if W exceeds the number of followers";
+pub(crate) const IMPOSSIBLE_RULE: &str = "a write must fail if W exceeds the number of followers";
 const IMPOSSIBLE_CAUSE: &str =
     "the leader lowers W to the number of followers, counts itself, ignores W, or does not check the count";
 

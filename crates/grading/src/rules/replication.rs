@@ -19,7 +19,7 @@ use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 const LONE_WRITES: usize = 6;
 /// Their time to arrive, in addition to the longest delay.
 const LONE_MARGIN: Duration = Duration::from_secs(1);
-pub(super) const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
+pub(crate) const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
 pub(crate) const NEWEST_WRITE_RULE: &str = "a follower should keep the newest write even if writes arrive out of order";
 pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
     it counts itself, or the followers return their data neither by a read nor by a dump";
