@@ -25,8 +25,6 @@ pub(crate) const RECOVERY_BOUND: Duration = Duration::from_secs(65);
 /// Allows for the scheduling of the nodes, beyond their delay and their usual latency.
 pub(crate) const SCHEDULING_MARGIN: Duration = Duration::from_millis(400);
 pub(crate) const POLL: Duration = Duration::from_millis(50);
-/// The CPU utilization from which programs have to wait for a CPU.
-const SATURATION: f64 = 0.95;
 /// Limits reads whose result only selects a hint.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of times that a write that must succeed may be sent.
@@ -130,8 +128,16 @@ impl<'a> TestCluster<'a> {
 
     /// Whether the machine has had no idle CPU since the start of the step.
     pub(crate) fn is_saturated(&self) -> bool {
-        let busy = self.cpu_at_start.and_then(|start| start.busy_until(CpuTicks::read()?));
-        busy.is_some_and(|busy| busy >= SATURATION)
+        self.cpu_at_start.is_some_and(CpuTicks::is_saturated_since)
+    }
+
+    /// The hint for writes that were too slow, which a lack of CPU time can cause as well.
+    pub(crate) fn cause_of_slowness(&self, cause: &str) -> String {
+        if self.is_saturated() {
+            format!("every CPU was busy, so repeat the check on an idle machine; if it fails there too, {cause}")
+        } else {
+            cause.to_owned()
+        }
     }
 
     pub(crate) fn now(&self) -> Duration {

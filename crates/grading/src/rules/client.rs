@@ -21,9 +21,14 @@ const CONCURRENT_ROUNDS: usize = 2;
 /// would time out in each check separately.
 pub(crate) async fn serves_writes(cluster: &TestCluster<'_>) -> Checked {
     stores_a_write(cluster).await?;
-    accepts_a_write(cluster)
-        .await
-        .map_err(|finding| finding.in_state("after one successful write").hint("the first write never releases a lock"))
+    let start = cluster.now();
+    let Err(finding) = accepts_a_write(cluster).await else { return Ok(()) };
+    let finding = finding.in_state("after one successful write");
+    if cluster.may_have_timed_out(cluster.now() - start) {
+        Err(finding.hint(&cluster.cause_of_slowness("the first write never releases a lock or its worker")))
+    } else {
+        Err(finding)
+    }
 }
 
 pub(crate) async fn accepts_a_write(cluster: &TestCluster<'_>) -> Checked {

@@ -173,14 +173,15 @@ impl Burst {
         if self.is_jammed() && !self.is_serial() && self.has_own_timeouts(cluster) && cluster.is_saturated() {
             return Err(self.too_slow(cluster).under_overload());
         }
-        if self.is_jammed() {
-            return Err(self.too_slow(cluster).hint(
-                "the leader has a blocking sleep, such as time.sleep in an async function, holds a lock while it \
-                 replicates, has too few threads or workers, or deadlocks",
-            ));
-        }
+        // Only writes that took turns are evidence of a lock.
         if self.is_serial() {
             return Err(self.too_slow(cluster).hint(SERIAL));
+        }
+        if self.is_jammed() {
+            return Err(self.too_slow(cluster).hint(&cluster.cause_of_slowness(
+                "the leader has a blocking sleep, such as time.sleep in an async function, has too few threads or \
+                 workers, or deadlocks",
+            )));
         }
         self.unexplained_failure().map_or(Ok(()), |finding| Err(failed_in_burst(finding)))
     }
@@ -219,10 +220,9 @@ pub(crate) async fn side_by_side(cluster: &TestCluster<'_>) -> Checked {
     }
     burst.require_overlap(cluster)?;
     if burst.is_limited() {
-        return Err(burst.too_slow(cluster).hint(
-            "writes wait for each other: a lock, or a pool of threads, workers or connections, limits how many \
-             requests or delays are in progress",
-        ));
+        return Err(burst.too_slow(cluster).hint(&cluster.cause_of_slowness(
+            "a pool of threads, workers or connections limits how many requests or delays are in progress",
+        )));
     }
     burst.shortest.map(drop).ok_or_else(too_short)
 }

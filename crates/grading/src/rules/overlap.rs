@@ -15,8 +15,8 @@ use crate::finding::{Checked, Finding};
 use crate::test_cluster::{SCHEDULING_MARGIN, TestCluster};
 
 pub(crate) const CONCURRENT_RULE: &str = "the leader must execute requests concurrently";
-pub(super) const SERIAL: &str = "the leader handles one write at a time: it holds a lock while it replicates, has a \
-    single-threaded server or a blocking sleep, or has only one worker per follower, which waits for each delay in turn";
+pub(super) const SERIAL: &str = "the leader handles one write at a time: it holds a lock while it replicates, \
+    has a blocking sleep or a single-threaded server, or has only one worker per follower, which waits for each delay in turn";
 const WRITES: usize = 6;
 /// A serial leader starts its next write a moment before labctl has the response to the previous one.
 const RESPONSE_LAG: Duration = Duration::from_millis(100);
@@ -53,7 +53,7 @@ pub(super) async fn writes_overlap(cluster: &TestCluster<'_>) -> Checked {
     }
     let sent = format!("{WRITES} concurrent writes at W = {}, with {last} and then {first} paused", cluster.quorum);
     let got = format!("only one write at a time reached the running followers within {} ms", allowed.as_millis());
-    Err(Finding::suspected(sent, got, CONCURRENT_RULE).hint(SERIAL))
+    Err(Finding::suspected(sent, got, CONCURRENT_RULE).hint(&cluster.cause_of_slowness(SERIAL)))
 }
 
 /// Begins with `last` paused, and ends with all followers running.

@@ -76,7 +76,7 @@ async fn succeeds_within(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: 
         Some(missing) if missing.is_empty() => finding.hint(cause),
         Some(missing) => finding.hint(&format!(
             "the write was not stored on {} either: the leader contacts the followers one at a time, sends only to \
-             some of them, such as the first W, or has no worker or lock free while a request is pending",
+             some of them, such as the first W, or has no worker free while a request is pending",
             list(&missing)
         )),
         None => finding.hint(&format!("{cause}; or it contacts the followers one at a time, or only some of them")),
@@ -188,7 +188,8 @@ pub(crate) async fn slow_follower(cluster: &TestCluster<'_>, end: End) -> Checke
 
 async fn keeps_up(cluster: &TestCluster<'_>, paused: &[NodeId], allowed: Duration) -> Checked {
     succeeds_within(cluster, paused, allowed).await?;
-    let cause = "pending requests to the paused follower hold a lock or use up the leader's threads";
+    let cause =
+        "pending requests to the paused follower block later writes, for example by using up the leader's threads";
     stays_available(cluster, paused, cause).await
 }
 
@@ -318,8 +319,8 @@ async fn restart(cluster: &TestCluster<'_>, killed: &[NodeId]) -> Checked {
     cluster.apply(killed, NodeAction::Start).await?;
     await_recovery(cluster, &format!("after restarting {}", list(killed))).await.map_err(|finding| {
         finding.with_rule("writes must succeed again once the followers are back").hint(
-            "the leader crashes when a request fails, stops using a failed follower, keeps a broken connection or a \
-             lock, or a restarted follower rejects writes because it missed earlier ones",
+            "the leader crashes when a request fails, stops using a failed follower, keeps a broken connection, \
+             or a restarted follower rejects writes because it missed earlier ones",
         )
     })
 }

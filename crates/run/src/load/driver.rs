@@ -5,6 +5,7 @@
 //! in which a stalled system delays the very requests that would have revealed the stall.
 
 use std::pin::pin;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
@@ -12,6 +13,7 @@ use futures_util::stream::{self, FuturesUnordered, StreamExt};
 
 use super::gate::WriteGate;
 use super::plan::{Plan, Schedule};
+use crate::machine::CpuTicks;
 use labctl_core::config::{BackendChoice, Experiment, Fault, FaultKind};
 use labctl_core::data::{WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, TimeSpan, WriteId};
@@ -128,6 +130,8 @@ pub(super) struct LeaderWatchdog {
     slowest_us: AtomicU64,
     /// The count at which the run is aborted. `None` if the experiment expects unanswered writes.
     limit: Option<u64>,
+    /// Read at the first timeout, so that other runs do not pay for it. The limit takes at least one more timeout to reach.
+    cpu_at_timeout: OnceLock<Option<CpuTicks>>,
 }
 
 impl LeaderWatchdog {
@@ -139,7 +143,7 @@ impl LeaderWatchdog {
         let planned = experiment.faults.iter().any(causes_outage) || experiment.quorums.iter().any(is_unattainable);
         let limit = u64::from(experiment.workload.concurrency.get()) * 2;
         let limit = if planned { None } else { Some(limit.max(MIN_UNANSWERED)) };
-        Self { consecutive: AtomicU64::new(0), slowest_us: AtomicU64::new(0), limit }
+        Self { consecutive: AtomicU64::new(0), slowest_us: AtomicU64::new(0), limit, cpu_at_timeout: OnceLock::new() }
     }
 
     /// Records a completed write. Returns the number of consecutive unanswered writes once it reaches the limit.
@@ -167,10 +171,9 @@ impl LeaderWatchdog {
         }
         let kind = experiment.system.kind.as_str();
         let cause = if 2 * slowest.get() >= row.latency_us.get() {
+            let slowest_s = slowest.as_secs();
             format!(
-                "Earlier writes took up to {:.1} s, so writes probably time out while they wait for other writes, for \
-                 example for a lock",
-                slowest.as_secs()
+                "Earlier writes took up to {slowest_s:.1} s, so writes probably time out while they wait for other writes"
             )
         } else if kind == "http" {
             "The leader may be handling one write at a time, for example because of `time.sleep` in an async handler"
@@ -182,7 +185,10 @@ impl LeaderWatchdog {
             "http" => format!("`{}` checks this, and ", concurrency_check(experiment)),
             _ => String::new(),
         };
-        format!("{error}. {cause}; {check}`--concurrency 1` avoids the queue")
+        let is_saturated = self.cpu_at_timeout.get_or_init(CpuTicks::read).is_some_and(CpuTicks::is_saturated_since);
+        let load =
+            if is_saturated { "Every CPU was busy, which alone can cause this: close other programs. " } else { "" };
+        format!("{error}. {load}{cause}; {check}`--concurrency 1` avoids the queue")
     }
 }
 

@@ -41,6 +41,9 @@ const MIN_TICKS: u64 = 50;
 /// One allowed CPU of two has half of the machine's ticks.
 const MIN_ALLOWED_TICKS: u64 = 20;
 
+/// The CPU utilization from which programs have to wait for a CPU.
+const SATURATION: f64 = 0.95;
+
 impl CpuTicks {
     pub fn read() -> Option<Self> {
         // Niced processes yield the CPU to labctl, unless labctl is niced too.
@@ -62,6 +65,11 @@ impl CpuTicks {
             }
         }
         Some(Self { machine, allowed, quota: None })
+    }
+
+    /// Whether the machine has had no idle CPU since this reading.
+    pub fn is_saturated_since(self) -> bool {
+        Self::read().and_then(|now| self.busy_until(now)).is_some_and(|busy| busy >= SATURATION)
     }
 
     /// The CPU utilization until `later`, from 0 to 1, or `None` if the interval is too short.
