@@ -19,6 +19,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "hypotheses.md",
     "sections/headline.md",
     "sections/findings.md",
+    "sections/advice.md",
     "sections/summary.md",
     "sections/setup.md",
     "sections/tests.md",

@@ -70,7 +70,8 @@ fn failed_writes_a_busy_machine_and_an_older_sample_are_named() {
     lab.ok(&["run", "all", "--backend", "sim", "--writes", "20", "--data", "earlier", "--no-report"]);
     lab.ok(&["report", "--before", "earlier"]);
     let text = section(&lab).unwrap();
-    assert!(text.contains("did not change beyond chance") && text.contains("`--rounds`"), "{text}");
+    assert!(text.contains("did not change beyond chance") && !text.contains("`--rounds`"), "{text}");
+    assert!(lab.read("report/details.md").contains("in both labs with `--rounds`"));
     assert!(text.contains("| Integration tests passed | 5 of 5 | 5 of 5 |"), "{text}");
     assert!(!text.contains("busy") && !text.contains("failed writes") && !text.contains("has no confidence"), "{text}");
 

@@ -233,8 +233,9 @@ fn probe_is_advised_only_if_no_write_succeeded_on_real_nodes() {
         let ended = lab.run(&["run", quorums, "--backend", backend]);
         assert_eq!(ended.code, Some(1), "{ended:?}");
         assert!(ended.stderr.contains("no write succeeded at W = 1 and 2"), "{ended:?}");
-        for text in [ended.stderr, lab.read("report/report.md")] {
+        for text in [ended.stderr, lab.read("report/details.md")] {
             assert_eq!(text.contains("labctl probe"), is_advised, "{text}");
         }
+        assert!(!lab.read("report/report.md").contains("labctl probe"));
     }
 }

@@ -190,7 +190,7 @@ write.request = "PUT /nowhere/{{key}}"
         program::labctl_in_toml()
     ));
     let failed = lab.shell(&format!("labctl run 1 {PATHS}"));
-    for text in [failed.stderr, lab.read("my $report/report.md")] {
+    for text in [failed.stderr, lab.read("my $report/details.md")] {
         let probed = lab.shell(suggested(&text, "labctl probe"));
         assert!(probed.stdout.contains("/nowhere/"), "{probed:?}");
     }

@@ -59,26 +59,29 @@ fn the_table_of_tests_has_only_the_delay_that_labctl_sets() {
 fn the_wait_is_named_only_if_values_are_missing_for_an_unknown_cause() {
     const WAIT: &str = "had not changed for 5 s.";
     const CAUSES: &str = "The missing values were either lost or still on their way.";
-    const REMEDY: &str = "If the nodes sleep or retry for longer, increase `settle_quiet_s`";
+    const REMEDY: &str = "If the nodes sleep or retry for longer than labctl waited, increase `settle_quiet_s`";
     let mut missing = quiet_node("http");
     empty_followers(&mut missing, |_| 0);
     let rendered = crate::altered::render(&missing, &[]).unwrap();
     for text in [&rendered.terminal, &rendered.markdown] {
-        assert_states(text, &["by cause: unknown (150)", WAIT, CAUSES, REMEDY], &[]);
+        assert_states(text, &["by cause: unknown (150)", WAIT, CAUSES], &[]);
     }
-    assert_states(&rendered.details_markdown, &["have not changed for 5 s."], &[]);
+    assert_states(&rendered.terminal, &[REMEDY], &[]);
+    assert_states(&rendered.markdown, &[], &[REMEDY]);
+    assert_states(&rendered.details_markdown, &["have not changed for 5 s.", REMEDY], &[]);
 
     // Cassandra has no such setting.
     let mut database = quiet_node("cassandra");
     empty_followers(&mut database, |_| 0);
-    assert_states(&render(&database, None), &[WAIT, CAUSES], &[REMEDY]);
+    assert_states(&crate::altered::render(&database, &[]).unwrap().terminal, &[WAIT, CAUSES], &[REMEDY]);
 
     let mut cancelled = quiet_node("http");
     empty_followers(&mut cancelled, |quorum| quorum);
     let mut older = quiet_node("http");
     leave_behind(&mut older, |_| 0);
     for (runs, finding) in [(quiet_node("http"), "matched"), (cancelled, "leader cancels"), (older, "unknown (150)")] {
-        assert_states(&render(&runs, None), &[finding], &["labctl waited", REMEDY]);
+        let rendered = crate::altered::render(&runs, &[]).unwrap();
+        assert_states(&(rendered.markdown + &rendered.terminal), &[finding], &["labctl waited", REMEDY]);
     }
 }
 
@@ -91,7 +94,7 @@ fn a_prediction_for_several_runs_is_called_a_total() {
 
 #[test]
 fn version_checks_are_not_recommended_if_they_were_declared() {
-    const ADVICE: &str = "check that every node compares versions, and that every message arrives in time";
+    const ADVICE: &str = "either a node does not compare versions, or a message did not arrive in time";
     let recommendations = ["would remove this cause", "removes the race"];
     let mut runs = own_node(ReplicationOrder::Arrival);
     assert_states(&render(&runs, None), &recommendations, &[ADVICE]);

@@ -27,10 +27,12 @@ fn the_grade_stays_with_the_runs_of_its_code() {
     let report = lab.read("report/report.md");
     assert!(score["earned"] != 100 && report.contains(&format!("{} of 100 points", score["earned"])), "{report}");
     assert!(
-        report.contains("`one-leader`: FAILED. Sent: a write of ") && !report.contains("`read-after-write`"),
+        report.contains("| `one-leader` | A follower rejects or forwards client writes | FAILED | 0 of "),
         "{report}"
     );
-    assert!(lab.read("report/details.md").contains("| `read-after-write` |"));
+    assert!(["`read-after-write`", "Sent: ", "Hint: "].iter().all(|text| !report.contains(text)), "{report}");
+    let details = lab.read("report/details.md");
+    assert!(details.contains("| `read-after-write` |") && details.contains("`one-leader`: FAILED. Sent: a write of "));
     assert!(!lab.read("data/grade.json").contains("\"/"));
 
     let other = Lab::new(&lab.read("experiments.toml"));

@@ -19,7 +19,7 @@ use crate::layout::templates::{HTML, MARKDOWN};
 use crate::notes::Notes;
 use crate::options::Presentation;
 use crate::prose::method;
-use crate::prose::warnings::{data_warnings, failures, total_failures, warnings};
+use crate::prose::warnings::{data_warnings, failures, probe_advice, total_failures, warnings};
 use crate::recipe::{RECIPE, recipe};
 use crate::summary::answer::Answer;
 use crate::summary::{Quotable, SummaryTable, TerminalSummary, answer_csv, quotable_values, terminal_reads};
@@ -108,7 +108,7 @@ fn front_matter(analysis: &ExperimentAnalysis, notes: Vec<String>, presentation:
         title: presentation.title.clone().unwrap_or_else(|| DEFAULT_TITLE.to_owned()),
         author: presentation.author.clone(),
         subtitle: method::subtitle(analysis, presentation.project.as_deref()),
-        warnings: total_failures(analysis, presentation).chain(notes).chain(failures(analysis)).collect(),
+        warnings: total_failures(analysis).chain(notes).chain(failures(analysis)).collect(),
         ..Document::default()
     }
 }
@@ -117,6 +117,7 @@ fn front_matter(analysis: &ExperimentAnalysis, notes: Vec<String>, presentation:
 struct Prose {
     headline: String,
     findings: Vec<String>,
+    advice: Vec<String>,
     outline: String,
 }
 
@@ -124,9 +125,11 @@ impl Prose {
     fn render(tera: &Tera, mut context: Context) -> TeraResult<Self> {
         let headline = outline::one_line(&tera.render("sections/headline.md", &context)?);
         let findings = outline::list_items(&tera.render("sections/findings.md", &context)?);
+        let advice = outline::list_items(&tera.render("sections/advice.md", &context)?);
+        context.insert("advice", &advice);
         context.insert("headline", &headline);
         context.insert("findings", &findings);
-        Ok(Self { headline, findings, outline: tera.render("outline.md", &context)? })
+        Ok(Self { headline, findings, advice, outline: tera.render("outline.md", &context)? })
     }
 }
 
@@ -156,6 +159,7 @@ impl Rendered {
         let mut document = front_matter(&analysis, notes, presentation);
         outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
         let mut appendices = document.split_off_details();
+        appendices.warnings.extend(probe_advice(&analysis, presentation));
         let own_notes = notes_with_figures(presentation, &quotable_values(&analysis), &figures)?;
         let mut own_text = own_notes.as_ref().map(|notes| notes.place(&mut document)).unwrap_or_default();
         outline::number_figures([&mut document, &mut appendices], |text, last| own_text.number_figures(text, last));
@@ -166,6 +170,7 @@ impl Rendered {
         let mut terminal_findings = prose.findings;
         terminal_findings.extend(declaration_hint(&analysis));
         terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
+        terminal_findings.extend(prose.advice);
         let table = SummaryTable::new(&analysis);
         let terminal_summary = TerminalSummary {
             headline: prose.headline.clone(),

@@ -18,7 +18,7 @@ use crate::exports::run_json::RunReport;
 use crate::hypotheses::Hypothesis;
 use crate::options::Presentation;
 use crate::prose::method::method;
-use crate::prose::warnings::total_failures;
+use crate::prose::warnings::{probe_advice, total_failures};
 use crate::topics::topic::Finding;
 use crate::topics::{FORMER_TOPICS, TOPICS};
 
@@ -117,7 +117,8 @@ pub(crate) fn json(
     client_reads: &[&ClientReads],
 ) -> Result<String, serde_json::Error> {
     let sentences = TOPICS.iter().filter_map(|topic| topic.sentence(analysis));
-    let answer = Vec::from_iter(total_failures(analysis, presentation).chain(sentences)).join(" ");
+    let failures = total_failures(analysis).chain(probe_advice(analysis, presentation));
+    let answer = Vec::from_iter(failures.chain(sentences)).join(" ");
     let method = &method(&analysis.runs);
     let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
     let findings = with_finding.map(|topic| (topic.id, topic.finding(analysis)));

@@ -21,6 +21,8 @@ pub(super) struct Grade {
     /// Sentences on how the graded configuration differs from the assignment.
     notes: Vec<String>,
     rows: Vec<Row>,
+    /// The rows of the checks that affect the score, and that failed or are inconclusive.
+    unmet: Vec<Row>,
 }
 
 /// Checks that have the same result for the same reason.
@@ -55,13 +57,17 @@ impl Grade {
             remarks: explain(others),
             notes: saved.notes.iter().map(|note| format!("{}.", capitalized(&one_line(note)))).collect(),
             rows: saved.checks.iter().map(row).collect(),
+            unmet: saved.checks.iter().filter(|check| is_problem(check) && affects_score(check)).map(row).collect(),
         }
     }
 }
 
 fn is_problem(check: &GradedCheck) -> bool {
-    let affects_score = check.is_required || check.weight > 0;
-    check.outcome == TestOutcome::Failed || (check.outcome == TestOutcome::Inconclusive && affects_score)
+    check.outcome == TestOutcome::Failed || (check.outcome == TestOutcome::Inconclusive && affects_score(check))
+}
+
+const fn affects_score(check: &GradedCheck) -> bool {
+    check.is_required || check.weight > 0
 }
 
 /// Nodes that do not start fail every check in the same way, which is explained once.

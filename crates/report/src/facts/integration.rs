@@ -2,8 +2,10 @@
 
 use labctl_core::config::Experiment;
 use labctl_core::data::{IntegrationTest, TestOutcome, TestResult};
-use labctl_metrics::ExperimentAnalysis;
+use labctl_metrics::{DivergenceFit, ExperimentAnalysis, FitVerdict};
 use serde::Serialize;
+
+use crate::layout::outline::one_line;
 
 #[derive(Serialize)]
 pub(super) struct Tests {
@@ -14,6 +16,8 @@ pub(super) struct Tests {
     sets_min_delay: bool,
     /// One sentence per test that did not pass.
     details: Vec<String>,
+    /// The hints of the failed tests, as clauses.
+    likely_causes: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -40,8 +44,25 @@ impl Tests {
             all_passed: results.iter().all(|result| result.outcome == TestOutcome::Passed),
             sets_min_delay: IntegrationTest::sets_min_delay(config),
             details: results.iter().filter_map(detail).collect(),
+            likely_causes: if has_own_findings(analysis) { Vec::new() } else { likely_causes(results) },
         })
     }
+}
+
+fn likely_causes(results: &[TestResult]) -> Vec<String> {
+    let failed = results.iter().filter(|result| result.outcome == TestOutcome::Failed);
+    let mut causes: Vec<String> = failed.filter_map(|result| result.likely_cause.as_deref()).map(one_line).collect();
+    causes.dedup();
+    causes
+}
+
+/// Whether the measurements show a deviation themselves. A test's hint is a guess from one symptom, and could contradict
+/// the causes that were tested against the measurements.
+fn has_own_findings(analysis: &ExperimentAnalysis) -> bool {
+    !analysis.diagnoses.is_empty()
+        || analysis.causes.has_latency_verdict(FitVerdict::Departs)
+        || analysis.causes.divergence == Some(DivergenceFit::QuorumOnly)
+        || analysis.unexplained_values(|_| true) > 0
 }
 
 fn row(result: &TestResult, config: &Experiment) -> Row {

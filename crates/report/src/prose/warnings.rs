@@ -71,30 +71,30 @@ fn at_quorums(quorums: impl IntoIterator<Item = u32>) -> String {
 }
 
 /// Describes the runs in which every write failed unexpectedly.
-pub(crate) fn total_failures(
-    analysis: &ExperimentAnalysis,
-    presentation: &Presentation,
-) -> impl Iterator<Item = String> {
+pub(crate) fn total_failures(analysis: &ExperimentAnalysis) -> impl Iterator<Item = String> {
+    let failures = analysis.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
+    group_quorums(failures).into_iter().map(|(failure, quorums)| {
+        format!(
+            "At W = {} none of {} succeeded. The first error was `{}`.",
+            listed(quorums),
+            count(failure.writes, "write"),
+            failure.reason,
+        )
+    })
+}
+
+/// The command that shows why no write of real nodes succeeded. The terminal has its own, with the user's file.
+pub(crate) fn probe_advice(analysis: &ExperimentAnalysis, presentation: &Presentation) -> Option<String> {
+    if !analysis.is_nothing_written() || is_virtual(&analysis.runs) {
+        return None;
+    }
     // The recipe defines the experiment, whichever file it came from.
     let (recipe, place) = match &presentation.report_dir {
         Some(folder) => (folder.join(RECIPE), ""),
         None => (RECIPE.into(), " in the report's directory"),
     };
     let probe = Suggestion::new("probe").arg(&analysis.experiment).path("--config", &recipe);
-    let advice = if analysis.is_nothing_written() && !is_virtual(&analysis.runs) {
-        format!(" Run `{probe}`{place} to inspect one write and its response.")
-    } else {
-        String::new()
-    };
-    let failures = analysis.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
-    group_quorums(failures).into_iter().map(move |(failure, quorums)| {
-        format!(
-            "At W = {} none of {} succeeded. The first error was `{}`.{advice}",
-            listed(quorums),
-            count(failure.writes, "write"),
-            failure.reason,
-        )
-    })
+    Some(format!("Run `{probe}`{place} to inspect one write and its response."))
 }
 
 fn run_warnings(run: &RunAnalysis) -> Vec<String> {
