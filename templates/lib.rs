@@ -20,6 +20,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "sections/headline.md",
     "sections/findings.md",
     "sections/advice.md",
+    "sections/change.md",
     "sections/summary.md",
     "sections/setup.md",
     "sections/tests.md",

@@ -16,7 +16,7 @@ use crate::analysis::analyze;
 use crate::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
 use crate::lab::cover::ChosenCover;
 use crate::lab::{self, Lab, own_text};
-use crate::terminal::output::{note, say, say_json};
+use crate::terminal::output::{note, say, say_json, wrapped};
 use crate::terminal::wrapping::columns;
 
 /// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
@@ -46,7 +46,7 @@ pub(super) fn report(lab: &Lab, args: &ReportArgs) -> anyhow::Result<Exit> {
     let files = reports.iter().flat_map(|report| &report.files);
     match args.format {
         Format::Json => say_json(&files.map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
-        Format::Text => say!("{}", reports.iter().map(|report| &*report.summary).collect::<Vec<_>>().join("\n\n")),
+        Format::Text => say!("{}", reports.iter().map(|report| report.news(args)).collect::<Vec<_>>().join("\n\n")),
     }
     all.iter().try_for_each(SavedExperiment::check_sound)?;
     let warning = hand_in.map_or(Ok(None), HandIn::write).context("--zip")?;
@@ -69,32 +69,46 @@ pub(super) fn folder(paths: &Paths, saved: &SavedExperiment<'_>) -> PathBuf {
 pub(super) struct Written {
     /// The text for the terminal.
     pub(super) summary: String,
+    /// The comparison with the earlier lab, if there is one.
+    change: String,
+    /// The location of the report, and a line if it has no author.
+    location: String,
     pub(super) files: Vec<PathBuf>,
     /// The exit code for unmet limits, or `None` if some W meets them all or there are no limits.
     pub(super) limits: Option<Exit>,
 }
 
-/// The results, the locations of the data and the report, and the ways to make the lab's report one's own.
-fn summary(rendered: &Rendered, lab: &Lab, data: &Path, report: &Path, has_author: bool) -> String {
-    let mut text = format!(
+impl Written {
+    /// The text for `labctl report`. `--before` and `--zip` follow a command that has printed the summary, so they repeat it
+    /// only if it explains their exit code.
+    fn news(&self, args: &ReportArgs) -> String {
+        if self.limits.is_none() && args.before.is_some() {
+            format!("{}\n\n{}", wrapped(&self.change), self.location)
+        } else if self.limits.is_none() && args.zip.is_some() {
+            self.location.clone()
+        } else {
+            self.summary.clone()
+        }
+    }
+}
+
+/// The results, and the locations of the report and the data.
+fn summary(rendered: &Rendered, data: &Path, report: &Path) -> String {
+    format!(
         "{}\n\nReport:  {}\nDetails: {}\nData:    {}",
         rendered.terminal_within(columns(io::stdout()).map_or(usize::MAX, usize::from)),
         report.join("report.html").display(),
         report.join("details.html").display(),
         data.display(),
-    );
-    if data == lab.paths.data && !own_text::is_recipe(&lab.paths) {
-        if !has_author && lab.file.is_some() {
-            text += &format!(
-                "\nThe report has no author. Set `author` under `[report]` in {}.",
-                lab.paths.config.display()
-            );
-        } else if !has_author {
-            text += "\nThe report has no author. Pass your name with --author.";
-        }
-        text.extend(own_text::hint(&lab.paths).map(|hint| format!("\n{hint}")));
+    )
+}
+
+fn author_hint(lab: &Lab) -> String {
+    if lab.file.is_some() {
+        format!("The report has no author. Set `author` under `[report]` in {}.", lab.paths.config.display())
+    } else {
+        "The report has no author. Pass your name with --author.".to_owned()
     }
-    text
 }
 
 /// Loads the templates. Call this before a run, so that a syntax error does not waste it.
@@ -185,8 +199,8 @@ pub(super) fn write(
     let paths = &lab.paths;
     let templates_dir = presentation.templates_dir.clone();
     let (rendered, mut cover) = render(analysis, saved, lab, folder, presentation)?;
-    let is_default = saved.folder.path() == paths.data;
-    let edited_page = if is_default && !own_text::is_recipe(paths) { own_text::edited_page(folder) } else { None };
+    let is_users_lab = saved.folder.path() == paths.data && !own_text::is_recipe(paths);
+    let edited_page = if is_users_lab { own_text::edited_page(folder) } else { None };
     let files = rendered.write(folder)?;
     if let Some(previous) = cover.replace_templates(&saved.name, templates_dir.as_deref()) {
         lab.remark(format!(
@@ -202,8 +216,19 @@ pub(super) fn write(
         }
         _ => {}
     }
+    let mut summary = vec![summary(&rendered, saved.folder.path(), folder)];
+    let mut location = vec![format!("Report:  {}", files.html.display())];
+    if is_users_lab {
+        if cover.author.is_none() {
+            summary.push(author_hint(lab));
+            location.push(author_hint(lab));
+        }
+        summary.extend(own_text::hint(paths));
+    }
     Ok(Written {
-        summary: summary(&rendered, lab, saved.folder.path(), folder, cover.author.is_some()),
+        summary: summary.join("\n"),
+        change: rendered.change,
+        location: location.join("\n"),
         files: files.paths().map(Path::to_owned).collect(),
         limits: limits_exit(&rendered.answer),
     })

@@ -68,7 +68,8 @@ fn failed_writes_a_busy_machine_and_an_older_sample_are_named() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--writes", "20"]);
     lab.ok(&["run", "all", "--backend", "sim", "--writes", "20", "--data", "earlier", "--no-report"]);
-    lab.ok(&["report", "--before", "earlier"]);
+    let printed = lab.ok(&["report", "--before", "earlier"]);
+    assert!(printed.starts_with("Compared with the earlier lab, ") && !printed.contains("p95"), "{printed}");
     let text = section(&lab).unwrap();
     assert!(text.contains("did not change beyond chance") && !text.contains("`--rounds`"), "{text}");
     assert!(lab.read("report/details.md").contains("in both labs with `--rounds`"));

@@ -55,6 +55,7 @@ fn an_archive_has_no_secrets_and_its_copy_passes_until_a_file_changes() {
     let lab = measured_project();
     fs::write(lab.path("data/W1/mine.txt"), "hunter2").unwrap();
     let ended = lab.run(&["report", "--zip", "lab.zip", "--author", "Ana"]);
+    assert_eq!(ended.stdout, "Report:  report/report.html\n");
     assert_eq!(ended.code, Some(0), "{ended:?}");
     for omitted in ["credential: .env, config.json\n", "it: outside.toml\n", "diary.md, local.py, data/W1/mine.txt\n"] {
         assert!(ended.stderr.contains(omitted), "{ended:?}");

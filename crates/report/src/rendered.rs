@@ -55,6 +55,8 @@ pub struct Rendered {
     pub answer: Answer,
     /// The summary laid out for a terminal of 100 columns.
     pub terminal: String,
+    /// The sentence that compares the lab with the earlier one. Empty if there is no comparison.
+    pub change: String,
     /// The problems in the author's notes. Each starts with the file and the line.
     pub notes_warnings: Vec<String>,
     terminal_summary: TerminalSummary,
@@ -118,6 +120,7 @@ struct Prose {
     headline: String,
     findings: Vec<String>,
     advice: Vec<String>,
+    change: String,
     outline: String,
 }
 
@@ -126,10 +129,12 @@ impl Prose {
         let headline = outline::one_line(&tera.render("sections/headline.md", &context)?);
         let findings = outline::list_items(&tera.render("sections/findings.md", &context)?);
         let advice = outline::list_items(&tera.render("sections/advice.md", &context)?);
+        let change = outline::one_line(&tera.render("sections/change.md", &context)?);
+        context.insert("change", &change);
         context.insert("advice", &advice);
         context.insert("headline", &headline);
         context.insert("findings", &findings);
-        Ok(Self { headline, findings, advice, outline: tera.render("outline.md", &context)? })
+        Ok(Self { headline, findings, advice, change, outline: tera.render("outline.md", &context)? })
     }
 }
 
@@ -188,6 +193,7 @@ impl Rendered {
             metrics: metrics_csv(&analysis),
             recipe: recipe.as_ref().map(|recipe| format!("{}\n", recipe.text)),
             terminal: terminal_summary.text(usize::MAX),
+            change: prose.change,
             notes_warnings: own_notes.map(|notes| notes.warnings).unwrap_or_default(),
             terminal_summary,
             answer: Answer {
