@@ -80,6 +80,10 @@ fn notes_join_only_the_default_report_and_leave_no_trace() {
     assert!(ended.stderr.contains("report-notes.md:3: cannot show the image gone.png"), "{ended:?}");
     let (html, markdown) = (lab.read("report/report.html"), lab.read("report/report.md"));
     assert!(markdown.contains("Implementation\n\n*Author's notes*\n\n{{ mine }} ![shot](../shot.gif)"), "{markdown}");
+    assert!(
+        markdown.contains("## 3. Implementation\n") && markdown.contains("## 4. Integration tests\n"),
+        "{markdown}"
+    );
     let order = [". Implementation</h2>", "data:image/gif", ". Conclusions</h2>", "My verdict.", "reproduction</h2>"];
     assert!(order.map(|text| html.find(text).unwrap()).is_sorted());
 

@@ -20,6 +20,8 @@ const LABEL: &str = "Author's notes";
 const UNTITLED: &str = "Notes";
 /// The author's sections precede the first of these that the report has, except for appendices and references, which come last.
 const CLOSING_SECTIONS: [&str; 2] = ["Conclusions", "Files and reproduction"];
+/// The author's section on the implementation follows this one, so that it precedes the results.
+const SETUP_SECTION: &str = "System and setup";
 /// The headings of the assignment's outline that the report calls otherwise.
 const SYNONYMS: [(&str, &str); 4] = [
     ("System Architecture", "Architecture"),
@@ -82,6 +84,8 @@ impl PlacedNotes {
         }
         let closing = CLOSING_SECTIONS.iter().find_map(|title| position(&places, title));
         let mut closing = closing.map_or(sections.len(), |index| places[index].section);
+        let mut results =
+            position(&places, SETUP_SECTION).map_or(closing, |index| places[index].section + 1).min(closing);
         for (number, (first, text_marker)) in (1..).zip(openings.into_iter().zip(own_markers)) {
             let title = if first.level.is_some() { first.title.as_str() } else { UNTITLED };
             let mut heading = String::new();
@@ -97,6 +101,10 @@ impl PlacedNotes {
             let section = Section { id: format!("notes-{number}"), heading, blocks: Vec::from_iter(text_marker) };
             if comes_last(title) {
                 sections.push(section);
+            } else if name(title).starts_with("implementation") {
+                sections.insert(results, section);
+                results += 1;
+                closing += 1;
             } else {
                 sections.insert(closing, section);
                 closing += 1;
