@@ -142,8 +142,9 @@ impl<'a> Converter<'a> {
                 rest = after;
                 continue;
             }
-            if let (Event::Start(Tag::Paragraph), [(Event::Start(Tag::Image { .. }), _), ..]) = (event, after)
+            if let (Event::Start(Tag::Paragraph), [(Event::Start(Tag::Image { dest_url, .. }), _), ..]) = (event, after)
                 && let Some((image, [(Event::End(TagEnd::Paragraph), _), after @ ..])) = split_element(after)
+                && (Image { source: dest_url.to_string(), alt: plain(image), ..Image::default() }).has_caption()
             {
                 self.figure(image)?;
                 rest = after;
@@ -238,7 +239,7 @@ impl<'a> Converter<'a> {
         text
     }
 
-    /// Converts an image that is alone in its paragraph. The Markdown stays on one line, which needs no prefix within a list.
+    /// Converts an image with a caption that is alone in its paragraph. The Markdown stays on one line, which needs no prefix within a list.
     fn figure(&mut self, image: &[Spanned<'a>]) -> Result<(), NotesError> {
         self.output.push_html("<figure>".to_owned());
         self.convert(image)?;
@@ -329,7 +330,8 @@ impl<'a> Converter<'a> {
     /// Writes the block as one line of Markdown, which needs no prefix within a list or a quotation.
     fn html_block(&mut self, html: &str, range: Range<usize>) -> Result<(), NotesError> {
         let first_event = self.output.events.len();
-        let caption = tags::lone_image(html).map(|image| caption(&escape_xml(&image.alt).replace('\n', " ")));
+        let figure = tags::lone_image(html).filter(Image::has_caption);
+        let caption = figure.map(|image| caption(&escape_xml(&image.alt).replace('\n', " ")));
         self.output.push_html(if caption.is_some() { "<figure>" } else { "<p>" }.to_owned());
         let mut contents = self.raw_html(html, range.start, escape_xml)?.replace('\n', " ");
         if let Some(caption) = caption {

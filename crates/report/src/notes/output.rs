@@ -145,7 +145,7 @@ pub(super) fn caption(text: &str) -> String {
     let numbered = ["Figure ", "Fig. "].iter().find_map(|label| text.strip_prefix(label));
     let rest = numbered.and_then(|rest| rest.trim_start_matches(|c: char| c.is_ascii_digit()).split_at_checked(2));
     let text = if let Some((". " | ": ", rest)) = rest { rest } else { text };
-    format!("<strong>{}</strong>", format!("Figure {FIGURE_NUMBER}. {text}").trim_end())
+    format!("<strong>Figure {FIGURE_NUMBER}. {}</strong>", text.trim_end())
 }
 
 /// The part of a Markdown link after its text.

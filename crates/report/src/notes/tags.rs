@@ -2,6 +2,7 @@
 
 use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
+use percent_encoding::percent_decode_str;
 
 /// Tags that only arrange their contents, as in `<p align="center"><img ...></p>`. They are omitted.
 const WRAPPERS: [&str; 7] = ["center", "details", "div", "figcaption", "figure", "p", "summary"];
@@ -16,6 +17,8 @@ pub(super) enum Piece {
     LineBreak,
 }
 
+const IMAGE_EXTENSIONS: [&str; 5] = ["gif", "jpeg", "jpg", "png", "svg"];
+
 /// An image in either syntax. Absent attributes are empty.
 #[derive(Default)]
 pub(super) struct Image {
@@ -27,6 +30,17 @@ pub(super) struct Image {
 }
 
 impl Image {
+    /// Whether `alt` describes the image. Editors fill it with the file's name, or leave it empty.
+    pub(super) fn has_caption(&self) -> bool {
+        let alt = self.alt.trim();
+        let path = percent_decode_str(&self.source).decode_utf8_lossy();
+        let name = path.rsplit(['/', '\\']).next().unwrap_or_default();
+        let stem = name.rsplit_once('.').map_or(name, |(stem, _)| stem);
+        let extension = alt.rsplit_once('.').map_or_default(|(_, extension)| extension.to_ascii_lowercase());
+        let is_other_file = !alt.contains(' ') && IMAGE_EXTENSIONS.contains(&extension.as_str());
+        !["", &path, name, stem].contains(&alt) && !is_other_file
+    }
+
     /// The text that replaces an image which cannot be shown.
     pub(super) fn placeholder(&self) -> String {
         format!("[image: {}]", if self.alt.is_empty() { excerpt(&self.source) } else { self.alt.clone() })
