@@ -11,7 +11,9 @@ use tokio::time::sleep;
 
 use crate::terminal::output::{bar_style, bars, last_printed, note};
 
-const MAX_SILENCE: Duration = Duration::from_secs(15);
+/// The first line comes early, to show that labctl has not hung. The later ones must not bury the results.
+const FIRST_SILENCE: Duration = Duration::from_secs(15);
+const LATER_SILENCE: Duration = Duration::from_secs(60);
 const TICK: Duration = Duration::from_secs(1);
 
 /// The heartbeat ends when this is dropped.
@@ -50,12 +52,14 @@ async fn count_seconds(counter: ProgressBar) {
 
 async fn break_silences() {
     let start = Instant::now();
+    let mut allowed = FIRST_SILENCE;
     loop {
         let silence = last_printed().unwrap_or(start).elapsed();
-        if let Some(remaining) = MAX_SILENCE.checked_sub(silence) {
+        if let Some(remaining) = allowed.checked_sub(silence) {
             sleep(remaining).await;
         } else if let Some(status) = status(start, "; ") {
             note!("{status}");
+            allowed = LATER_SILENCE;
         } else {
             sleep(TICK).await;
         }
