@@ -144,7 +144,8 @@ async fn check_each(
         }
         for_teacher.push(teachers);
         if args.format == Format::Text {
-            print_node(&grade, marking, candidate.is_built_in());
+            print_checks(&grade);
+            print_result(&grade, marking, candidate.is_built_in());
         }
         grades.push(grade);
         if grader.cancel.is_cancelled() {
@@ -211,15 +212,20 @@ pub(super) fn exit_code(grades: &[Grade], marking: &Marking) -> Exit {
     }
 }
 
-pub(super) fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
-    let report = &grade.report;
-    let rows = report.checks.iter().map(|check| {
+fn print_checks(grade: &Grade) {
+    let rows = grade.report.checks.iter().map(|check| {
         let advisory = if check.is_required { "" } else { " (advisory)" };
         [check.check.to_string(), format!("{}{advisory}", check.verdict.word()), check.title.clone()]
     });
     say!("{}", table_of_words(["check", "verdict", "requirement"], rows));
+}
+
+/// Explains each check that did not pass, and prints the total.
+pub(super) fn print_result(grade: &Grade, marking: &Marking, is_built_in: bool) {
+    let report = &grade.report;
     for issue in report.issues() {
-        say!("\n{}", issue.heading());
+        let advisory = if issue.cause.is_required { "" } else { " (advisory)" };
+        say!("\n{}{advisory}", issue.heading());
         let lines = issue.cause.lines_for_students(&report.repeat, marking);
         lines.into_iter().chain(issue.also_affects()).for_each(|line| say!("  {line}"));
     }

@@ -23,6 +23,7 @@ fn the_grade_stays_with_the_runs_of_its_code() {
     let lab = lab("any-role");
     let printed = lab.exits_with(1, &["run", "all", "--grade"]);
     assert!(printed.contains("6 of 6 passed"), "{printed}");
+    assert!(printed.contains("\npassed: read-after-write, ") && printed.contains("\none-leader: failed"), "{printed}");
     let score = &json(&lab, "data/grade.json")["score"];
     let report = lab.read("report/report.md");
     assert!(score["earned"] != 100 && report.contains(&format!("{} of 100 points", score["earned"])), "{report}");

@@ -15,16 +15,16 @@ use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
 use labctl_core::data::{DataFolder, IntegrationTests, Manifest};
 use labctl_core::model::ignore_poison;
-use labctl_grading::{AssignmentTests, Candidate, Grade, Grader, has_integration_tests, run_tests};
+use labctl_grading::{AssignmentTests, Candidate, CheckVerdict, Grade, Grader, has_integration_tests, run_tests};
 use labctl_run::execute::{AfterRuns, Plan, Round, Schedule, TestSuite};
 use tokio_util::sync::CancellationToken;
 
 use super::Chosen;
 use super::terminal::RoundResult;
 use crate::cli::{Exit, Format, Run};
-use crate::commands::conformance::{assignment, assignment_config, exit_code, print_node, seed_from_clock};
+use crate::commands::conformance::{assignment, assignment_config, exit_code, print_result, seed_from_clock};
 use crate::lab::Lab;
-use crate::terminal::output::{note, note_once, say};
+use crate::terminal::output::{note, note_once, say, wrapped};
 
 /// Refuses a command whose runs could not be graded, before they start.
 fn check_plans(plans: &[Plan]) -> anyhow::Result<()> {
@@ -147,8 +147,8 @@ impl Grading {
         let Round { plan, sources, .. } = round;
         let config = &self.config;
         if self.format == Format::Text {
-            say!("");
-            print_node(grade, &config.marking, plan.experiment.system.is_built_in());
+            print_passed(grade);
+            print_result(grade, &config.marking, plan.experiment.system.is_built_in());
         }
         let exit = exit_code(std::slice::from_ref(grade), &config.marking);
         if exit != Exit::Success {
@@ -188,6 +188,15 @@ impl TestSuite for Grading {
 
 fn grader(cancel: &CancellationToken) -> Grader<'_> {
     Grader { only: &[], seed: seed_from_clock(), deadline: None, notify: |text| note!("{text}"), cancel }
+}
+
+/// The report's details have the table of all checks, which `conformance` prints.
+fn print_passed(grade: &Grade) {
+    let passed = grade.report.checks.iter().filter(|check| check.verdict == CheckVerdict::Passes);
+    let names = labctl_text::list(passed.map(|check| check.check));
+    if !names.is_empty() {
+        say!("\n{}", wrapped(&format!("passed: {names}")));
+    }
 }
 
 fn all_manifests(data: &DataFolder) -> anyhow::Result<Vec<Manifest>> {

@@ -233,7 +233,6 @@ pub const CHECKS: &[Check] = &[
         title: "A restarted follower of a log shows the earlier messages",
         is_required: false,
         at: CheckedQuorum::All,
-        prerequisite: Some(CheckName::NoQuorum),
         impact: Impact::Disturbed,
         parts: &[Part::Rule(|cluster| Box::pin(quorum::catch_up(cluster)))],
         ..PRECONDITION
