@@ -108,7 +108,10 @@ fn the_last_command_completes_the_lab() {
         ("labctl run 1 --no-report; labctl run 2 --order version", "labctl run all --order version --resume"),
         ("labctl run all --no-report; labctl run 2 --order version", "labctl run all"),
         ("labctl run all --rounds 2 --no-report; labctl run 2 --seed 8", "labctl run all --rounds 2"),
-        ("labctl run 1 --rounds 2 --keys 2 --no-report; labctl run 2 --seed 8", "labctl run all --seed 8 --resume"),
+        (
+            "labctl run 1 --rounds 2 --keys 2 --no-report; labctl run 2 --seed 8",
+            "labctl run all --seed 8 --keys 2 --resume",
+        ),
         ("labctl run all --keys 2 --no-report; labctl run 2 --order version", "labctl run all --keys 2"),
         (
             "labctl run all --no-report; sed -i.old 's/seed = 7/seed = 9/' experiments.toml; labctl run 2",
