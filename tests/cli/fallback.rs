@@ -84,6 +84,8 @@ fn runs_made_on_compose_are_replaced_only_by_a_whole_experiment() {
     let lab = lab();
     lab.ok(&["run", "1", "--backend", "process", "--no-report"]);
     lab.forge("data/W1/manifest.json", |text| text.replace("\"name\": \"process\"", "\"name\": \"compose\""));
+    // The run stands for one that `auto` made on Compose, so it has no flag to pass on.
+    lab.edit("data/.flags", |_| String::new());
     let saved = files(&lab.path("data"));
     for (responses, args) in [(VPN, "3"), (VPN, "all --backend compose"), (STOPPED, "3"), (STOPPED, "all --resume")] {
         let engine = if responses == VPN { ENGINE } else { "" };
