@@ -161,7 +161,7 @@ impl Search<'_> {
         };
         let follower = self.retrieve_from_follower(&write, &leader).await;
         // Some APIs return 201 for a new key and 200 for an update.
-        let update = self.http.write(&request, &PlannedWrite { key: write.key.clone(), ..self.writes.next() }).await;
+        let update = self.http.write(&request, &PlannedWrite { key: write.key, ..self.writes.next() }).await;
         let responses: Vec<Response> = first.into_iter().chain(update).filter(Response::is_success).collect();
         let are_confirmed = responses.len() == 2 && !follower.is_empty();
         // A leader with the assignment's write must have its read too, so the checks test that read even if it is broken.
