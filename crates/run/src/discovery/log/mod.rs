@@ -31,8 +31,10 @@ pub(super) struct Log {
 impl Discovery<'_> {
     pub(super) async fn observe_log(&self, backend: &dyn Backend, draft: Draft) -> anyhow::Result<Log> {
         let experiment = self.experiment(&draft)?;
-        // A leader may abandon the followers that it does not wait for.
-        let experiment = variant(&experiment, experiment.followers.get(), None)?;
+        // A leader may abandon the followers that it does not wait for, but cannot wait for a service that is no follower.
+        let all = experiment.followers.get();
+        let quorum = if draft.unconfirmed_followers.is_empty() { all } else { all.min(2) };
+        let experiment = variant(&experiment, quorum, None)?;
         let writes = Writes::default();
         let Started { trial, http, requests, hints } =
             self.start(backend, &draft, &experiment, &writes, false, true).await?;
