@@ -28,14 +28,14 @@ enum Task {
 
 impl Task {
     /// Returns the steps that must be repeated alone, and the lane with the nodes that are still running.
-    async fn run(self, mut lane: Lane<'_>) -> anyhow::Result<(Vec<Step>, Option<Lane<'_>>)> {
+    async fn run(self, mut lane: Lane<'_>, may_keep_nodes: bool) -> anyhow::Result<(Vec<Step>, Option<Lane<'_>>)> {
         let (undecided, keeps_nodes) = match self {
             Self::Prepare(step) => (lane.prepare(&step).await.map(|()| Vec::new()), true),
             Self::Pooled(steps) => (lane.run(steps).await, false),
             // Unless the lane has waited, the next lane starts only now, and can use these nodes.
             Self::Alone(steps) => (lane.run(steps).await, !lane.has_waited()),
         };
-        if keeps_nodes && undecided.is_ok() {
+        if keeps_nodes && may_keep_nodes && undecided.is_ok() {
             return Ok((undecided?, Some(lane)));
         }
         let stopped = lane.stop_cluster().await;
@@ -50,11 +50,20 @@ pub(super) struct Work<'a> {
     pub(super) main: Lane<'a>,
     /// The steps that measure the leader's timing must come last.
     pub(super) steps: Vec<Step>,
+    /// Whether the nodes of `main` may wait while other lanes run.
+    keeps_nodes: bool,
 }
 
 impl<'a> Work<'a> {
     pub(super) fn new(run: &'a GradingRun<'a>) -> Self {
-        Self { run, main: Lane::new(run), steps: Vec::new() }
+        Self { run, main: Lane::new(run), steps: Vec::new(), keeps_nodes: true }
+    }
+
+    /// Local nodes may share a store outside their directory. The clusters of another work could then change it unnoticed,
+    /// because nodes that wait count as overlapping nothing.
+    pub(super) async fn make_way(&mut self) -> anyhow::Result<()> {
+        self.keeps_nodes = self.run.are_independent();
+        if self.keeps_nodes { Ok(()) } else { self.main.stop_cluster().await }
     }
 
     fn allows_overlap(&self, jobs: Option<NonZeroU32>) -> bool {
@@ -83,7 +92,8 @@ impl<'a> Work<'a> {
         // on alone.
         lanes.sort_by_key(|steps| (steps[0].delays, Reverse(steps.len())));
         let lanes = lanes.into_iter().map(|steps| Task::Pooled(steps.to_vec()));
-        lanes.chain(self.steps.first().cloned().map(Task::Prepare)).collect()
+        let next = if self.keeps_nodes { self.steps.first().cloned() } else { None };
+        lanes.chain(next.map(Task::Prepare)).collect()
     }
 
     /// Takes back steps that must be repeated alone.
@@ -138,7 +148,7 @@ async fn run_lanes(works: &mut [Work<'_>], tasks: Vec<(usize, Task)>, jobs: Opti
     loop {
         scheduler.start_due(|(owner, task), overlap| {
             let lane = works[owner].main.branch(overlap, !matches!(task, Task::Alone(_)));
-            task.run(lane).map_ok(move |(steps, lane)| (owner, steps, lane))
+            task.run(lane, works[owner].keeps_nodes).map_ok(move |(steps, lane)| (owner, steps, lane))
         });
         if scheduler.is_idle() {
             break;

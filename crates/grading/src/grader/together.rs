@@ -40,6 +40,9 @@ impl Grader<'_> {
         let result = async {
             tests.prepare_tests(&mut works[0], nodes).await?;
             let is_graded = grading.prepare_checks(&mut works[1], &checks).await?.is_none();
+            for work in &mut works {
+                work.make_way().await?;
+            }
             if is_graded {
                 run_steps(&mut works, jobs).await?;
             } else {
