@@ -3,7 +3,7 @@
 use std::mem;
 use std::time::Instant;
 
-use labctl_core::config::{Experiment, MAX_SEED};
+use labctl_core::config::{CheckName, Experiment, MAX_SEED};
 use labctl_core::model::Quorum;
 use labctl_run::discovery::Leftover;
 use labctl_run::nodes::{SharedCluster, choose_backend};
@@ -15,6 +15,7 @@ use super::step::Step;
 use crate::checks::{Check, CheckedQuorum, Delays, Impact};
 use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::live_cluster::LiveCluster;
+use crate::mapping::is_append_log;
 use crate::rules::Part;
 use crate::rules::client::accepts_a_write;
 use crate::rules::delay::can_set_maximum;
@@ -242,8 +243,10 @@ impl<'a> Lane<'a> {
 
     /// If earlier use of the nodes may have caused a failure, the result is that of new nodes.
     async fn attempt_part(&mut self, check: &Check, part: Part, setup: Setup) -> anyhow::Result<Checked> {
-        if self.is_disturbed && self.cluster.as_ref().is_some_and(|cluster| part.needs_intact_nodes(&cluster.observed))
-        {
+        // A failure on disturbed nodes is repeated, which would double the long wait of `catch-up`.
+        let is_catch_up = check.name == CheckName::CatchUp && is_append_log(&self.run.candidate.experiment.system);
+        let needs_intact = self.cluster.as_ref().is_some_and(|cluster| part.needs_intact_nodes(&cluster.observed));
+        if self.is_disturbed && (is_catch_up || needs_intact) {
             self.retire_cluster();
         }
         match self.ensure_cluster(setup).await? {
