@@ -2,6 +2,8 @@
 
 use std::time::Instant;
 
+use labctl_core::config::CheckName;
+
 use super::identity::{checks_of_class, is_same_command, pair, recover_sources};
 use crate::grade::Grade;
 
@@ -22,6 +24,12 @@ pub(super) struct Book<'a> {
 impl<'a> Book<'a> {
     pub(super) fn new(grades: Vec<Grade>, save: Save<'a>) -> Self {
         Self { grades, save, is_saved: false, next_save: Instant::now() }
+    }
+
+    /// Advisory checks bring the verdict of their precondition, which must not replace a verdict that was not `selected`.
+    pub(super) fn drop_repeated(&self, index: usize, selected: &[CheckName], results: &mut Grade) {
+        let grade = &self.grades[index];
+        results.report.checks.retain(|check| selected.contains(&check.check) || grade.awaits(check.check));
     }
 
     /// Merges new results into the grade at `index`, and returns that grade.

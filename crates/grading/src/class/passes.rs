@@ -83,6 +83,7 @@ impl Passes<'_> {
             if self.stop.is_cancelled() {
                 continue;
             }
+            book.drop_repeated(task.index, &task.checks, &mut results);
             restore_confirmed(&mut results, task.doubtful);
             let repeat = overlap.has_occurred().then(|| self.withhold_doubtful(task.index, &mut results));
             let repeat = repeat.filter(|repeat| !repeat.checks.is_empty());
