@@ -12,7 +12,6 @@ use super::http::Served;
 use super::ports::Refuted;
 use super::roles::unconfirmed;
 use super::services::Nodes;
-use crate::control::MachineFault;
 use crate::start::{OnOtherPort, StartTimeout};
 
 type Attempt = anyhow::Result<(Discovered, Leftover)>;
@@ -64,7 +63,7 @@ impl Discovery<'_> {
             }
             Err(source) => source,
         };
-        if nodes.has_guessed_followers && !self.cancel.is_cancelled() && !source.is::<MachineFault>() {
+        if nodes.has_guessed_followers && !self.must_stop(&source) {
             let followers = nodes.follower_names();
             let failed = failed_node(&source).and_then(|node| followers.get(node.follower_index()?)).cloned();
             let refusal = unconfirmed("the nodes did not start", &followers, failed.as_slice());

@@ -14,6 +14,7 @@ use super::log::{Log, WRITE_FLAG, with_changed_variables};
 use super::outcome::{Learner, Outcomes};
 use super::requests::{FLAGS, Search, write_candidates};
 use super::services::Nodes;
+use crate::control::MachineFault;
 use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting, Timeouts};
 use crate::nodes::{are_independent, choose_backend};
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
@@ -59,8 +60,17 @@ impl Discovery<'_> {
                     &format!("\nif the nodes are a replicated log instead, run `labctl init {WRITE_FLAG}`");
                 Err(refusal.into())
             }
+            // The nodes may have failed only because they lacked the variables of a store.
+            Err(error) if !error.is::<Incomplete>() && !error.is::<OnOtherPort>() && !self.must_stop(&error) => {
+                Err(refusal.after(&[format!("as a log, the nodes did not start: {error:#}")]).into())
+            }
             found => found,
         }
+    }
+
+    /// Whether the nodes are not the cause of `error`.
+    pub(super) fn must_stop(&self, error: &anyhow::Error) -> bool {
+        self.cancel.is_cancelled() || error.is::<MachineFault>()
     }
 
     fn found_no_write(&self, error: &anyhow::Error) -> bool {
