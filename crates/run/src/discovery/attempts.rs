@@ -30,6 +30,7 @@ impl Discovery<'_> {
         }
         (self.notify)(&format!("starting the services of {} to discover their API", self.file.display()));
         let mut best = self.store_or_log(scope, &first).await;
+        let was_impatient = ended_early(&best);
         let mut furthest = progress(&best, self.served);
         let mut refuted = refuted_by(&best, &first, self.served);
         let mut has_news = !refuted.is_empty();
@@ -48,6 +49,12 @@ impl Discovery<'_> {
                 std::mem::swap(&mut best, &mut latest);
             }
             retire(&mut latest).await;
+        }
+        // A node may open its API long after another port, such as that of a debugger.
+        if was_impatient && best.is_err() && !self.cancel.is_cancelled() {
+            let mut only_first = first.clone();
+            only_first.ports.iter_mut().for_each(|port| port.others.clear());
+            best = Discovery { served: &Served::default(), ..*self }.store_or_log(scope, &only_first).await.or(best);
         }
         best.map_err(|error| self.refusal(error, &first, &tried))
     }
@@ -90,8 +97,13 @@ async fn retire(attempt: &mut Attempt) {
     }
 }
 
-fn progress(attempt: &Attempt, served: &Served) -> (bool, usize, bool) {
-    (attempt.is_ok(), served.nodes().len(), attempt.as_ref().is_err_and(anyhow::Error::is::<Incomplete>))
+fn progress(attempt: &Attempt, served: &Served) -> (bool, usize, bool, bool) {
+    let has_started = attempt.as_ref().is_err_and(anyhow::Error::is::<Incomplete>);
+    (attempt.is_ok(), served.nodes().len(), has_started, !ended_early(attempt))
+}
+
+fn ended_early(attempt: &Attempt) -> bool {
+    attempt.as_ref().is_err_and(anyhow::Error::is::<OnOtherPort>)
 }
 
 fn failed_node(error: &anyhow::Error) -> Option<NodeId> {
