@@ -90,7 +90,7 @@ impl Discovery<'_> {
         reads_code: bool,
     ) -> Result<Explored, Incomplete> {
         let mut error = match find_requests(&search, trial, &draft.formation).await {
-            Ok(requests) if reads_code => return self.explore_followers(search, requests).await,
+            Ok(requests) if reads_code => return Ok(self.explore_followers(search, requests).await),
             Ok(requests) => return Ok(Explored::Intact(requests)),
             Err(error) => error,
         };
@@ -109,22 +109,22 @@ impl Discovery<'_> {
     }
 
     /// Looks for the followers' own request, unless one of them has returned a value.
-    async fn explore_followers(&self, search: Search<'_>, requests: Requests) -> Result<Explored, Incomplete> {
+    async fn explore_followers(&self, search: Search<'_>, requests: Requests) -> Explored {
         if self.served.nodes().iter().any(|node| !node.is_leader())
             || search.is_log && !search.may_list_elsewhere(&requests).await
             || !search.is_log && search.hints.dump.is_some()
         {
-            return Ok(Explored::Intact(requests));
+            return Explored::Intact(requests);
         }
         let literals = self.literals().await;
         let search = Search { literals: &literals, ..search };
-        Ok(if search.is_log {
-            Explored::Disturbed(Some(search.with_list_of_followers(requests).await?))
+        if search.is_log {
+            Explored::Disturbed(Some(search.with_list_of_followers(requests).await))
         } else if literals.is_empty() {
             Explored::Intact(requests)
         } else {
             Explored::Disturbed(search.run(Some(&requests.write)).await.ok())
-        })
+        }
     }
 
     async fn literals(&self) -> Vec<String> {

@@ -43,16 +43,16 @@ impl Search<'_> {
     }
 
     /// Adds the first request with which a follower lists the earliest message.
-    pub(in crate::discovery) async fn with_list_of_followers(&self, found: Requests) -> Result<Requests, Incomplete> {
-        let Dump::Request(leader, entries) = found.dump.clone() else { return Ok(found) };
+    pub(in crate::discovery) async fn with_list_of_followers(&self, found: Requests) -> Requests {
+        let Dump::Request(leader, entries) = found.dump.clone() else { return found };
         for followers in [vec![leader.clone()], self.list_candidates()].concat() {
             for node in NodeId::followers(self.http.followers) {
                 if self.response_with_value(node, &followers, &found.sample).await.is_some() {
-                    return Ok(Requests { dump: dump(leader, followers, entries), ..found });
+                    return Requests { dump: dump(leader, followers, entries), ..found };
                 }
             }
         }
-        if self.lacks_list(NodeId::Follower(0), &found).await { Err(unlisted(&leader)) } else { Ok(found) }
+        found
     }
 
     /// Appends two messages. A follower that lists neither is left to the checks, provided that another one does.
