@@ -82,9 +82,9 @@ impl Written {
     /// The text for `labctl report`. `--before` and `--zip` follow a command that has printed the summary, so they repeat it
     /// only if it explains their exit code.
     fn news(&self, args: &ReportArgs) -> String {
-        if self.limits.is_none() && args.before.is_some() {
+        if self.limits.is_none() && args.before.is_some() && !self.change.is_empty() {
             format!("{}\n\n{}", wrapped(&self.change), self.location)
-        } else if self.limits.is_none() && args.zip.is_some() {
+        } else if self.limits.is_none() && (args.before.is_some() || args.zip.is_some()) {
             self.location.clone()
         } else {
             self.summary.clone()
