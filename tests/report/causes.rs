@@ -147,14 +147,15 @@ pub(crate) fn slow_down(runs: &mut [RunData], mean_ms: fn(u64) -> u64) {
 fn a_departure_replaces_the_theory_and_the_hint_of_a_failed_test() {
     let mut runs = own_node(ReplicationOrder::Arrival);
     add_test(&mut runs, IntegrationTest::NotLate, TestOutcome::Failed);
-    assert_states(
-        &render(&runs, None),
-        &["waits for everyone", "a straight line"],
-        &["departs", "happen to be slow together"],
-    );
+    let rendered = crate::altered::with_one_key(&runs, None);
+    let absent = ["waits for everyone", "departs", "happen to be slow together"];
+    assert_states(&rendered.markdown, &["a straight line"], &absent);
+    assert_states(&rendered.details_markdown, &["waits for everyone"], &[]);
 
     slow_down(&mut runs, |_| 1_500);
-    let text = render(&runs, None);
+    let rendered = crate::altered::with_one_key(&runs, None);
+    assert_states(&rendered.details_markdown, &[], &["waits for everyone"]);
+    let text = rendered.markdown;
     for title in ["Summary", "Write latency"] {
         assert_states(section(&text, title), &["departs from the theory", "for other writes"], &[]);
     }
