@@ -30,7 +30,7 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
             "data",
         ],
     ),
-    ("crates/run/src", &["visibility", "waits", "load", "sim"]),
+    ("crates/run/src", &["machine", "visibility", "waits", "load", "sim"]),
     ("src", &["cli", "container", "terminal", "exit", "analysis", "lab", "commands"]),
 ];
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use anyhow::ensure;
@@ -19,7 +19,6 @@ use labctl_grading::{AssignmentTests, Candidate, CheckVerdict, Grade, Grader, ha
 use labctl_run::execute::{AfterRuns, Plan, Round, Schedule, TestSuite};
 use tokio_util::sync::CancellationToken;
 
-use super::Chosen;
 use super::terminal::RoundResult;
 use crate::cli::{Exit, Format, Run};
 use crate::commands::conformance::{assignment, assignment_config, exit_code, print_result, seed_from_clock};
@@ -58,17 +57,18 @@ impl Grading {
         plans: &mut [Plan],
         lab: &Arc<Lab>,
         args: &Run,
-        chosen: &Chosen,
+        measured: &Config,
+        compose_file: Option<&Path>,
     ) -> anyhow::Result<&'static Self> {
         check_plans(plans)?;
-        let config = match chosen.compose_file {
+        let config = match compose_file {
             Some(_) => assignment_config(&lab.paths, &[])?,
-            None => chosen.config.clone(),
+            None => measured.clone(),
         };
         let grading: &Self = Box::leak(Box::new(Self {
             lab: Arc::clone(lab),
             config,
-            compose_file: chosen.compose_file.clone(),
+            compose_file: compose_file.map(Path::to_owned),
             jobs: args.jobs.0,
             format: args.format,
             early: Mutex::default(),

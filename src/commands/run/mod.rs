@@ -119,7 +119,11 @@ impl<'a> RunCommand<'a> {
         for plan in &plans {
             plan.check_memory(!args.no_report)?;
         }
-        let grading = if args.grade { Some(Grading::attach(&mut plans, lab, args, &chosen)?) } else { None };
+        let grading = if args.grade {
+            Some(Grading::attach(&mut plans, lab, args, &chosen.config, chosen.compose_file.as_deref())?)
+        } else {
+            None
+        };
         let schedule = Schedule::new(&plans)?;
         for plan in &plans {
             output::hide_credentials(&plan.experiment);

@@ -20,7 +20,8 @@ use super::services::{Nodes, names_followers, select};
 use super::variables::Variables;
 use crate::control::Control;
 use crate::mapping::{
-    Api, Compose, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, Timeouts, render,
+    Api, Compose, DelayUnit, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, Timeouts,
+    render,
 };
 use crate::start::formation::Formation;
 use labctl_clusters::{ProjectReader, Service};
@@ -223,4 +224,24 @@ impl Discovery<'_> {
 
 fn invalid(why: String) -> Incomplete {
     Incomplete::new(why, "correct the flags, or write the mapping by hand")
+}
+
+pub(super) fn describe_draft(Draft { description, nodes, .. }: &Draft) -> [String; 2] {
+    let quorum = match &description.quorum {
+        QuorumSetting::PerStart(variable) => variable.clone(),
+        QuorumSetting::ByRequest(request) => request.line.clone(),
+        QuorumSetting::PerWrite if description.counts_leader => "W in each write, counting the leader".to_owned(),
+        QuorumSetting::PerWrite => "W in each write".to_owned(),
+    };
+    let delay = match &description.delays {
+        Delays::Own { variables: (min, max), unit: DelayUnit::Ms } => format!("{min} and {max} in milliseconds"),
+        Delays::Own { variables: (min, max), unit: DelayUnit::S } => format!("{min} and {max} in seconds"),
+        Delays::Fixed => "no delay variables".to_owned(),
+        Delays::Proxies => "delays from labctl's proxies".to_owned(),
+    };
+    let Timeouts { replication_variable, request_variable, .. } = &description.timeouts;
+    let timeouts: String =
+        replication_variable.iter().chain(request_variable).map(|name| format!("; {name}")).collect();
+    let others: String = description.variables.iter().map(|(name, value)| format!("; {name}={value}")).collect();
+    [nodes.clone(), format!("settings  {quorum}; {delay}{timeouts}{others}")]
 }

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::start::StartTimeout;
+use labctl_clusters::ClusterError;
 use labctl_core::config::Experiment;
 
 /// Why no mapping was found.
@@ -61,4 +63,8 @@ impl fmt::Display for Incomplete {
         self.found.iter().try_for_each(|line| write!(f, "\n  {line}"))?;
         write!(f, "\n{}", self.remedy)
     }
+}
+
+pub(super) fn is_crash(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(ClusterError::Node { .. })) && !error.is::<StartTimeout>()
 }

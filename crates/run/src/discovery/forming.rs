@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use super::draft::{Discovery, Draft};
+use super::draft::{Discovery, Draft, describe_draft};
 use super::error::Incomplete;
 use super::hints::Hints;
 use super::http::Http;
@@ -14,7 +14,6 @@ use super::log::sendable;
 use super::outcome::{Learner, Outcomes};
 use super::requests::{Requests, Search};
 use super::roles::confirm_followers;
-use super::search::describe_draft;
 use crate::probe::writes::Writes;
 use crate::probe::{PriorStarts, Trial};
 use crate::start::formation::{FORMATION_LIMIT, Formation, NodeStates, RETRY_PAUSE};

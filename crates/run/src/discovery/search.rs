@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 
 use futures_util::FutureExt as _;
 
-use super::draft::{Discovery, Draft};
-use super::error::Incomplete;
+use super::draft::{Discovery, Draft, describe_draft};
+use super::error::{Incomplete, is_crash};
 use super::forming::{Started, WriteTimeout, form};
 use super::found::{Discovered, Leftover, Scope};
 use super::http::Http;
@@ -15,14 +15,14 @@ use super::outcome::{Learner, Outcomes};
 use super::requests::{FLAGS, Search, write_candidates};
 use super::services::Nodes;
 use crate::control::MachineFault;
-use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting, Timeouts};
+use crate::mapping::{Api, Delays, Description, Dump};
 use crate::nodes::{are_independent, choose_backend};
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
 use crate::probe::writes::Writes;
 use crate::probe::{Effects, PriorStarts, Subject, Trial, Verdict};
 use crate::start::formation::Formation;
 use crate::start::{OnOtherPort, StartTimeout};
-use labctl_clusters::{Backend, ClusterError};
+use labctl_clusters::Backend;
 use labctl_core::model::{NodeId, Quorum, ignore_poison};
 use labctl_systems::system_of;
 
@@ -247,10 +247,6 @@ impl Discovery<'_> {
     }
 }
 
-pub(super) fn is_crash(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(ClusterError::Node { .. })) && !error.is::<StartTimeout>()
-}
-
 /// Whether the search with milliseconds, which follows the one with seconds, has shown that its unit is right. On a busy
 /// machine the delay may be measured without being confirmed.
 fn fits_milliseconds(found: &Discovered, crashed_with_seconds: bool) -> bool {
@@ -274,26 +270,6 @@ fn warnings(effects: &Effects, sets_delay: bool) -> Vec<String> {
         warnings.push(UNREADABLE_FOLLOWERS.to_owned());
     }
     warnings
-}
-
-pub(super) fn describe_draft(Draft { description, nodes, .. }: &Draft) -> [String; 2] {
-    let quorum = match &description.quorum {
-        QuorumSetting::PerStart(variable) => variable.clone(),
-        QuorumSetting::ByRequest(request) => request.line.clone(),
-        QuorumSetting::PerWrite if description.counts_leader => "W in each write, counting the leader".to_owned(),
-        QuorumSetting::PerWrite => "W in each write".to_owned(),
-    };
-    let delay = match &description.delays {
-        Delays::Own { variables: (min, max), unit: DelayUnit::Ms } => format!("{min} and {max} in milliseconds"),
-        Delays::Own { variables: (min, max), unit: DelayUnit::S } => format!("{min} and {max} in seconds"),
-        Delays::Fixed => "no delay variables".to_owned(),
-        Delays::Proxies => "delays from labctl's proxies".to_owned(),
-    };
-    let Timeouts { replication_variable, request_variable, .. } = &description.timeouts;
-    let timeouts: String =
-        replication_variable.iter().chain(request_variable).map(|name| format!("; {name}")).collect();
-    let others: String = description.variables.iter().map(|(name, value)| format!("; {name}={value}")).collect();
-    [nodes.clone(), format!("settings  {quorum}; {delay}{timeouts}{others}")]
 }
 
 fn describe_api(api: &Api) -> [String; 3] {
