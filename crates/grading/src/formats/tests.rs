@@ -87,9 +87,13 @@ fn the_score_for_gradescope_is_scaled_to_include_the_checks_that_do_not_apply() 
 
 #[test]
 fn the_grade_book_has_one_row_per_student() {
+    let mut early = node("", &[CheckName::NotEarly, CheckName::NoQuorum]);
+    for (check, rule) in [(CheckName::NotEarly, NOT_EARLY), (CheckName::NoQuorum, NO_QUORUM)] {
+        early.checks[check as usize].verdict = CheckVerdict::from(Finding::proven("sent", "got", rule));
+    }
     let nodes = [
         node("Berg, Zo\u{eb}", &[CheckName::ImpossibleQuorum]),
-        node("=1+1", &[CheckName::NotEarly, CheckName::NoQuorum]),
+        NodeReport { node: "=1+1".into(), ..early },
         not_judged("eve".into(), String::new(), "clone failed\ndetails"),
     ];
     let expected = "\u{feff}student,verdict,total,max_points,percent,notes\n\
