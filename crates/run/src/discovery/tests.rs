@@ -2,12 +2,12 @@ use std::fs;
 
 use serde_json::Value;
 
+use super::draft::describe_draft;
 use super::filters::{dump_entries, log_entries, read_value};
 use super::http::Response;
 use super::outcome::Outcomes;
 use super::ports::Refuted;
 use super::roles::unconfirmed;
-use super::search::describe_draft;
 use super::services::Nodes;
 use super::*;
 use crate::mapping::RequestText;
