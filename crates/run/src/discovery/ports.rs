@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::conventions::PORT_VARIABLES;
+use super::conventions::{PORT_VARIABLES, has_word};
 use crate::start::StartTimeout;
 use labctl_clusters::{NodeFailure, Service};
 use labctl_core::collections::CollectBTree as _;
@@ -64,7 +64,8 @@ pub(super) fn choose(nodes: &[&Service], hint: Option<u16>, refuted: &Refuted) -
         // The nodes usually run the same program, and therefore have the same default port.
         let mut borrowed = if node.is_leader() { own[1].clone() } else { own[0].clone() };
         borrowed.retain(|port| !own[index].contains(port));
-        let mut others = [&own[index][..], &borrowed].concat();
+        let named = if own[index].is_empty() { &ports_in_variables(nodes[index]) } else { &Vec::new() };
+        let mut others = distinct([&own[index][..], &borrowed, named].concat());
         // Followers are usually alike, so each begins at the position that the previous one has reached.
         let mut positions = (skipped..others.len()).chain(0..others.len());
         let position = positions.find(|position| !refuted.contains(&(node, others[*position])))?;
@@ -127,6 +128,12 @@ fn configured_port(service: &Service, variable: &str) -> Option<u16> {
     argument.and_then(|port| port.parse().ok()).or_else(|| variables.find_map(|name| variable_port(service, name)))
 }
 
+/// The values of variables such as `PRIMARY_SERVER_PORT`, which may also be the ports of other programs.
+fn ports_in_variables(service: &Service) -> Vec<u16> {
+    let names = service.environment.keys().filter(|name| has_word(name, &["port"]));
+    names.filter_map(|name| variable_port(service, name)).collect()
+}
+
 fn variable_port(service: &Service, variable: &str) -> Option<u16> {
     service.environment.get(variable)?.parse().ok()
 }
@@ -163,6 +170,9 @@ mod tests {
             ("environment: [PORT=5000, PEERS=f1:2]", "", "", exposed, None, "5000 [2, 5001], 2 [5001, 5000]"),
             ("environment: [PEERS=f1:9000]", "", published, "", None, "5000? [9000], 5000? [9000]"),
             ("ports: [9, 5000], environment: [PORT=5000]", "", "", "", None, "5000? [9], 5000? [9]"),
+            ("environment: [MAIN_PORT=1, SUPPORT=3, PEERS=f1:2]", "", "", "", None, "2? [1], 2 []"),
+            ("environment: [MAIN_PORT=1]", "", "environment: [COPY_PORT=2]", "", None, "1? [], 2? []"),
+            ("ports: [1], environment: [DB_PORT=3]", "", "", "", None, "1 [], 1? []"),
             ("", exposed, "", exposed, None, "5001? [], 5001? []"),
         ] {
             let nodes = [service("leader", leader, leader_image), service("f1", follower, follower_image)];
