@@ -20,7 +20,7 @@ use crate::visibility::{Goal, Patience, Shown, Sought, until_shown};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeId, ignore_poison};
-use labctl_systems::{Clock, PlannedWrite};
+use labctl_systems::{Clock, PlannedWrite, system_of};
 
 pub(crate) const FORMATION_LIMIT: Duration = Duration::from_secs(15);
 /// The pause after a failed write. After a successful one, it follows the longest delay, so that writes do not queue up.
@@ -77,6 +77,7 @@ impl Formation {
     ) {
         let quorum = experiment.quorums.first().map_or(1, |quorum| quorum.get());
         let longest_delay = experiment.network.longest_delay(experiment.followers.get());
+        let is_log = system_of(experiment).is_ok_and(|system| system.capabilities().append_log);
         let writes = UnmeasuredWrites::new();
         let mut pending = self.expected(experiment, quorum);
         let start = Instant::now();
@@ -112,8 +113,10 @@ impl Formation {
             let answers = until_shown(&Clock::at_zero(), followers, patience, |node| client.shows(node, sought)).await;
             ignore_poison(self.0.lock()).has_replicated |= answers.values().any(Shown::is_yes);
             pending.followers.retain(|node| answers[node].is_pending());
-            // If even the leader does not show a successful write, reads are no evidence.
-            if pending.is_empty() || has_succeeded && client.shows(NodeId::Leader, sought).await.is_pending() {
+            // If even a store's leader does not show a successful write, reads are no evidence. A log is usually read-only
+            // until its first heartbeat, and may report that with status 200.
+            if pending.is_empty() || has_succeeded && !is_log && client.shows(NodeId::Leader, sought).await.is_pending()
+            {
                 return;
             }
             sleep_until(end).await;

@@ -1,7 +1,9 @@
 use std::cell::{Cell, RefCell};
 
 use super::*;
+use labctl_core::config::Config;
 use labctl_core::model::Quorum;
+use labctl_systems::KINDS;
 
 const NEVER: u64 = u64::MAX;
 
@@ -115,6 +117,40 @@ async fn an_impossible_quorum_awaits_one_success_and_no_follower() {
         let nodes = Nodes::new(1, [first_known_s, NEVER, NEVER, NEVER, NEVER]);
         Formation::default().wait(&nodes, &experiment, async || nodes.state).await;
         assert_eq!(nodes.start.elapsed().as_secs(), expected_s);
+    }
+}
+
+/// A leader that reports success from the start, but whose nodes store nothing before this time.
+struct ReadOnlyUntil(Instant);
+
+impl TestClient for ReadOnlyUntil {
+    async fn send(&self, _: &PlannedWrite, _: ClusterState) -> Reply {
+        Reply { is_success: true, ..Reply::default() }
+    }
+
+    async fn shows(&self, _: NodeId, _: Sought<'_>) -> Shown {
+        (Instant::now() >= self.0).into()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_log_is_awaited_although_its_leader_acknowledges_writes_that_it_drops() {
+    let text = r#"
+        experiment.log.system = "log"
+        [system.log]
+        kind = "http"
+        state = "log"
+        quorum = "per_write"
+        start.command = ["node"]
+        write = { request = "POST /", json = { message = "{value}", w = "{quorum_number}" } }
+        dump = { request = "GET /", entries = ".[]" }"#;
+    let config = Config::from_bytes(text.into(), "experiments.toml".as_ref(), &KINDS).unwrap();
+    let log = config.experiments.values().next().unwrap();
+    for (experiment, is_awaited) in [(log, true), (&Experiment::default(), false)] {
+        let start = Instant::now();
+        let nodes = ReadOnlyUntil(start + Duration::from_secs(5));
+        Formation::default().wait(&nodes, experiment, async || NodeStates::Running).await;
+        assert_eq!(start.elapsed().as_secs() >= 5, is_awaited);
     }
 }
 
