@@ -7,7 +7,7 @@
 //!
 //! If the system supports multi-key reads or stores a single log, one request covers many keys.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::iter::repeat_n;
 use std::sync::Mutex;
 use std::time::Duration;
@@ -15,6 +15,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::watch;
 
+use self::unseen::Unseen;
 use super::Progress;
 use super::plan::Plan;
 use super::settle::yield_to_other_runs;
@@ -26,6 +27,7 @@ use labctl_systems::{Clock, Found, Session, SessionError};
 
 #[cfg(test)]
 mod tests;
+mod unseen;
 
 /// The maximum request rate across all followers.
 const MAX_REQUESTS_PER_S: u32 = 4_000;
@@ -40,9 +42,6 @@ const COSTLY: Duration = Duration::from_micros(500);
 const COSTLY_DUTY_CYCLE_DIVISOR: u32 = 5;
 /// The time between rounds while the CPUs have little idle time. Even a fifth of the time would then delay the writes.
 const YIELDING_INTERVAL: Duration = Duration::from_secs(1);
-/// The minimum interval between polls of a key is 1% of the age of the key's newest unseen write, so polling backs off
-/// for late or lost writes. With the default interval, the backoff begins at twice the maximum delay.
-const BACKOFF_DIVISOR: i64 = 100;
 const MAX_KEYS_IN_A_REQUEST: usize = 500;
 /// If this many reads fail and none succeeds, the follower is not polled again until the final round.
 const MAX_INITIAL_FAILURES: usize = 200;
@@ -130,38 +129,6 @@ impl Readers<'_> {
     fn timeout(&self) -> TimeSpan {
         let network = &self.experiment.network;
         TimeSpan::from(network.global_request_timeout_s.duration() + network.replication_timeout_s.duration())
-    }
-}
-
-/// The writes to one key that a follower has not yet returned.
-#[derive(Debug, Default)]
-struct Unseen {
-    writes: BTreeSet<WriteId>,
-    /// The times at which the poller learned of the writes, in that order, which need not be the order of their IDs. The
-    /// last entry is always in `writes`.
-    noticed: Vec<(WriteId, Micros)>,
-    /// When the key was last polled.
-    polled: Option<Micros>,
-}
-
-impl Unseen {
-    fn insert(&mut self, write: WriteId, now: Micros) {
-        self.writes.insert(write);
-        self.noticed.push((write, now));
-    }
-
-    fn remove(&mut self, write: WriteId) {
-        self.writes.remove(&write);
-        while self.noticed.last().is_some_and(|(newest, _)| !self.writes.contains(newest)) {
-            self.noticed.pop();
-        }
-    }
-
-    /// Whether a write may still arrive and the backoff interval has elapsed.
-    fn is_due(&self, now: Micros, timeout: TimeSpan) -> bool {
-        let Some(&(_, newest)) = self.noticed.last() else { return false };
-        let age = (now - newest).get();
-        newest + timeout > now && self.polled.is_none_or(|polled| (now - polled).get() * BACKOFF_DIVISOR >= age)
     }
 }
 
