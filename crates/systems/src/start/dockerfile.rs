@@ -13,6 +13,9 @@ use labctl_core::config::Secrets;
 use labctl_core::input::{Dockerfile, ImageSettings};
 use labctl_core::model::LocalImage;
 
+/// The variables with which a program finds its libraries. A directory that only the image has would hide the machine's.
+const INSTALLATIONS: [&str; 3] = ["HOME", "JAVA_HOME", "VIRTUAL_ENV"];
+
 /// The program that runs a node as a local process.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct LocalProgram {
@@ -53,7 +56,11 @@ impl LocalProgram {
         }
         let machines_path = escaped(&env::var("PATH").unwrap_or_default());
         for (name, value) in &image.variables {
-            let local = program.with_local_paths(&with_address(value, &ports));
+            let addressed = with_address(value, &ports);
+            let local = program.with_local_paths(&addressed);
+            if INSTALLATIONS.contains(&name.as_str()) && local == addressed {
+                continue;
+            }
             let local = local.replace(ImageSettings::BASE_PATH, &machines_path);
             program.environment.insert(name.clone(), Template::constant(&local));
         }
@@ -231,6 +238,18 @@ mod tests {
         let shell = "FROM node\nWORKDIR /app/src\nCOPY . /app\nENV MODE fast\nEXPOSE 80/tcp\nCMD node index.js --port=80 --size=800";
         let command = words(&["sh", "-c", "node index.js --port={port} --size=800"]);
         assert_eq!(read(shell), (command, words(&["MODE=fast"]), "src".to_owned()));
+    }
+
+    #[test]
+    fn a_command_in_shell_form_uses_the_shell_of_the_image() {
+        let (command, ..) = read("FROM a\nSHELL [\"bash\", \"-ec\"]\nCMD source run");
+        assert_eq!(command, ["bash", "-ec", "source run"]);
+    }
+
+    #[test]
+    fn an_installation_outside_the_copy_does_not_hide_that_of_the_machine() {
+        let (_, environment, _) = read("FROM a\nWORKDIR /app\nENV HOME=/app VIRTUAL_ENV=/opt/venv\nCMD node");
+        assert_eq!(environment, ["HOME={folder}/labctl-image/app"]);
     }
 
     #[test]
