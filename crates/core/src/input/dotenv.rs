@@ -7,12 +7,10 @@
 use std::collections::BTreeMap;
 
 use super::harmless::is_harmless;
+use super::references::{MAX_VALUE_BYTES, Variables, is_reference, resolve};
 
 /// Node.js also accepts backticks.
 const QUOTES: [char; 3] = ['"', '\'', '`'];
-
-/// Linux passes no longer variable to a program. Without a limit, each line could double a value.
-const MAX_VALUE_BYTES: usize = 128 * 1024;
 
 /// The variables that the text of a `.env` file defines.
 pub fn dotenv(text: &str) -> BTreeMap<String, String> {
@@ -59,10 +57,11 @@ pub(crate) fn dotenv_readings(mut text: &str) -> Vec<(&str, [String; 3])> {
         let start = line.len() - right.trim_start().len();
         let (quote, written, rest) = quoted(&text[start..]).unwrap_or((' ', without_comment(right), next_lines));
         let value = match quote {
-            '"' | ' ' => with_variables(&unescaped(&written.replace("\\$", "$$"), quote), |name| variables.get(name)),
+            '"' | ' ' => with_variables(&unescaped(&written.replace("\\$", "$$"), quote), &variables)
+                .unwrap_or_else(|| unescaped(written, quote)),
             _ => unescaped(written, quote),
         };
-        variables.insert(name, value.clone());
+        variables.insert(name.to_owned(), value.clone());
         assignments.push((name, [written.to_owned(), unescaped(written, quote), value]));
         text = rest;
     }
@@ -100,33 +99,21 @@ fn unescaped(written: &str, quote: char) -> String {
     }
 }
 
-/// Expands `$NAME`, `${NAME}` and `${NAME:-default}`. An unknown variable is empty, and `$$` is a dollar sign.
-fn with_variables<'a>(text: &str, lookup: impl Fn(&str) -> Option<&'a String>) -> String {
+/// Resolves the references, and turns `$$` into a dollar sign. Returns `None` if a reference is invalid or too long.
+fn with_variables(mut text: &str, variables: &Variables) -> Option<String> {
     let mut expanded = String::new();
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once('$') {
-        expanded += before;
-        let (reference, left) = match after.strip_prefix('{') {
-            Some(inner) => inner.split_once('}').unwrap_or((inner, "")),
-            None => after.split_at(after.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(after.len())),
+    while let Some((before, after)) = text.split_once('$') {
+        let (value, rest) = match is_reference(after) {
+            true => resolve(after, variables, with_variables)?,
+            false => ("$".to_owned(), after.strip_prefix('$').unwrap_or(after)),
         };
-        if reference.is_empty() {
-            expanded.push('$');
-            rest = left.strip_prefix('$').unwrap_or(left);
-            continue;
-        }
-        let (name, operation) = reference.split_at(reference.find([':', '-', '+', '?']).unwrap_or(reference.len()));
-        let value = lookup(name).filter(|value| !value.is_empty() || !operation.starts_with(':'));
-        expanded += match (operation.trim_start_matches(':').split_at_checked(1), value) {
-            (Some(("-", text)), None) | (Some(("+", text)), Some(_)) => text,
-            _ => value.map_or("", String::as_str),
-        };
+        expanded.extend([before, &value]);
         if expanded.len() > MAX_VALUE_BYTES {
-            return text.to_owned();
+            return None;
         }
-        rest = left;
+        text = rest;
     }
-    expanded + rest
+    Some(expanded + text)
 }
 
 #[cfg(test)]
@@ -156,6 +143,8 @@ mod tests {
             (r#"A="a\"b\\n\n\$FIRST \\""#, "a\"b\\n\n$FIRST \\"),
             (r"A='a\'b\n$FIRST'", r"a'b\n$FIRST"),
             ("A=$FIRST-${FIRST}${NONE:-d}${NONE-e}${FIRST:+f}${FIRST:?g}$NONE$$", "x-xdefx$"),
+            ("A=${NONE:-${FIRST}}-${NONE:-$FIRST}", "x-x"),
+            ("A=${FIRST", "${FIRST"),
             ("A=\"open", "\"open"),
             ("A=old\nno assignment\nA=é", "é"),
         ] {
@@ -169,5 +158,7 @@ mod tests {
     fn references_cannot_exhaust_the_memory() {
         let variables = dotenv(&format!("A=x\n{}", "A=$A$A\n".repeat(100)));
         assert!(variables["A"].len() <= MAX_VALUE_BYTES);
+        let nested = "${A:-".repeat(100_000) + &"}".repeat(100_000);
+        assert_eq!(dotenv(&format!("A={nested}"))["A"], nested);
     }
 }

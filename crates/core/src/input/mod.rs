@@ -16,6 +16,7 @@ mod history;
 mod lines;
 mod listing;
 mod number;
+mod references;
 mod table;
 #[cfg(test)]
 mod tests;

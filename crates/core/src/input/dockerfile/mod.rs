@@ -14,7 +14,8 @@ use std::ops::Range;
 
 use self::instructions::{Instruction, Word, instructions};
 pub use self::settings::ImageSettings;
-use self::variables::{Variables, declare, expand};
+use self::variables::{declare, expand};
+use super::references::Variables;
 
 /// The operand of `FROM`, `COPY --from=` or `RUN --mount=from=`, which names a stage, a context or an image.
 #[derive(Debug)]

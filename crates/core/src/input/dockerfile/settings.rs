@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::instructions::Instruction;
-use super::variables::{Variables, declare, expand};
+use super::variables::{declare, expand};
+use crate::input::references::Variables;
 
 /// The settings of an image, as far as its Dockerfile shows them.
 #[derive(Debug, Default)]
@@ -19,6 +20,8 @@ pub struct ImageSettings {
     pub copied: Vec<(PathBuf, PathBuf)>,
     entrypoint: Vec<String>,
     command: Vec<String>,
+    /// The program and the arguments that run a command in shell form.
+    shell: Vec<String>,
     /// The variables and build arguments that instructions can refer to.
     visible: Variables,
 }
@@ -30,7 +33,8 @@ impl ImageSettings {
     /// `lineage` has the instructions of each stage, starting with the earliest. `globals` are the arguments before all stages.
     pub(super) fn of(lineage: &[&[Instruction]], globals: &Variables) -> Self {
         let visible = [("PATH".to_owned(), Self::BASE_PATH.to_owned())].into();
-        let mut settings = Self { workdir: PathBuf::from("/"), visible, ..Self::default() };
+        let shell = ["sh", "-c"].map(str::to_owned).to_vec();
+        let mut settings = Self { workdir: PathBuf::from("/"), shell, visible, ..Self::default() };
         for stage in lineage {
             if stage.iter().any(|instruction| instruction.keyword == "ENTRYPOINT") {
                 settings.command.clear();
@@ -70,8 +74,9 @@ impl ImageSettings {
                     self.copied.push((self.expanded(from).into(), self.workdir.join(self.expanded(to))));
                 }
             }
-            "CMD" => self.command = command_of(&words.join(" ")),
-            "ENTRYPOINT" => self.entrypoint = command_of(&words.join(" ")),
+            "SHELL" => self.shell = self.command_of(&words.join(" ")),
+            "CMD" => self.command = self.command_of(&words.join(" ")),
+            "ENTRYPOINT" => self.entrypoint = self.command_of(&words.join(" ")),
             _ => {}
         }
     }
@@ -102,9 +107,9 @@ impl ImageSettings {
     fn expanded(&self, word: &str) -> String {
         expand(word, &self.visible).unwrap_or_else(|| word.to_owned())
     }
-}
 
-/// Parses a command in exec form (`["python", "node.py"]`) or shell form (`python node.py`).
-fn command_of(text: &str) -> Vec<String> {
-    serde_json::from_str(text).unwrap_or_else(|_| ["sh", "-c", text].map(str::to_owned).to_vec())
+    /// Parses a command in exec form (`["python", "node.py"]`) or shell form (`python node.py`).
+    fn command_of(&self, text: &str) -> Vec<String> {
+        serde_json::from_str(text).unwrap_or_else(|_| [self.shell.as_slice(), &[text.to_owned()]].concat())
+    }
 }

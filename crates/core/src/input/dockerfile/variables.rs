@@ -1,11 +1,6 @@
 //! Substitutes variables and build arguments in a word of a Dockerfile.
 
-use std::collections::BTreeMap;
-
-pub(super) type Variables = BTreeMap<String, String>;
-
-/// Linux passes no longer value to a program. Without a limit, each `ENV A=$A$A` would double the memory.
-const MAX_VALUE_BYTES: usize = 128 * 1024;
+use crate::input::references::{MAX_VALUE_BYTES, Variables, is_reference, resolve};
 
 /// Also removes quotes and escapes. Returns `None` for a substitution with a pattern, such as `${NAME%suffix}`.
 pub(super) fn expand(word: &str, variables: &Variables) -> Option<String> {
@@ -19,12 +14,9 @@ pub(super) fn expand(word: &str, variables: &Variables) -> Option<String> {
             _ if quote == Some('\'') => expanded.push(c),
             '"' | '\'' if quote.is_none() => quote = Some(c),
             '\\' if quote.is_none() || rest.starts_with(['"', '$', '\\']) => expanded.extend(characters.next()),
-            '$' if rest.starts_with(|next: char| next.is_alphanumeric() || "_{".contains(next)) => {
-                let (expression, after) = match rest.strip_prefix('{') {
-                    Some(inner) => split_at_closing_brace(inner)?,
-                    None => split_name(rest),
-                };
-                expanded += &substitute(expression, variables)?;
+            '$' if is_reference(rest) => {
+                let (value, after) = resolve(rest, variables, expand)?;
+                expanded += &value;
                 characters = after.chars();
             }
             _ => expanded.push(c),
@@ -44,36 +36,6 @@ pub(super) fn declare(operand: &str, given: &Variables, arguments: &mut Variable
     };
     if let Some(value) = given.get(name).cloned().or(default) {
         arguments.insert(name.to_owned(), value);
-    }
-}
-
-fn split_name(text: &str) -> (&str, &str) {
-    text.split_at(text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len()))
-}
-
-fn split_at_closing_brace(text: &str) -> Option<(&str, &str)> {
-    let mut depth = 0;
-    for (index, c) in text.char_indices() {
-        match c {
-            '{' => depth += 1,
-            '}' if depth == 0 => return Some((&text[..index], &text[index + 1..])),
-            '}' => depth -= 1,
-            _ => {}
-        }
-    }
-    None
-}
-
-/// The value of `NAME`, `NAME:-DEFAULT`, `NAME:+OTHER` or `NAME:?ERROR`. Without the colon, an empty value counts as set.
-fn substitute(expression: &str, variables: &Variables) -> Option<String> {
-    let (name, modifier) = split_name(expression);
-    let value = variables.get(name).cloned().unwrap_or_default();
-    let is_set = if modifier.starts_with(':') { !value.is_empty() } else { variables.contains_key(name) };
-    let mut operand = modifier.trim_start_matches(':').chars();
-    match (operand.next(), is_set) {
-        (Some('-'), false) | (Some('+'), true) => expand(operand.as_str(), variables),
-        (None | Some('-' | '+' | '?'), _) => Some(value),
-        _ => None,
     }
 }
 
