@@ -61,7 +61,8 @@ impl ResolvedFile {
         }
         let mut content = self.content.clone();
         // labctl sets the project name. Without `version`, standalone Compose follows the Compose Specification.
-        content.retain(|key, _| key != "name" && key != "version");
+        // Scheduled jobs would run with the user's own images and mounts, and no service can depend on one.
+        content.retain(|key, _| !["name", "version", "jobs"].contains(&key.as_str()));
         let uses_default = services.values().any(|service| {
             service["network_mode"].is_null() && network_keys(service).iter().any(|key| key == DEFAULT_NETWORK)
         });

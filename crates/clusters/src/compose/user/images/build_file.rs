@@ -14,8 +14,8 @@ use crate::compose::run_file::escaped;
 use crate::compose::user::inputs::build_context;
 use crate::folder::OwnedFolder;
 
-/// Settings that would create or replace images outside labctl's names.
-const DROPPED: [&str; 3] = ["tags", "cache_to", "pull"];
+/// Settings that would create or replace images outside labctl's names, or give each build of equal sources a new ID.
+const DROPPED: [&str; 5] = ["tags", "cache_to", "pull", "provenance", "sbom"];
 
 /// The links and Dockerfiles that the adapted sections refer to. They exist until this is dropped.
 pub(super) struct BuildFiles<'a> {
