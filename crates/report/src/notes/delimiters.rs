@@ -103,7 +103,7 @@ pub(super) fn unrecognized_formula(source: &str, text: Range<usize>) -> Option<(
         // Stopping at the next delimiter keeps the search linear.
         let end = rest.char_indices().find(|(at, _)| ENDS.iter().any(|end| rest[*at..].starts_with(end)));
         let (latex, after) = rest.split_at(end.map_or(0, |(at, _)| at));
-        let precedes_name = after.chars().nth(1).is_some_and(|c| c.is_ascii_alphanumeric());
+        let precedes_name = after.chars().nth(1).is_some_and(|c| c.is_ascii_alphanumeric() || c == '{');
         let is_padded = latex.trim() != latex && latex.contains(['=', '^', '_', '<', '>']) && !precedes_name;
         if after.starts_with(closing)
             && (has_command(latex) || latex.contains("^{") || latex.contains("_{") || is_padded)

@@ -4,8 +4,8 @@ use labctl_core::input::excerpt;
 use labctl_text::escape_xml;
 use percent_encoding::percent_decode_str;
 
-/// Tags that only arrange their contents, as in `<p align="center"><img ...></p>`. They are omitted.
-const WRAPPERS: [&str; 7] = ["center", "details", "div", "figcaption", "figure", "p", "summary"];
+/// Tags that only arrange or emphasize their contents, as in `<p align="center"><img ...></p>`. They are omitted.
+const WRAPPERS: [&str; 9] = ["center", "details", "div", "em", "figcaption", "figure", "p", "strong", "summary"];
 
 /// `&amp;` is last, so that nothing is decoded twice.
 const ENTITIES: [(&str, &str); 6] =

@@ -136,6 +136,7 @@ fn prices_and_shell_variables_without_markup_are_prose() {
         "$HOST:$PORT",
         "$dir$file $name.$ext",
         "${A}${B} $1$2 $A$B",
+        "${MIN_DELAY}/${MAX_DELAY}, or ${MIN_DELAY} and ${MAX_DELAY}",
         "$(date)-$(whoami)",
         "PATH=$PATH:$HOME/bin",
         r"$env:A\bin;$env:PATH",

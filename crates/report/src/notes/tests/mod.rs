@@ -218,6 +218,7 @@ fn every_spelling_of_an_image_is_embedded() {
         "| x |\n|---|\n| [![a](link.png)](https://example.com) |",
         "- <IMG alt=a\n  src='img/my shot.png' onerror=alert(1)>",
         "<p align=\"center\">\n  <img width=\"300\" alt=\"a\" src=\"img/my shot.png\" />\n</p>",
+        "<p align=\"center\">\n  <img alt=\"a\" src=\"img/my shot.png\"><br>\n  <em>Figure 1</em>\n</p>",
     ] {
         let pages = lab.render(source);
         assert_contains(&pages.html, &[&format!("<img src=\"{PNG_URL}\" alt=\"a\"")]);
