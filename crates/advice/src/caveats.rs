@@ -57,7 +57,7 @@ fn failover(question: &Question, row: &QuorumRow) -> Option<String> {
 }
 
 /// With a fixed leader, `survive = "zone"` covers the leader's zone. Losing another zone loses no data but may stop writes.
-fn remote_zone_outage(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Option<String> {
+pub fn remote_zone_outage(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Option<String> {
     let zones = question.zones(voters);
     let mut critical = zones.names();
     critical.retain(|zone| {

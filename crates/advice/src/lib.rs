@@ -28,7 +28,7 @@ pub mod sources;
 mod tests;
 mod workload;
 
-pub use caveats::{conditions, row_lock_limit};
+pub use caveats::{conditions, remote_zone_outage, row_lock_limit};
 pub use evaluate::{QuorumRow, evaluate};
 pub use experiment::{experiment_outline, experiment_rounds, experiment_toml};
 pub use gap::{Gap, Scope};

@@ -1,6 +1,6 @@
 //! The result of a measurement: a verdict on the current setting, and the smallest change if it does not pass.
 
-use labctl_advice::{Advice, AdviceError, Question, advise};
+use labctl_advice::{Advice, AdviceError, Question, advise, remote_zone_outage};
 use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Instructions;
 use labctl_metrics::{LimitKind, LimitVerdict, QuorumChoice};
@@ -8,7 +8,7 @@ use labctl_text::capitalized;
 
 use crate::advisor::{Advisor, Plan, Undescribed};
 use crate::configuration::Configuration;
-use crate::current::{Audit, Current};
+use crate::current::{Audit, Current, working_replicas};
 use crate::evidence::EvidenceGaps;
 use crate::fallback::Fallback;
 use crate::latency::describe;
@@ -77,6 +77,10 @@ impl<'a> Assessment<'a> {
         current.require_evidence(measurement, &question, &audit, instability.or(no_replica));
         if instability.is_none() {
             audit.verified.push("the settings were the same at the end of the run".to_owned());
+        }
+        if current.passes() && current.row.quorum > 0 && audit.fallback == Fallback::None {
+            let voters = working_replicas(&question, &audit.policy.candidates);
+            audit.policy.warnings.splice(..0, remote_zone_outage(&question, &voters, &current.row));
         }
 
         // After a change during the run, Undo would restore values that are out of date.

@@ -198,7 +198,7 @@ impl<'a> Sampled<'a> {
 }
 
 fn too_few_samples(replica: &Replica, samples: u64) -> String {
-    if samples >= PROBES {
+    if samples >= PROBES || replica.remedy == Remedy::Longer {
         // The follower with the fewest samples need not be the one whose slow probes leave the limit open.
         return format!("{samples} samples are too few for 95% confidence; {}", Remedy::Longer);
     }

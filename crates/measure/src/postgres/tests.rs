@@ -347,6 +347,18 @@ fn a_limit_within_the_polling_error_is_inconclusive() {
 }
 
 #[test]
+fn a_setting_that_passes_names_the_zone_whose_loss_stops_writes() {
+    let limits = Expect { survive: Some(Survive::Zone), ..Expect::default() };
+    let measurement = named("ANY 1 (b, c)");
+    for (last, stops) in [("c=west", true), ("c=north", false)] {
+        let zones = ["leader=east", "a=east", "b=west", last].map(String::from);
+        let summary = Assessment::new(&measurement, &limits, &zones, &[]).unwrap().summary();
+        assert!(summary.contains("Keep it"), "{summary}");
+        assert_eq!(summary.contains("Writes stop while zone west is down."), stops, "{summary}");
+    }
+}
+
+#[test]
 fn a_standby_in_the_primarys_zone_does_not_protect_against_its_loss() {
     let zones = ["leader=east", "a=east", "b=west", "c=north"].map(String::from);
     let limits = Expect { survive: Some(Survive::Zone), ..Expect::default() };
