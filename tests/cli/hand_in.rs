@@ -36,6 +36,7 @@ fn measured_project() -> Lab {
         ("README.md", "# Lab\n"),
         ("local.py", "PASSWORD = 'hunter2'\n"),
         ("rules.py", ""),
+        ("d\u{e9}lai.py", ""),
         ("uv.lock", "version = 1\n"),
         ("diary.md", "hunter2\n"),
         ("my shot.svg", SVG),
@@ -81,6 +82,7 @@ fn an_archive_has_no_secrets_and_its_copy_passes_until_a_file_changes() {
             fs::write(copy.path("").join(name), text.replace('\n', "\r\n")).unwrap();
         }
     }
+    fs::rename(copy.path("d\u{e9}lai.py"), copy.path("de\u{301}lai.py")).unwrap();
     let before = files(&copy.path(""));
     let said = copy.shell(
         r#"p=$PWD; cd / && labctl report --check --config "$p/experiments.toml" --data "$p/data" --report "$p/report""#,

@@ -10,6 +10,7 @@ use labctl_core::model::{NewFiles, NodeVersion, file_list};
 use labctl_core::paths::{common_folder, normalize};
 use labctl_core::project_folders::is_build_file;
 use labctl_systems::system_of;
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::Sources;
 use super::ignore_rules::IgnoreRules;
@@ -138,11 +139,17 @@ fn paths_of(version: &NodeVersion, base: &Path) -> BTreeSet<PathBuf> {
     sources.chain(settings).filter_map(|name| normalize(&base.join(name))).collect()
 }
 
-/// Without Compose or an `env_file`, the search misses the build contexts outside the Compose file's directory.
+/// Without Compose or an `env_file`, the search misses the build contexts outside the Compose file's directory. A copy may
+/// also have a file's name in another normal form of Unicode.
 fn with_measured_sources(mut selection: Selection, base: &Path, measured: &NodeVersion) -> Selection {
     for name in measured.fingerprint.iter().flat_map(|fingerprint| fingerprint.files()) {
-        if !selection.sources.contains_key(&name)
-            && (is_source(name_of(Path::new(&name))) || measured.revisions.is_some())
+        if selection.sources.contains_key(&name) {
+            continue;
+        }
+        let renamed = selection.sources.extract_if(.., |other, _| other.nfc().eq(name.nfc())).next();
+        if let Some((_, sum)) = renamed {
+            selection.sources.insert(name, sum);
+        } else if (is_source(name_of(Path::new(&name))) || measured.revisions.is_some())
             && let Some(sum) = sha256_of_text(&base.join(&name))
         {
             selection.sources.insert(name, sum);
