@@ -3,7 +3,7 @@
 # Rust with a C compiler and glibc.
 ARG RUST=rust:1.100-slim
 # The Docker client with its Compose and buildx plugins, and Git.
-ARG BASE=docker:28-cli
+ARG BASE=docker:29-cli
 
 FROM $RUST AS build
 # `dev` is the quick build. `release` takes longer, and is needed for throughput experiments.

@@ -47,7 +47,7 @@ runs:
       run: LABCTL="$RUNNER_TEMP/labctl/labctl" "$GITHUB_ACTION_PATH/scripts/judge-node" "$SYSTEM" "$EXPERIMENT"
     - name: Upload the results
       if: always()
-      uses: actions/upload-artifact@v6
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ inputs.artifact }}
         path: ${{ inputs.folder }}/labctl

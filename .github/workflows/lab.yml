@@ -24,10 +24,10 @@ env:
 
 jobs:
   lab:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: touch "$RUNNER_TEMP/checked-out"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
@@ -61,7 +61,7 @@ jobs:
           fi
       - name: Publish report and data
         if: always()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: lab
           path: |
@@ -74,10 +74,10 @@ jobs:
 
   test:
     if: github.event_name != 'push' || github.ref_type == 'tag'
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 150
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - uses: mamba-org/setup-micromamba@v3
@@ -88,11 +88,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        runner: [ubuntu-26.04, ubuntu-26.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Run the README's Docker commands
         run: |
           bash -exc "$(grep -E '^docker (build|run) ' README.md)"
@@ -102,11 +102,11 @@ jobs:
   # Docker is the supported route on macOS, so a failure here is only a warning.
   macos:
     if: github.event_name != 'push' || github.ref_type == 'tag'
-    runs-on: macos-15
+    runs-on: macos-26
     continue-on-error: true
     timeout-minutes: 50
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: native
         name: Run the lab and the tests
         continue-on-error: true

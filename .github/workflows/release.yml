@@ -12,11 +12,11 @@ permissions:
 # A published release may be immutable, so it stays a draft until the Linux archives have been uploaded.
 jobs:
   draft:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Check that the tag matches the version
         run: test "v$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)" = "$GITHUB_REF_NAME"
       - name: Create the draft
@@ -30,7 +30,7 @@ jobs:
     strategy:
       fail-fast: false # one platform's failure must not cancel the others; its job can be repeated alone
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        runner: [ubuntu-26.04, ubuntu-26.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     env:
@@ -38,7 +38,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       IMAGE: ghcr.io/${{ github.repository }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - name: Install the linker for an old glibc
         run: |
@@ -58,14 +58,14 @@ jobs:
   # No other job waits for this one. If the release is already published and immutable, the archive is only an artifact.
   macos:
     needs: draft
-    runs-on: macos-15
+    runs-on: macos-26
     continue-on-error: true
     timeout-minutes: 60
     env:
       RUSTUP_TOOLCHAIN: "1.100.1"
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: archive
         name: Build and upload the archive
         continue-on-error: true
@@ -77,7 +77,7 @@ jobs:
       - if: steps.archive.outcome == 'failure'
         run: echo '::warning::The release has no macOS archive. See the previous step.'
       - if: steps.archive.outcome == 'failure'
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: macos
           path: dist/
@@ -85,7 +85,7 @@ jobs:
 
   publish:
     needs: linux
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     env:
       GH_TOKEN: ${{ github.token }}
       IMAGE: ghcr.io/${{ github.repository }}
@@ -101,7 +101,7 @@ jobs:
   # This job has its own runner, which has never logged in to the registry.
   anonymous-pull:
     needs: publish
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 10
     permissions: {}
     env:
