@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use super::conventions::{CONTROLS, REPLICATION, has_word};
-use crate::sources::{Sources, project_directory};
+use crate::sources::Sources;
 use labctl_core::input::text_of;
-use labctl_core::paths::resolve;
 use labctl_core::project_folders::is_build_file;
 
 const MAX_LITERALS: usize = 30;
@@ -14,9 +13,9 @@ const MAX_PATHS: usize = 200;
 
 /// The paths to try for the project of a Compose file. It blocks while Compose resolves the file.
 pub(super) fn paths_of_project(file: &Path) -> Vec<String> {
-    let folder = resolve(&file.with_file_name(".")).unwrap_or_default();
-    let base = project_directory(&folder);
-    let mut names = Sources::of_submission(base, Some(file), None).files();
+    let sources = Sources::of_compose_file(file);
+    let base = sources.folder().unwrap_or_default();
+    let mut names = sources.files();
     names.retain(|name| !name.rsplit('/').next().is_some_and(is_build_file));
     paths_in(names.iter().map(|name| text_of(&base.join(name))))
 }
@@ -63,6 +62,17 @@ mod tests {
     fn literals_come_before_their_pairs_and_controls_are_left_out() {
         let source = r#"route("/replicate"); get('/items/<key>'); get(`/admin/suspend`); "http://a/b" "/a.txt" "/a b""#;
         assert_eq!(paths(source), ["/items/", "/replicate", "/items/replicate", "/replicate/items/"]);
+    }
+
+    #[test]
+    #[ignore = "needs Docker Compose"]
+    fn a_build_context_above_the_compose_file_is_read_without_a_repository() {
+        let project = tempfile::tempdir().unwrap();
+        let file = project.path().join("deployment/compose.yaml");
+        std::fs::create_dir(project.path().join("deployment")).unwrap();
+        std::fs::write(&file, "services: {leader: {build: ..}}").unwrap();
+        std::fs::write(project.path().join("node.py"), "route('/v1/append')").unwrap();
+        assert_eq!(paths_of_project(&file), ["/v1/append"]);
     }
 
     #[test]

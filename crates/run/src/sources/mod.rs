@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, SystemSettings};
 use labctl_core::model::{ContainerSpec, Fingerprint, Hosting, NodeVersion, Quorum, Revisions, ignore_poison};
-use labctl_core::paths::resolve;
+use labctl_core::paths::{common_folder, resolve};
 use labctl_systems::System;
 
 pub use self::edits::Edited;
@@ -58,6 +58,15 @@ impl Sources {
         let base = resolve(folder).unwrap_or_default();
         let mut inputs = inputs_of(compose_file, &base);
         inputs.variables.extend(mapping_file);
+        Self::read(Some(Search::of_submission(base, inputs)), BTreeMap::new(), None)
+    }
+
+    /// Reads the project of a Compose file, with the build contexts around it. It neither reads nor writes a record.
+    pub(crate) fn of_compose_file(file: &Path) -> Self {
+        let folder = resolve(&file.with_file_name(".")).unwrap_or_default();
+        let inputs = inputs_of(Some(file), &folder);
+        let contexts = Vec::from_iter(inputs.contexts.iter().filter_map(|context| resolve(context)));
+        let base = common_folder(project_directory(&folder), &contexts).to_owned();
         Self::read(Some(Search::of_submission(base, inputs)), BTreeMap::new(), None)
     }
 
