@@ -49,9 +49,15 @@ impl Recipes {
     fn add_dockerfile(&mut self, text: &str) {
         for line in instructions(&text.replace("\\\n", " ")).filter(|line| !line.contains("--from")) {
             let words = Vec::from_iter(paths(line));
-            let is_copy = words.first().is_some_and(|word| ["COPY", "ADD"].contains(&word.to_uppercase().as_str()));
+            let keyword = words.first().map_or_default(|word| word.to_uppercase());
             for (index, path) in words.iter().enumerate() {
-                self.add_path(path, is_copy && index + 1 < words.len());
+                let is_input = match keyword.as_str() {
+                    "COPY" | "ADD" => index + 1 < words.len(),
+                    // As in `ARG JAR=target/*.jar`, which a later instruction copies.
+                    "ARG" => path.contains('/') && !path.starts_with('/'),
+                    _ => false,
+                };
+                self.add_path(path, is_input);
             }
         }
     }

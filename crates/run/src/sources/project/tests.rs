@@ -189,15 +189,16 @@ fn a_context_outside_the_project_contributes_only_its_measured_files() {
 
 #[test]
 fn an_omitted_file_is_needed_if_it_was_measured_or_a_recipe_reads_it() {
-    let mut files = empty("gen/a.py key.bin unused.bin conf/a dist/a.js target/a.jar build/a");
+    let mut files = empty("gen/a.py key.bin unused.bin conf/a dist/a.js target/a.jar build/a libs/a.jar");
     files.extend([
-        (".gitignore", "gen\n*.bin\nconf\ndist\nbuild"),
+        (".gitignore", "gen\n*.bin\nconf\ndist\nbuild\nlibs"),
+        ("b.Dockerfile", "ARG JAR=libs/*.jar OUT=/dist\nCOPY ${JAR} ."),
         ("Dockerfile", "# unused.bin\nCOPY target/a.jar key.bin \\\n /build\nCOPY --from=a dist .\nCMD node dist/a.js"),
         ("compose.yaml", "services: {a: {build: ., volumes: ['./conf:/etc/a']}}"),
     ]);
     let mut lab = Fixture::new(&files);
     lab.measure("gen/a.py");
-    assert_eq!(lab.names(&lab.project.inventory().unwrap().needed), "conf gen key.bin target");
+    assert_eq!(lab.names(&lab.project.inventory().unwrap().needed), "conf gen key.bin libs target");
 }
 
 #[test]
