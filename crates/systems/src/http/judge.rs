@@ -131,7 +131,10 @@ pub(super) fn dump(
     outputs: Vec<Outputs>,
 ) -> Judged<Result<Entries, String>> {
     let outputs = outputs.into_iter().next().unwrap_or_else(|| Ok(Vec::new()));
-    let read = outputs.and_then(|outputs| if is_log { log(outputs) } else { pairs(outputs) });
+    let read = match outputs {
+        Err(_) if is_log && is_null_list(response) => Ok(Entries::default()),
+        outputs => outputs.and_then(|outputs| if is_log { log(outputs) } else { pairs(outputs) }),
+    };
     let count = |entries: &Entries| {
         let first = entries.store.iter().next();
         let first = first.map(|(key, value)| format!(", first {key} = {}", shortened(value))).unwrap_or_default();
@@ -146,6 +149,15 @@ pub(super) fn dump(
         None => read.map_err(|message| rule_failed("entries", entries, &message, response)),
     };
     Judged { rules, result }
+}
+
+/// Whether the response is `null`, or has only null fields. Go encodes an empty list that way.
+fn is_null_list(response: &HttpResponse) -> bool {
+    match response.parsed() {
+        Value::Null => true,
+        Value::Object(fields) => !fields.is_empty() && fields.values().all(Value::is_null),
+        _ => false,
+    }
 }
 
 /// Checks only the status of a response.

@@ -302,6 +302,13 @@ fn a_dump_is_a_map_a_list_of_entries_or_a_log() {
 }
 
 #[test]
+fn a_log_may_encode_its_empty_list_as_null() {
+    assert_eq!(dumped(".[]", State::Log, "null"), "{} {}");
+    assert_eq!(dumped(".messages[]", State::Log, r#"{"messages":null}"#), "{} {}");
+    assert!(dumped(".texts[]", State::Log, r#"{"messages":[]}"#).contains("cannot use null"));
+}
+
+#[test]
 fn deep_nesting_does_not_overflow_the_stack() {
     let deep = format!("{}.{}", "(".repeat(2_000), ")".repeat(2_000));
     assert!(Filter::parse(&deep).is_ok());
