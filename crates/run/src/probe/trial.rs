@@ -94,7 +94,13 @@ impl Trial {
     async fn await_write_at_one(&self) -> anyhow::Result<()> {
         let session =
             self.system.connect(&self.endpoints().await?, &self.experiment, Quorum::constant(1), self.clock)?;
-        Starting { session: session.as_ref(), ..self.starting() }.await_formation(&Formation::default()).await;
+        let mut experiment = self.experiment.clone();
+        // A log that is still read-only may report success, so only a follower's copy shows that it accepts writes.
+        if self.system.capabilities().append_log {
+            experiment.quorums = vec![Quorum::constant(1)];
+        }
+        let starting = Starting { session: session.as_ref(), experiment: &experiment, ..self.starting() };
+        starting.await_formation(&Formation::default()).await;
         // A leader with one counter for all writes would count a late acknowledgement towards the impossible W.
         self.cancel.run_until_cancelled(await_replication(&self.experiment)).await;
         // A node with a restart policy may have a new address.
