@@ -12,6 +12,7 @@ use super::template::Template;
 use labctl_core::config::Secrets;
 use labctl_core::input::{Dockerfile, ImageSettings};
 use labctl_core::model::LocalImage;
+use labctl_core::programs::find_program;
 
 /// The variables with which a program finds its libraries. A directory that only the image has would hide the machine's.
 const INSTALLATIONS: [&str; 3] = ["HOME", "JAVA_HOME", "VIRTUAL_ENV"];
@@ -36,7 +37,13 @@ impl LocalProgram {
     pub(super) fn of_dockerfile(text: &str, context: &Path) -> Result<Self, String> {
         let image = Dockerfile::parse(text.to_owned(), &BTreeMap::new(), None).settings();
         Secrets::inherited(&image.variables).remember();
-        let words = image.program();
+        let mut words = image.program();
+        // The machine may lack the image's shell, such as Alpine's ash.
+        if words.starts_with(&image.shell)
+            && image.shell.first().is_some_and(|shell| find_program(shell.as_ref(), None).is_err())
+        {
+            words.splice(..image.shell.len(), ["sh", "-c"].map(str::to_owned));
+        }
         let Some((executable, arguments)) = words.split_first() else {
             return Err(
                 "it has neither CMD nor ENTRYPOINT, and labctl cannot read the command from the base image".to_owned()
@@ -58,7 +65,7 @@ impl LocalProgram {
         for (name, value) in &image.variables {
             let addressed = with_address(value, &ports);
             let local = program.with_local_paths(&addressed);
-            if INSTALLATIONS.contains(&name.as_str()) && local == addressed {
+            if INSTALLATIONS.contains(&name.as_str()) && value.starts_with('/') && local == addressed {
                 continue;
             }
             let local = local.replace(ImageSettings::BASE_PATH, &machines_path);
@@ -244,12 +251,15 @@ mod tests {
     fn a_command_in_shell_form_uses_the_shell_of_the_image() {
         let (command, ..) = read("FROM a\nSHELL [\"bash\", \"-ec\"]\nCMD source run");
         assert_eq!(command, ["bash", "-ec", "source run"]);
+        let (command, ..) = read("FROM a\nSHELL [\"/only/in/the/image\", \"-o\", \"pipefail\", \"-c\"]\nCMD node");
+        assert_eq!(command, ["sh", "-c", "node"]);
     }
 
     #[test]
     fn an_installation_outside_the_copy_does_not_hide_that_of_the_machine() {
-        let (_, environment, _) = read("FROM a\nWORKDIR /app\nENV HOME=/app VIRTUAL_ENV=/opt/venv\nCMD node");
-        assert_eq!(environment, ["HOME={folder}/labctl-image/app"]);
+        let (_, environment, _) =
+            read("FROM a\nWORKDIR /app\nENV HOME=/app VIRTUAL_ENV=/opt/venv JAVA_HOME=jdk\nCMD node");
+        assert_eq!(environment, ["HOME={folder}/labctl-image/app", "JAVA_HOME=jdk"]);
     }
 
     #[test]

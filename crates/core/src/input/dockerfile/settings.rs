@@ -18,10 +18,10 @@ pub struct ImageSettings {
     pub volumes: Vec<PathBuf>,
     /// The source in the build context and the destination of each `COPY` or `ADD` that has one source.
     pub copied: Vec<(PathBuf, PathBuf)>,
+    /// The program and the arguments that run a command in shell form.
+    pub shell: Vec<String>,
     entrypoint: Vec<String>,
     command: Vec<String>,
-    /// The program and the arguments that run a command in shell form.
-    shell: Vec<String>,
     /// The variables and build arguments that instructions can refer to.
     visible: Variables,
 }
