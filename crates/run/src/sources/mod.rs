@@ -64,9 +64,10 @@ impl Sources {
     /// Reads the project of a Compose file, with the build contexts around it. It neither reads nor writes a record.
     pub(crate) fn of_compose_file(file: &Path) -> Self {
         let folder = resolve(&file.with_file_name(".")).unwrap_or_default();
-        let inputs = inputs_of(Some(file), &folder);
-        let contexts = Vec::from_iter(inputs.contexts.iter().filter_map(|context| resolve(context)));
-        let base = common_folder(project_directory(&folder), &contexts).to_owned();
+        let project = project_directory(&folder);
+        let mut inputs = inputs_of(Some(file), &folder);
+        inputs.mounts.retain(|mount| resolve(mount).is_some_and(|mount| mount.starts_with(project)));
+        let base = common_folder(project, inputs.contexts.iter().filter_map(|context| resolve(context))).to_owned();
         Self::read(Some(Search::of_submission(base, inputs)), BTreeMap::new(), None)
     }
 

@@ -47,14 +47,17 @@ impl Recipes {
     }
 
     fn add_dockerfile(&mut self, text: &str) {
-        for line in instructions(&text.replace("\\\n", " ")).filter(|line| !line.contains("--from")) {
+        let text = text.replace("\\\n", " ");
+        // An image that builds in an earlier stage copies the files of its arguments from there.
+        let has_stages = text.contains("--from");
+        for line in instructions(&text).filter(|line| !line.contains("--from")) {
             let words = Vec::from_iter(paths(line));
             let keyword = words.first().map_or_default(|word| word.to_uppercase());
             for (index, path) in words.iter().enumerate() {
                 let is_input = match keyword.as_str() {
                     "COPY" | "ADD" => index + 1 < words.len(),
                     // As in `ARG JAR=target/*.jar`, which a later instruction copies.
-                    "ARG" => path.contains('/') && !path.starts_with('/'),
+                    "ARG" => !has_stages && path.contains('/') && !path.starts_with('/'),
                     _ => false,
                 };
                 self.add_path(path, is_input);
