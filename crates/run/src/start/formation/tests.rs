@@ -136,11 +136,13 @@ impl TestClient for ReadOnlyUntil {
 #[tokio::test(start_paused = true)]
 async fn a_log_is_awaited_although_its_leader_acknowledges_writes_that_it_drops() {
     let text = r#"
+        default = "log"
         experiment.log.system = "log"
         [system.log]
         kind = "http"
         state = "log"
         quorum = "per_write"
+        delays = "own"
         start.command = ["node"]
         write = { request = "POST /", json = { message = "{value}", w = "{quorum_number}" } }
         dump = { request = "GET /", entries = ".[]" }"#;
